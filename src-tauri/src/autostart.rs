@@ -20,7 +20,11 @@ pub(crate) fn is_on(app: &AppHandle) -> bool {
 ///
 /// The system refused the change.
 pub(crate) fn set(app: &AppHandle, on: bool) -> io::Result<()> {
-    if on { system::add(app, &command(app)?) } else { system::remove(app) }
+    if on {
+        system::add(app, &command(app)?)
+    } else {
+        system::remove(app)
+    }
 }
 
 /// Returns the program and the arguments that the system runs at login.
@@ -69,7 +73,9 @@ mod system {
                 .home_dir()
                 .map(|home| home.join(format!("Library/LaunchAgents/{identifier}.plist")))
         } else {
-            paths.config_dir().map(|folder| folder.join(format!("autostart/{identifier}.desktop")))
+            paths
+                .config_dir()
+                .map(|folder| folder.join(format!("autostart/{identifier}.desktop")))
         };
         file.map_err(|error| io::Error::other(error.to_string()))
     }
@@ -153,8 +159,14 @@ mod system {
     }
 
     fn run_reg(arguments: &[&str]) -> io::Result<()> {
-        let status =
-            Command::new("reg").args(arguments).creation_flags(CREATE_NO_WINDOW).status()?;
-        if status.success() { Ok(()) } else { Err(io::Error::other("the registry refused it")) }
+        let status = Command::new("reg")
+            .args(arguments)
+            .creation_flags(CREATE_NO_WINDOW)
+            .status()?;
+        if status.success() {
+            Ok(())
+        } else {
+            Err(io::Error::other("the registry refused it"))
+        }
     }
 }

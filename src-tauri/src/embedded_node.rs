@@ -232,9 +232,14 @@ async fn termination_signal() {
         }
 
         std::future::poll_fn(|context| {
-            let is_signalled =
-                listeners.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
-            if is_signalled { std::task::Poll::Ready(()) } else { std::task::Poll::Pending }
+            let is_signalled = listeners
+                .iter_mut()
+                .any(|signal| signal.poll_recv(context).is_ready());
+            if is_signalled {
+                std::task::Poll::Ready(())
+            } else {
+                std::task::Poll::Pending
+            }
         })
         .await;
     }

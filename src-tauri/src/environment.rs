@@ -49,8 +49,12 @@ mod linux {
     }
 
     fn has_render_node() -> bool {
-        let Ok(entries) = fs::read_dir("/dev/dri") else { return false };
-        entries.flatten().any(|entry| entry.file_name().to_string_lossy().starts_with("renderD"))
+        let Ok(entries) = fs::read_dir("/dev/dri") else {
+            return false;
+        };
+        entries
+            .flatten()
+            .any(|entry| entry.file_name().to_string_lossy().starts_with("renderD"))
     }
 
     fn is_set(name: &str) -> bool {

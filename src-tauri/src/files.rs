@@ -56,7 +56,9 @@ pub(crate) async fn save(
     content: &[u8],
 ) -> Result<Option<String>, String> {
     let dialog = AsyncFileDialog::new().set_parent(window).set_file_name(name);
-    let Some(file) = dialog.save_file().await else { return Ok(None) };
+    let Some(file) = dialog.save_file().await else {
+        return Ok(None);
+    };
 
     let path = file.path().display().to_string();
     match file.write(content).await {

@@ -27,7 +27,9 @@ pub(crate) fn run(profile: &str) -> ExitCode {
     print_line(&format!("panel: {}", core.panel()));
     core.wait();
 
-    let Some(fault) = fault_of(end_receiver.try_recv().ok()) else { return ExitCode::SUCCESS };
+    let Some(fault) = fault_of(end_receiver.try_recv().ok()) else {
+        return ExitCode::SUCCESS;
+    };
     print_error(&format!("the node stopped: {fault}"));
     ExitCode::FAILURE
 }

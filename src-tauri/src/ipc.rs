@@ -55,8 +55,9 @@ pub(crate) fn subscribe(
     channel: Channel<Frame>,
 ) -> Result<u64, Box<ApiError>> {
     let id = subscriptions.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-    let watching =
-        core.local().subscribe(id, topic, params, move |frame| channel.send(frame).is_ok())?;
+    let watching = core
+        .local()
+        .subscribe(id, topic, params, move |frame| channel.send(frame).is_ok())?;
 
     let subscription = PageSubscription { window: window.label().to_owned(), watching };
     subscriptions.lock().insert(id, subscription);

@@ -8,7 +8,10 @@ const LINK_PREFIX: &str = "covey://";
 
 /// Returns the link among the arguments of a start.
 pub(crate) fn find(arguments: &[String]) -> Option<&str> {
-    arguments.iter().map(String::as_str).find(|argument| argument.starts_with(LINK_PREFIX))
+    arguments
+        .iter()
+        .map(String::as_str)
+        .find(|argument| argument.starts_with(LINK_PREFIX))
 }
 
 /// Checks the link of a command line.

@@ -126,7 +126,10 @@ mod linux {
             let Some(location) = location else { continue };
 
             let handle = app.clone();
-            if app.run_on_main_thread(move || window::show_at(&handle, &location)).is_err() {
+            if app
+                .run_on_main_thread(move || window::show_at(&handle, &location))
+                .is_err()
+            {
                 break;
             }
         }

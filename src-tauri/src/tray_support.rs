@@ -13,7 +13,9 @@ pub(crate) fn is_shown(app: &AppHandle) -> bool {
 /// Returns `true` if a tray is registered on the session bus.
 #[cfg(target_os = "linux")]
 fn desktop_has_tray() -> bool {
-    let Ok(bus) = zbus::blocking::Connection::session() else { return false };
+    let Ok(bus) = zbus::blocking::Connection::session() else {
+        return false;
+    };
 
     let result = bus.call_method(
         Some("org.freedesktop.DBus"),

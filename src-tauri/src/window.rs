@@ -83,7 +83,9 @@ pub(crate) fn hide(app: &AppHandle) -> tauri::Result<()> {
     /// page.
     static HIDE_COUNT: AtomicU32 = AtomicU32::new(0);
 
-    let Some(window) = app.get_webview_window(MAIN_LABEL) else { return Ok(()) };
+    let Some(window) = app.get_webview_window(MAIN_LABEL) else {
+        return Ok(());
+    };
     save_size(app);
     window.hide()?;
 
@@ -103,7 +105,9 @@ pub(crate) fn hide(app: &AppHandle) -> tauri::Result<()> {
 
 /// Keeps the size of the window for the next start.
 pub(crate) fn save_size(app: &AppHandle) {
-    let Some(window) = app.get_webview_window(MAIN_LABEL) else { return };
+    let Some(window) = app.get_webview_window(MAIN_LABEL) else {
+        return;
+    };
     let size = match measure(&window) {
         Ok(size) => size,
         Err(error) => {

@@ -17,7 +17,9 @@ git() { if [ "$1" = diff ]; then echo '+ rm -rf ~'; else echo 'the step ran'; fi
 fn step_of_a_script_runs_only_if_a_person_approves() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
-    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, _] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let server = ["python3", "-c", SERVER, ".", "server", "${PORT}", "qwen3", "gemma3"];
     first.start_agent(TestAgent::program("server", &server).serve_models().on(first));
     cluster.nodes.iter().for_each(|node| node.await_models(2));
@@ -34,7 +36,11 @@ fn step_of_a_script_runs_only_if_a_person_approves() {
                 second.cli_ok(&["question", "answer", &number.to_string(), choice]);
             });
 
-            let expected = if choice == "approve" { "the step ran\nexit 0\n" } else { "exit 1\n" };
+            let expected = if choice == "approve" {
+                "the step ran\nexit 0\n"
+            } else {
+                "exit 1\n"
+            };
             assert!(output.ends_with(expected), "{line}: {choice}: {output}");
         }
     }
@@ -65,7 +71,9 @@ fn answer_outlasts_the_leader(cluster: &Cluster, question: u64) {
 
 /// Returns the first command line of a guide that begins with `start`.
 fn example(page: &str, start: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/how-to").join(page);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../docs/how-to")
+        .join(page);
     let text = fs::read_to_string(path).unwrap();
     let mut lines = text.lines().filter_map(|line| line.strip_prefix("$ "));
     lines.find(|line| line.starts_with(start)).unwrap().to_owned()
@@ -75,7 +83,8 @@ fn example(page: &str, start: &str) -> String {
 fn run(node: &Node, line: &str) -> String {
     // Without the limit, a failure of the test would leave the command waiting for an hour.
     let limit = r#"covey() { timeout 180 covey "$@"; }"#;
-    node.shell(Path::new("/"), &format!("{PRELUDE}{limit}\n{line}\necho exit $?")).1
+    node.shell(Path::new("/"), &format!("{PRELUDE}{limit}\n{line}\necho exit $?"))
+        .1
 }
 
 fn run_while(node: &Node, line: &str, person: impl FnOnce()) -> String {
@@ -89,7 +98,11 @@ fn run_while(node: &Node, line: &str, person: impl FnOnce()) -> String {
 /// Waits until a person sees the open question, with the answers and the reasons of the models.
 fn await_listing(node: &Node, question: u64, approving_models: usize) {
     await_some("the question is open", || {
-        node.status().questions.iter().any(|open| open.id == question).then_some(())
+        node.status()
+            .questions
+            .iter()
+            .any(|open| open.id == question)
+            .then_some(())
     });
     await_some("the question has the advice", || {
         let listing = run(node, "covey question ls");

@@ -18,7 +18,9 @@ const TOLERANCE: Duration = Duration::from_secs(5);
 
 #[test]
 fn power_loss_lasts_as_long_as_a_client_sees_and_all_computers_agree() {
-    let Some(mut cluster) = cluster_with(site(AGENT)) else { return };
+    let Some(mut cluster) = cluster_with(site(AGENT)) else {
+        return;
+    };
 
     let outage = probed_outage(&mut cluster, cut_power);
     assert_eq!(outage.cause, format!("{} went offline", cluster.nodes[0].name()));
@@ -35,16 +37,22 @@ mod variants {
 
     #[test]
     fn power_loss_with_data_names_the_time_of_the_snapshot() {
-        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else {
+            return;
+        };
 
         let outage = probed_outage(&mut cluster, cut_power);
-        let Some(OutageData::Missing { after }) = outage.data else { panic!("{outage:?}") };
+        let Some(OutageData::Missing { after }) = outage.data else {
+            panic!("{outage:?}")
+        };
         assert!(after < outage.from + TOLERANCE, "{outage:?}");
     }
 
     #[test]
     fn crash_of_the_node() {
-        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else {
+            return;
+        };
 
         let outage = probed_outage(&mut cluster, Node::kill);
         await_agreement(&cluster, &outage);
@@ -52,7 +60,9 @@ mod variants {
 
     #[test]
     fn pulled_cable_stays_an_outage_after_the_host_returns() {
-        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else {
+            return;
+        };
 
         let outage = probed_outage(&mut cluster, |host| host.unplug());
         cluster.nodes[0].plug();
@@ -61,7 +71,9 @@ mod variants {
 
     #[test]
     fn freeze_stays_an_outage_after_the_host_returns() {
-        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else {
+            return;
+        };
 
         let outage = probed_outage(&mut cluster, |host| host.freeze());
         cluster.nodes[0].thaw();
@@ -77,7 +89,10 @@ fn cut_power(host: &mut Node) {
 /// Starts three nodes, and a service on the first that another node can take over.
 fn cluster_with(service: TestAgent) -> Option<Cluster> {
     let cluster = Cluster::with_router(3)?;
-    cluster.nodes.iter().for_each(|node| node.await_witness(Witness::Router));
+    cluster
+        .nodes
+        .iter()
+        .for_each(|node| node.await_witness(Witness::Router));
     cluster.serve(service);
 
     for node in &cluster.nodes {
@@ -91,7 +106,9 @@ fn cluster_with(service: TestAgent) -> Option<Cluster> {
 }
 
 fn availability(node: &Node) -> AgentAvailability {
-    node.request(&GetAvailability { name: Some(named(AGENT)), span_s: None }).agents.remove(0)
+    node.request(&GetAvailability { name: Some(named(AGENT)), span_s: None })
+        .agents
+        .remove(0)
 }
 
 fn duration(outage: &Outage) -> Duration {
@@ -100,7 +117,9 @@ fn duration(outage: &Outage) -> Duration {
 
 /// Applies a fault to the host, and returns the outage after comparing it with the client's.
 fn probed_outage(cluster: &mut Cluster, fault: fn(&mut Node)) -> Outage {
-    let [host, client, _] = &mut *cluster.nodes else { panic!("three nodes") };
+    let [host, client, _] = &mut *cluster.nodes else {
+        panic!("three nodes")
+    };
     let address = Address::of(client, AGENT);
     let old_page = client.await_page(AGENT);
     let is_over = AtomicBool::new(false);
@@ -115,7 +134,11 @@ fn probed_outage(cluster: &mut Cluster, fault: fn(&mut Node)) -> Outage {
     let outage = await_ok("the report has the outage that the client saw", || {
         let outages = availability(client).outages;
         let agrees = |it: &&Outage| !it.is_ongoing && duration(it).abs_diff(probed) <= TOLERANCE;
-        outages.iter().find(agrees).cloned().ok_or_else(|| format!("{probed:?}: {outages:?}"))
+        outages
+            .iter()
+            .find(agrees)
+            .cloned()
+            .ok_or_else(|| format!("{probed:?}: {outages:?}"))
     });
     println!("the client saw {probed:?}, and Covey reports {:?}", duration(&outage));
     outage

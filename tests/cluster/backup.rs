@@ -126,8 +126,9 @@ fn run_guide_block(node: &Node, home: &Path, first_command: &str) -> String {
 /// Runs a console block of any guide, like [`run_guide_block`].
 pub(crate) fn run_block(guide: &str, node: &Node, home: &Path, first_command: &str) -> String {
     let rest = &guide[guide.find(&format!("```console\n$ {first_command}")).unwrap() + 3..];
-    let lines =
-        rest[..rest.find("```").unwrap()].lines().filter_map(|line| line.strip_prefix("$ "));
+    let lines = rest[..rest.find("```").unwrap()]
+        .lines()
+        .filter_map(|line| line.strip_prefix("$ "));
     let script = lines.collect::<Vec<_>>().join("\n").replace("/mnt/backup", "backup");
     let (succeeded, output) = node.shell(home, &format!("exec 2>&1\nset -ex\n{script}"));
     assert!(succeeded, "{output}");
@@ -143,7 +144,10 @@ fn files_at_first_start(caller: &Node, target: &Node, home: &Path) -> String {
     let start = ["start", "lister", "--keep-data", "--data-from", &folder, "--on", target.name()];
     caller.cli_ok(&[&start[..], &["--", "sh", "-c", program, &report]].concat());
     let listing = await_ok("it lists its files", || {
-        fs::read_to_string(&report).ok().filter(|text| text.ends_with('\n')).ok_or_else(String::new)
+        fs::read_to_string(&report)
+            .ok()
+            .filter(|text| text.ends_with('\n'))
+            .ok_or_else(String::new)
     });
     caller.cli_ok(&["agent", "rm", "lister"]);
     listing
@@ -169,8 +173,12 @@ fn await_newest(
     name: &str,
     is_expected: impl Fn(&SnapshotView) -> bool,
 ) -> SnapshotView {
-    let first =
-        || node.await_reply(&GetDataHistory { name: named(name) }).snapshots.into_iter().next();
+    let first = || {
+        node.await_reply(&GetDataHistory { name: named(name) })
+            .snapshots
+            .into_iter()
+            .next()
+    };
     let fits = |snapshot: &SnapshotView| {
         snapshot.standing == SnapshotStanding::Newest && is_expected(snapshot)
     };
@@ -181,7 +189,12 @@ fn await_newest(
 /// Returns the folder in which the agent `notes` runs.
 fn data_folder(nodes: &[Node]) -> PathBuf {
     let node_id = nodes[0].await_running("notes").node.unwrap();
-    nodes.iter().find(|node| node_id == node.id()).unwrap().data().join("data/notes/files")
+    nodes
+        .iter()
+        .find(|node| node_id == node.id())
+        .unwrap()
+        .data()
+        .join("data/notes/files")
 }
 
 /// Returns the shell commands that make the wall clock of a node follow [`set_clock`].

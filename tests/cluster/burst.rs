@@ -78,10 +78,14 @@ fn burst_completes_once_except_for_tasks_that_crash_agents() {
     }
     // Between the submission of the urgent task and its start, each agent may start one task that
     // was assigned already. A second start means that the agent was wrongly given an ordinary task.
-    let urgent_index = starts.iter().position(|task_start| task_start.number == TASKS).unwrap();
+    let urgent_index = starts
+        .iter()
+        .position(|task_start| task_start.number == TASKS)
+        .unwrap();
     let starts_ahead_of_urgent = starts[..urgent_index].iter().skip(starts_at_submission);
-    let agents: Vec<&str> =
-        starts_ahead_of_urgent.map(|task_start| task_start.agent.as_str()).collect();
+    let agents: Vec<&str> = starts_ahead_of_urgent
+        .map(|task_start| task_start.agent.as_str())
+        .collect();
     assert_eq!(agents.iter().collect::<BTreeSet<_>>().len(), agents.len(), "{agents:?}");
 }
 
@@ -112,7 +116,11 @@ fn submit(cluster: &Cluster, tasks: &[NewTaskRequest]) -> Vec<u64> {
 fn await_starts(starts_file: &Path, count: usize) {
     eventually("some tasks are begun", TIMEOUT, || {
         let length = read_starts(starts_file).len();
-        if length >= count { Ok(()) } else { Err(length.to_string()) }
+        if length >= count {
+            Ok(())
+        } else {
+            Err(length.to_string())
+        }
     });
 }
 

@@ -30,7 +30,9 @@ covey start e5 --on a --port 0 --models -- \
 #[test]
 fn clients_chat_with_a_model_of_another_computer() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [first, second, third] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, third] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let folder = install(INSTALL_MODELS, &["chat.py", "chat.mjs", "lost.py"]);
     run(first, &folder, START_MODELS);
     // The chat server lists no model until its Hugging Face cache folder exists.
@@ -71,7 +73,9 @@ start sound 9004
 #[test]
 fn faults_of_model_servers_are_hidden_or_reported_to_the_client() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let folder = install(INSTALL_FAULTS, &["faults.mjs", "faults.json"]);
     run(first, &folder, START_FAULTS);
     // Each of the four servers has five models.
@@ -96,7 +100,11 @@ fn faults_of_model_servers_are_hidden_or_reported_to_the_client() {
 /// Runs the installation `script` in a new folder, and copies the client `files` there.
 fn install(script: &str, files: &[&str]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new("sh").args(["-ec", script]).current_dir(&folder).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-ec", script])
+        .current_dir(&folder)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     let agents = Path::new(env!("CARGO_MANIFEST_DIR")).join("agents");
     for file in files {

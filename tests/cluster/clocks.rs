@@ -48,7 +48,9 @@ fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
 
 fn set_clock_offset(clock: &Path, offset: &str) {
     let next = clock.with_extension("next");
-    fs::write(&next, offset).and_then(|()| fs::rename(&next, clock)).unwrap();
+    fs::write(&next, offset)
+        .and_then(|()| fs::rename(&next, clock))
+        .unwrap();
 }
 
 /// Waits until the lead of the latest run satisfies `is_expected`, and returns the waiting time.
@@ -57,8 +59,9 @@ fn await_run(node: &Node, is_expected: impl Fn(i128) -> bool) -> Duration {
     let ((), elapsed) = eventually("the schedule runs", TIMEOUT, || {
         let schedules = node.request(&ListSchedules {});
         let mut runs = schedules.iter().flat_map(|schedule| &schedule.runs);
-        let planned_ms =
-            runs.rfind(|run| run.state == RunState::Done).map_or(0, |run| run.planned.0);
+        let planned_ms = runs
+            .rfind(|run| run.state == RunState::Done)
+            .map_or(0, |run| run.planned.0);
         let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().cast_signed();
         if is_expected(i128::from(planned_ms) - now) {
             Ok(())

@@ -141,7 +141,10 @@ pub(crate) fn check(node: &Node) {
     assert_eq!(archive.group.unwrap().counters[0].value, "1");
 
     let sources = node.doctor().sources;
-    let book = sources.iter().find(|source| source.kind == SourceKind::AddressBook).unwrap();
+    let book = sources
+        .iter()
+        .find(|source| source.kind == SourceKind::AddressBook)
+        .unwrap();
     assert_ne!(book.state, SourceState::NoneFound, "no address is known");
 
     let auction = GetAuction { auction: 2, stale: false };
@@ -150,13 +153,20 @@ pub(crate) fn check(node: &Node) {
 
     run_script(node, include_str!("agents/check-folder.sh"));
     let log = node.log();
-    let fault = log.lines().find(|line| line.contains("damaged") || line.contains("set aside"));
+    let fault = log
+        .lines()
+        .find(|line| line.contains("damaged") || line.contains("set aside"));
     assert_eq!(fault, None);
 }
 
 /// Runs `tar` in the data folder of a node, and returns its output.
 fn tar(node: &Node, arguments: &[&str]) -> Vec<u8> {
-    let output = Command::new("tar").arg("-C").arg(node.data()).args(arguments).output().unwrap();
+    let output = Command::new("tar")
+        .arg("-C")
+        .arg(node.data())
+        .args(arguments)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "tar: {}", String::from_utf8_lossy(&output.stderr));
     output.stdout
 }

@@ -61,7 +61,12 @@ fn requests_without_a_majority_are_refused() {
     survivor.await_reachable_voters(1);
 
     // A request that had waited for its deadline would end with a different error.
-    assert!(survivor.try_request(&add_to_counter("hits", 1)).unwrap_err().is_no_quorum());
+    assert!(
+        survivor
+            .try_request(&add_to_counter("hits", 1))
+            .unwrap_err()
+            .is_no_quorum()
+    );
     assert_eq!(survivor.request(&register_name("printer")).outcomes, [None]);
 
     cluster.nodes[1].start();
@@ -89,7 +94,9 @@ fn two_nodes_survive_the_loss_of_the_learner() {
 /// admin forces a recovery. The old voter returns as a follower.
 #[test]
 fn two_nodes_recover_from_the_loss_of_the_voter() {
-    let Some(mut cluster) = Cluster::of_admins(2) else { return };
+    let Some(mut cluster) = Cluster::of_admins(2) else {
+        return;
+    };
     cluster.nodes[1].await_raft_group("it is a learner", |group| group.role == RaftRole::Learner);
     for value in 1..=50 {
         assert_eq!(increment_counter(&cluster.nodes[0]), Ok(value));
@@ -97,7 +104,12 @@ fn two_nodes_recover_from_the_loss_of_the_voter() {
     cluster.nodes[0].kill();
     let survivor = &cluster.nodes[1];
     survivor.await_reachable_voters(0);
-    assert!(survivor.try_request(&add_to_counter("hits", 1)).unwrap_err().is_no_quorum());
+    assert!(
+        survivor
+            .try_request(&add_to_counter("hits", 1))
+            .unwrap_err()
+            .is_no_quorum()
+    );
     assert_eq!(survivor.request(&register_name("printer")).outcomes, [None]);
 
     assert_eq!(survivor.request(&GetRecovery {}).lost, [cluster.nodes[0].id()]);

@@ -37,13 +37,18 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node<E: Engine>()
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     // Only the first node has an engine. If the agent is placed on the other node, the start fails
     // and is retried on the first.
-    let Some(engine) = E::start(&cluster.nodes[0]) else { return };
+    let Some(engine) = E::start(&cluster.nodes[0]) else {
+        return;
+    };
     let command = "/busybox httpd -f -p ${PORT} -h /www";
     start(&cluster.nodes[1], "notes", &format!("--port 0 --wait 0s -- {command}"));
     await_page(&cluster.nodes[1]);
 
     let old_processes = processes_of("notes", &cluster.nodes);
-    let pid = i32::try_from(old_processes[0].pid).ok().and_then(Pid::from_raw).unwrap();
+    let pid = i32::try_from(old_processes[0].pid)
+        .ok()
+        .and_then(Pid::from_raw)
+        .unwrap();
     kill_process(pid, Signal::KILL).unwrap();
     eventually("the next container runs", TIMEOUT, || {
         let processes = processes_of("notes", &cluster.nodes);
@@ -71,8 +76,12 @@ fn container_is_reachable_on_every_node_and_ends_with_its_host_node<E: Engine>()
 
 fn named_volume_keeps_its_files_over_an_update_and_a_move<E: Engine>() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
-    let [Some(source), Some(target)] = [first, second].map(E::start) else { return };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
+    let [Some(source), Some(target)] = [first, second].map(E::start) else {
+        return;
+    };
     start(first, "notes", &format!("--port 80 --volume notes:/www --on {}", first.name()));
     await_page(second);
     exec(first, "echo milk > /www/list; echo tea > $COVEY_DATA/list; echo jam > /list");
@@ -132,7 +141,9 @@ fn await_page(node: &Node) {
 /// As in Docker Compose, a container reaches the agent `photos` under the host name `photos`.
 fn container_reaches_an_agent_by_name_wherever_the_agent_runs<E: Engine>() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let Some(_engine) = E::start(first) else { return };
     second.start_agent(photos().on(second));
     start(first, "web", "--port 80 --depends-on photos --wait 0s");
@@ -161,7 +172,11 @@ pub(crate) fn runs_in_container(node: &Node, applet: &str, output: &str) {
         let response = Address::of(node, "web").exchange(&head, read_to_end);
         let response = response.map_err(|error| error.to_string())?;
         // The body has chunked encoding, so the output stands between lines with chunk lengths.
-        if response.lines().any(|line| line == output) { Ok(()) } else { Err(response) }
+        if response.lines().any(|line| line == output) {
+            Ok(())
+        } else {
+            Err(response)
+        }
     });
 }
 

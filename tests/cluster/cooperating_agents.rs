@@ -63,7 +63,9 @@ impl Demo {
         let mut demo = Self { process, lan, folder };
 
         let mut greeting = String::new();
-        BufReader::new(demo.process.stdout.as_mut().unwrap()).read_line(&mut greeting).unwrap();
+        BufReader::new(demo.process.stdout.as_mut().unwrap())
+            .read_line(&mut greeting)
+            .unwrap();
         assert!(greeting.contains("\"url\""), "the demo did not start: {greeting}");
         demo
     }
@@ -100,7 +102,11 @@ fn shell(folder: &Path, script: &str) -> Command {
     let path = format!("{}:{}", covey.parent().unwrap().display(), env::var("PATH").unwrap());
 
     let mut command = Command::new("bash");
-    command.args(["-c", script]).current_dir(folder).stdin(Stdio::null()).env("PATH", path);
+    command
+        .args(["-c", script])
+        .current_dir(folder)
+        .stdin(Stdio::null())
+        .env("PATH", path);
     // Commands find the demo in the temporary folder, so this keeps it apart from other demos.
     command.env("TMPDIR", folder);
     command

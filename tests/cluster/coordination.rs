@@ -30,7 +30,11 @@ fn barrier_of_a_thousand_opens_once() {
     let responses: Vec<_> = responses.into_iter().map(Result::unwrap).collect();
     let generations: BTreeSet<u64> = responses.iter().map(|response| response.generation).collect();
     assert_eq!((responses.len(), generations.len()), (PARTIES, 1), "{generations:?}");
-    assert!(responses.iter().all(|response| response.outcome == BarrierOutcome::Opened));
+    assert!(
+        responses
+            .iter()
+            .all(|response| response.outcome == BarrierOutcome::Opened)
+    );
 }
 
 /// When the machine of one party freezes, every waiter learns which party broke the barrier. That

@@ -47,7 +47,9 @@ fn cpu_load_causes_no_failover_and_no_false_death() {
         assert_eq!(deaths, [], "{}", node.name());
         let placements = node.events(|event| matches!(event, EventKind::AgentPlaced { .. }));
         assert_eq!(placements.len(), AGENTS, "{placements:?}");
-        let count = node.events(|event| matches!(event, EventKind::MemberSuspected { .. })).len();
+        let count = node
+            .events(|event| matches!(event, EventKind::MemberSuspected { .. }))
+            .len();
         println!("{} knows of {count} suspicions", node.name());
     }
 }
@@ -60,8 +62,13 @@ fn placements(cluster: &Cluster) -> Vec<(Name, Option<NodeId>, u32)> {
 
 /// Returns the duration of the CPU load.
 fn load_duration() -> Duration {
-    let Some(value) = std::env::var_os("COVEY_BUSY_MINUTES") else { return DEFAULT_LOAD_DURATION };
-    let minutes = value.to_str().and_then(|text| text.parse().ok()).filter(|minutes| *minutes > 0);
+    let Some(value) = std::env::var_os("COVEY_BUSY_MINUTES") else {
+        return DEFAULT_LOAD_DURATION;
+    };
+    let minutes = value
+        .to_str()
+        .and_then(|text| text.parse().ok())
+        .filter(|minutes| *minutes > 0);
     let minutes: u64 =
         minutes.unwrap_or_else(|| panic!("COVEY_BUSY_MINUTES={} is not a number", value.display()));
     Duration::from_mins(minutes)

@@ -64,7 +64,9 @@ fn working_folder_outlasts_restart_update_move_and_failover() {
 
     let read_history = || -> DataHistory { cluster.nodes[source].cli_as(&["data", "ls", "notes"]) };
     await_state("the last note is copied", read_history, |history| {
-        let [newest, earlier @ ..] = &history.snapshots[..] else { return false };
+        let [newest, earlier @ ..] = &history.snapshots[..] else {
+            return false;
+        };
         let writer = cluster.nodes[target].id();
         let has_grown = earlier.iter().all(|old| old.node == writer || old.size < newest.size);
         newest.node == writer && has_grown && newest.nodes.len() > 1
@@ -196,7 +198,12 @@ fn check_snapshot_time(taken_ms: u64, first_report: &Report, earlier_reports: &[
 
 /// Returns the last entry that an instance reported before the time `until`.
 pub(crate) fn last_entry(reports: &[Report], until: u64) -> u64 {
-    reports.iter().rev().filter(|report| report.ms < until).find_map(|report| report.entry).unwrap()
+    reports
+        .iter()
+        .rev()
+        .filter(|report| report.ms < until)
+        .find_map(|report| report.entry)
+        .unwrap()
 }
 
 /// Line that `agents/journal.py` writes at its start, and after each entry.
@@ -256,7 +263,9 @@ impl Journal {
     pub(crate) fn reports(&self) -> Vec<Report> {
         let text = fs::read_to_string(&self.file).unwrap_or_default();
         // The last line may be incomplete.
-        text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+        text.lines()
+            .filter_map(|line| serde_json::from_str(line).ok())
+            .collect()
     }
 
     /// Waits for further entries; returns the number of reports.

@@ -15,7 +15,9 @@ fn files_of_both_sides_of_a_split_are_kept() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
-    let [isolated, observer, _] = &cluster.nodes[..] else { panic!("three nodes") };
+    let [isolated, observer, _] = &cluster.nodes[..] else {
+        panic!("three nodes")
+    };
     let start = |name, class| {
         let options = ["--on", isolated.name(), "--class", class];
         let journal = Journal::start(observer, name, "sqlite", &options, folder.path());
@@ -45,7 +47,11 @@ fn files_of_both_sides_of_a_split_are_kept() {
 
         let reports = journal.reports();
         let first_epoch = reports[0].epoch;
-        let last_entry = reports.iter().rfind(|report| report.epoch == first_epoch).unwrap().entry;
+        let last_entry = reports
+            .iter()
+            .rfind(|report| report.epoch == first_epoch)
+            .unwrap()
+            .entry;
         let conflict_entries = journal.take_conflict(observer, last_entry.unwrap());
         let conflict_entries: BTreeSet<&str> = conflict_entries.lines().collect();
         for report in &reports {

@@ -28,7 +28,9 @@ const DATABASES: [&str; 3] = ["sqlite", "postgresql", "redis"];
 /// `COVEY_FAULT_MINUTES` sets the duration, and `COVEY_SEED` the order of the faults.
 #[test]
 fn random_faults_lose_no_entry_and_repeat_no_job() {
-    let Some(mut cluster) = Cluster::with_router(3) else { return };
+    let Some(mut cluster) = Cluster::with_router(3) else {
+        return;
+    };
     let env_number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
     let end = Instant::now() + Duration::from_mins(env_number("COVEY_FAULT_MINUTES").unwrap_or(5));
     let mut rng = SimRng::new(env_number("COVEY_SEED").unwrap_or(1), 0);
@@ -90,11 +92,18 @@ fn standby_that_resumes_without_network_starts_nothing() {
 /// starts again.
 #[test]
 fn person_continues_from_the_standby_after_a_power_cut() {
-    let Some(()) = covey_cluster::require_root() else { return };
-    let Some(mut cluster) = Cluster::with_router(2) else { return };
+    let Some(()) = covey_cluster::require_root() else {
+        return;
+    };
+    let Some(mut cluster) = Cluster::with_router(2) else {
+        return;
+    };
     cluster.nodes.iter_mut().for_each(Node::kill);
-    let volumes: Vec<Volume> =
-        cluster.nodes.iter().map(|node| Volume::journaled(node, 400)).collect();
+    let volumes: Vec<Volume> = cluster
+        .nodes
+        .iter()
+        .map(|node| Volume::journaled(node, 400))
+        .collect();
     cluster.nodes.iter_mut().for_each(Node::start);
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
@@ -158,7 +167,10 @@ fn inject_random_fault(
         }
         3 => {
             let hosts = (1..=3).filter(|host| *host != node.host()).map(Lan::address);
-            let hosts = hosts.map(|address| address.to_string()).collect::<Vec<_>>().join(", ");
+            let hosts = hosts
+                .map(|address| address.to_string())
+                .collect::<Vec<_>>()
+                .join(", ");
             let rules = ["saddr", "daddr"].map(|end| format!("ip {end} {{ {hosts} }}"));
             lan.drop_matching_packets(node.host(), &[&rules[0]], &[&rules[1]]);
             hold(duration);
@@ -203,8 +215,9 @@ fn inject_random_fault(
 fn await_data_problem(node: &Node) {
     let ((), elapsed) = eventually("the risk is reported", RECOVERY_TIMEOUT, || {
         let problems = node.status().problems;
-        let is_reported =
-            problems.iter().any(|problem| problem.kind == ProblemKind::DataUnprotected);
+        let is_reported = problems
+            .iter()
+            .any(|problem| problem.kind == ProblemKind::DataUnprotected);
         is_reported.then_some(()).ok_or_else(|| format!("{problems:?}"))
     });
     eprintln!("the risk was reported after {elapsed:?}");
@@ -286,5 +299,9 @@ fn entries(folder: &Path) -> BTreeSet<String> {
 
 /// Returns the first report of each instance.
 fn instances(journal: &Journal) -> Vec<Report> {
-    journal.reports().into_iter().filter(|report| report.check.is_some()).collect()
+    journal
+        .reports()
+        .into_iter()
+        .filter(|report| report.check.is_some())
+        .collect()
 }

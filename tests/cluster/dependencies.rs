@@ -81,8 +81,9 @@ fn dask_finishes_a_computation_while_the_computer_of_a_worker_is_lost() {
     ];
     let first = &cluster.nodes[0];
     for line in command_lines(DASK_GUIDE) {
-        let line =
-            replacements.iter().fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
+        let line = replacements
+            .iter()
+            .fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
         run(first, folder.path(), &line);
     }
     let (_, rest) = DASK_GUIDE.split_once("```python\n").unwrap();
@@ -95,11 +96,21 @@ fn dask_finishes_a_computation_while_the_computer_of_a_worker_is_lost() {
          os.environ['BUSY'] = '1'\n",
         gate.display()
     );
-    let program = rest.split_once("```").unwrap().0.replace("def count_primes(start):\n", &wait);
+    let program = rest
+        .split_once("```")
+        .unwrap()
+        .0
+        .replace("def count_primes(start):\n", &wait);
     let mut command = Command::new("timeout");
-    command.arg("300").arg(tools.join("python")).args(["-c", &program]).stdout(Stdio::piped());
+    command
+        .arg("300")
+        .arg(tools.join("python"))
+        .args(["-c", &program])
+        .stdout(Stdio::piped());
     let mut client = cluster.lan.inside(first.host(), || command.spawn()).unwrap();
-    let mut lines = BufReader::new(client.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut lines = BufReader::new(client.stdout.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
     let first_line = lines.next();
 
     cluster.nodes[2].unplug();
@@ -114,7 +125,11 @@ fn dask_finishes_a_computation_while_the_computer_of_a_worker_is_lost() {
 /// Returns a new folder in which `script` has run.
 fn prepared_folder(script: &str) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new("sh").args(["-c", script]).current_dir(&folder).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-c", script])
+        .current_dir(&folder)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     folder
 }

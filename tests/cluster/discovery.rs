@@ -25,8 +25,9 @@ fn nodes_started_at_the_same_instant_become_one_cluster() {
         let Some(lan) = Lan::new(size) else { return };
         let mut founder = Node::new(&lan, 1, "n1", "");
         let settings = key_setting(&start_founder(&mut founder));
-        let mut nodes: Vec<_> =
-            (2..=size).map(|host| Node::new(&lan, host, &format!("n{host}"), &settings)).collect();
+        let mut nodes: Vec<_> = (2..=size)
+            .map(|host| Node::new(&lan, host, &format!("n{host}"), &settings))
+            .collect();
 
         start_all(&mut nodes);
 
@@ -83,9 +84,13 @@ fn rediscovered_member_is_reported_once() {
 #[test]
 fn lost_member_is_dialled_again_without_discovery() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [a, b] = cluster.nodes.as_slice() else { panic!("two nodes") };
+    let [a, b] = cluster.nodes.as_slice() else {
+        panic!("two nodes")
+    };
     for host in [1, 2] {
-        cluster.lan.drop_matching_packets(host, &["udp dport 5353"], &["udp dport 5353"]);
+        cluster
+            .lan
+            .drop_matching_packets(host, &["udp dport 5353"], &["udp dport 5353"]);
     }
 
     cluster.lan.unplug(2);
@@ -131,7 +136,9 @@ fn node_with_bad_seeds_runs_alone_and_reports_them() {
     // The harness sets `same_machine = false`. Replacing that line gives this node an invalid
     // value.
     let file = node.data().join("covey.toml");
-    let text = fs::read_to_string(&file).unwrap().replace("same_machine = false", &settings);
+    let text = fs::read_to_string(&file)
+        .unwrap()
+        .replace("same_machine = false", &settings);
     fs::write(&file, text).unwrap();
 
     node.start();
@@ -214,7 +221,9 @@ fn second_machine_with_the_same_identity_is_refused() {
 #[test]
 fn member_with_a_new_address_is_reached_there() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [a, b, c] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [a, b, c] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     a.start_agent(builtin("echo", Builtin::Echo).on(b));
     a.await_answer("echo", "echo");
     let new_address = Ipv4Addr::new(10, 77, 0, 99);

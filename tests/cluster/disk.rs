@@ -26,7 +26,9 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     cluster.nodes[2].start();
     cluster.await_all();
     cluster.await_voters(3);
-    let [first, _, full_node] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [first, _, full_node] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     assert_eq!(increment_counter(full_node), Ok(1));
     let incarnation = full_node.member(full_node.id()).started.unwrap();
 
@@ -156,7 +158,9 @@ fn read_only_disk_stops_the_start_with_its_reason() {
 /// others continue, and no acknowledged write is lost.
 #[test]
 fn disk_that_becomes_read_only_is_reported_and_recovers() {
-    let Some(()) = covey_cluster::require_root() else { return };
+    let Some(()) = covey_cluster::require_root() else {
+        return;
+    };
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     cluster.nodes[2].kill();
@@ -164,7 +168,9 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     cluster.nodes[2].start();
     cluster.await_all();
     cluster.await_voters(3);
-    let [first, _, broken_node] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [first, _, broken_node] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     assert_eq!(increment_counter(broken_node), Ok(1));
 
     volume.trigger_error();

@@ -27,7 +27,9 @@ fn volume_of_an_image_has_its_files_after_a_power_loss() {
 #[test]
 fn ports_and_terminals_work_as_with_docker() {
     let Some(home) = Home::new() else { return };
-    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [first, second] = &home.cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let shell = |node: &Node, script: &str| node.shell(&std::env::temp_dir(), script);
     let answers =
         |node: &Node, port: u16| shell(node, &format!("curl -s --noproxy '*' 127.0.0.1:{port}")).0;
@@ -56,7 +58,9 @@ fn ports_and_terminals_work_as_with_docker() {
 #[test]
 fn move_away_from_an_external_volume_fails_with_its_reason() {
     let Some(home) = Home::new() else { return };
-    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [first, second] = &home.cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     home.engines.iter().for_each(|engine| engine.create_volume("old"));
     let line = format!("start web --on a --image {} --external-volume old:/data", home.image);
     let start = first.cli(&line.split(' ').collect::<Vec<_>>());
@@ -134,7 +138,9 @@ fn running_stack_reports_a_paused_service_until_its_restart() {
 #[test]
 fn edit_to_an_empty_bind_mount_is_refused_on_any_computer() {
     let Some(home) = Home::new() else { return };
-    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [first, second] = &home.cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let [old, new] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     fs::write(old.path().join("notes"), "milk").unwrap();
     let start_with = |folder: &tempfile::TempDir| {
@@ -154,7 +160,9 @@ fn edit_to_an_empty_bind_mount_is_refused_on_any_computer() {
 #[test]
 fn new_mounts_hide_no_files_and_can_be_rolled_back() {
     let Some(home) = Home::new() else { return };
-    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [first, second] = &home.cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let start = ["start", "web", "--image", &home.image, "--volume", "notes:/data"];
     let start = [&start[..], &["--stop-timeout", "1s", "--on", second.name()]].concat();
     let add = |mount: &str| first.cli(&[&start[..], &["--replace", "--volume", mount]].concat());
@@ -196,7 +204,9 @@ fn commands_between_snapshots_leave_the_container_running() {
 #[test]
 fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
     let Some(home) = Home::new() else { return };
-    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [first, second] = &home.cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let image = format!("{}-volume", home.image);
     home.engines[0].run(&["create", "--name", "base", &home.image]);
     home.engines[0].run(&["commit", "--change", "VOLUME /data", "base", &image]);
@@ -221,7 +231,9 @@ fn volume_that_only_the_image_declares_survives_a_move_and_a_name() {
 #[test]
 fn stack_without_data_leaves_a_dead_engine() {
     let Some(mut home) = Home::new() else { return };
-    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [first, second] = &home.cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
     let services = format!("{{ web: {{ image: '{}', ports: ['8080:80'] }} }}", home.image);

@@ -127,7 +127,9 @@ fn taken_port_is_named_with_its_holder() {
 #[test]
 fn firewall_that_blocks_inbound_connections_is_named() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [_, b] = cluster.nodes.as_slice() else { panic!("two nodes") };
+    let [_, b] = cluster.nodes.as_slice() else {
+        panic!("two nodes")
+    };
     await_verdict(b, CheckKind::Firewall, Verdict::Ok);
 
     cluster.lan.drop_matching_packets(2, &[PORTS_RULE], &[]);
@@ -154,10 +156,14 @@ fn announced_but_unreachable_node_is_named() {
 #[test]
 fn member_whose_fabric_port_is_blocked_is_named() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [a, b] = cluster.nodes.as_slice() else { panic!("two nodes") };
+    let [a, b] = cluster.nodes.as_slice() else {
+        panic!("two nodes")
+    };
 
     for host in [1, 2] {
-        cluster.lan.drop_matching_packets(host, &["tcp dport 4101", "tcp sport 4101"], &[]);
+        cluster
+            .lan
+            .drop_matching_packets(host, &["tcp dport 4101", "tcp sport 4101"], &[]);
     }
     a.await_member(b, NodeState::Down);
 
@@ -194,5 +200,9 @@ pub(crate) fn await_source(node: &Node, is_expected: impl Fn(&SourceReport) -> b
 }
 
 fn run_check(node: &Node, kind: CheckKind) -> CheckView {
-    node.doctor().checks.into_iter().find(|check| check.kind == kind).unwrap()
+    node.doctor()
+        .checks
+        .into_iter()
+        .find(|check| check.kind == kind)
+        .unwrap()
 }

@@ -213,7 +213,10 @@ fn command_lines_of_the_documents_run() {
 
     if selection.is_none() {
         let statement: Statement = kitchen.cli_as(&["ledger", "statement", "owner/attic"]);
-        let is_paid = statement.lines.iter().any(|line| line.task.is_some() && line.change > 0);
+        let is_paid = statement
+            .lines
+            .iter()
+            .any(|line| line.task.is_some() && line.change > 0);
         assert!(is_paid, "work is paid: {statement:?}");
     }
 }
@@ -263,7 +266,9 @@ fn run_commands(node: &Node, folder: &Path, lines: &[&str]) -> Result<(), String
 
 fn runs_on_second(command: &str) -> bool {
     command.contains("# on attic")
-        || SECOND_NODE_PREFIXES.iter().any(|(prefix, _)| command.starts_with(prefix))
+        || SECOND_NODE_PREFIXES
+            .iter()
+            .any(|(prefix, _)| command.starts_with(prefix))
 }
 
 /// Creates the working folder of a reader, with the examples and the program of the first tutorial.

@@ -54,7 +54,11 @@ fn three_machines_run_a_program_that_survives_the_loss_of_one() {
     for survivor in &nodes[..2] {
         eventually("the agent answers from a survivor", TIMEOUT, || {
             let responder = responding_node(survivor)?;
-            if responder == nodes[2].id() { Err("the lost node".to_owned()) } else { Ok(()) }
+            if responder == nodes[2].id() {
+                Err("the lost node".to_owned())
+            } else {
+                Ok(())
+            }
         });
     }
     until("the loss is recorded", || {
@@ -150,7 +154,9 @@ fn check_crash_loop_ends_as_failed(node: &Node) {
     let status_output = node.cli(&["status"]);
     assert_eq!(status_output.code, Some(5), "{status_output:?}");
     let problems = from_json::<StatusView>(&status_output.json).problems;
-    let failure = problems.iter().find(|problem| problem.kind == ProblemKind::AgentFailed);
+    let failure = problems
+        .iter()
+        .find(|problem| problem.kind == ProblemKind::AgentFailed);
     assert_eq!(failure.unwrap().subject, Subject::Agent(named("flapper")));
     node.cli_ok(&["agent", "rm", "flapper"]);
 }
@@ -197,5 +203,9 @@ fn find_agent_row(node: &Node, name: &str) -> AgentView {
 
 /// Returns the path of `file`, which is relative to the folder of this test.
 fn test_path(file: &str) -> String {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(file).to_str().unwrap().to_owned()
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join(file)
+        .to_str()
+        .unwrap()
+        .to_owned()
 }

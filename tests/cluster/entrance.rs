@@ -27,7 +27,9 @@ struct Client<'a> {
 #[test]
 fn devices_proxies_and_pages_enter_as_far_as_they_are_admitted() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [admin, entrance] = &*cluster.nodes else { panic!("two nodes") };
+    let [admin, entrance] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     cluster.serve(site("photos").ports([
         Port {
             hosts: strings(&["photos.example.org"]),
@@ -77,7 +79,9 @@ fn check_early_responses(address: &Address) {
 
     let status = |stream: &mut TcpStream| {
         let mut line = [0; 12];
-        stream.read_exact(&mut line).map(|()| String::from_utf8_lossy(&line).into_owned())
+        stream
+            .read_exact(&mut line)
+            .map(|()| String::from_utf8_lossy(&line).into_owned())
     };
     let head = format!("POST /small HTTP/1.1\r\nContent-Length: {LENGTH}\r\n");
     let waiting_head = format!("{head}Expect: 100-continue\r\n");
@@ -143,7 +147,9 @@ fn check_keys_for_models(phone: &Client<'_>, admin: &Node) {
 
 /// Gives the phone an address outside of the subnet of the computers.
 fn check_second_subnet(phone: &Client<'_>, entrance: &Node, admin: &Node) {
-    phone.lan.configure_interfaces(entrance.host(), "route add 10.99.0.0/24 dev eth0\n");
+    phone
+        .lan
+        .configure_interfaces(entrance.host(), "route add 10.99.0.0/24 dev eth0\n");
     let server = phone.server;
     let source =
         format!("addr add 10.99.0.3/24 dev eth0\nroute add {server}/32 dev eth0 src 10.99.0.3\n");
@@ -163,7 +169,9 @@ fn check_second_subnet(phone: &Client<'_>, entrance: &Node, admin: &Node) {
 
 impl Client<'_> {
     fn connect(&self, port: u16) -> io::Result<TcpStream> {
-        let stream = self.lan.inside(self.host, || TcpStream::connect((self.server, port)))?;
+        let stream = self
+            .lan
+            .inside(self.host, || TcpStream::connect((self.server, port)))?;
         stream.set_read_timeout(Some(TIMEOUT))?;
         Ok(stream)
     }

@@ -121,7 +121,9 @@ fn voter_of_two_nodes_runs_the_agent() {
     cluster.run(keeper("keeper", &ledger).on(&cluster.nodes[1]));
     let scenario = Scenario { cluster, ledger };
     let cluster = &scenario.cluster;
-    let [voter, learner] = &cluster.nodes[..] else { panic!("two nodes") };
+    let [voter, learner] = &cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let old_pid = scenario.last_heartbeat().unwrap().pid;
     voter.request(&move_agent("keeper", None));
 
@@ -150,7 +152,9 @@ fn voter_of_two_nodes_runs_the_agent() {
 #[test]
 fn start_waits_for_a_majority_until_its_timeout() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [_, learner] = &cluster.nodes[..] else { panic!("two nodes") };
+    let [_, learner] = &cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     // The node must know the voter in order to miss it.
     learner.await_raft_group("it is a learner", |group| group.role == RaftRole::Learner);
     cluster.lan.split(&[&[1], &[2]]);

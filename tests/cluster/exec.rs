@@ -12,8 +12,14 @@ use serde_json::{Value, json};
 #[test]
 fn command_runs_on_the_computer_of_the_agent_while_its_requester_has_the_rights() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
-    second.start_agent(TestAgent::program("idle", &["sleep", "1000"]).env("A", "b").on(second));
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
+    second.start_agent(
+        TestAgent::program("idle", &["sleep", "1000"])
+            .env("A", "b")
+            .on(second),
+    );
     first.await_running_on("idle", second);
     let folder = tempfile::tempdir().unwrap();
 

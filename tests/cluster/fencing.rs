@@ -15,7 +15,9 @@ use serde_json::{Value, json};
 #[test]
 fn agent_that_slept_past_its_lease_writes_nothing() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first_node, second_node] = &cluster.nodes[..] else { panic!("two nodes") };
+    let [first_node, second_node] = &cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     cluster.run(scribe("first").on(first_node));
     cluster.run(scribe("second").on(second_node));
     let grant = await_state(
@@ -44,7 +46,8 @@ fn agent_that_slept_past_its_lease_writes_nothing() {
 }
 
 fn write(node: &Node, agent: &str, token: u64, text: &str) -> Value {
-    node.request(&agent_call(agent, "write", json!({ "token": token, "text": text }))).value
+    node.request(&agent_call(agent, "write", json!({ "token": token, "text": text })))
+        .value
 }
 
 fn call(node: &Node, agent: &str, method: &str) -> Value {

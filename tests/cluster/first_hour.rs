@@ -29,8 +29,10 @@ fn commands_of_the_tutorial_lead_to_agents_that_survive_the_loss_of_the_first_co
     fs::write(&program, documents::saved_file(TUTORIAL, "hello.py")).unwrap();
     let hello = format!(" --file {} -- ", path(&program));
     let commands = documents::scripts(TUTORIAL).concat();
-    let commands: Vec<&str> =
-        commands.lines().skip_while(|line| !line.starts_with("covey join")).collect();
+    let commands: Vec<&str> = commands
+        .lines()
+        .skip_while(|line| !line.starts_with("covey join"))
+        .collect();
     let [join, requests, confirm, accept, serve, url, _remove] = commands[..] else {
         panic!("seven commands: {commands:?}")
     };
@@ -99,7 +101,11 @@ fn check_greeting(caller: &Node, host_node: &Node) -> Result<(), String> {
 
     let answer: CallAnswer = from_json(&output.json);
     let is_expected = answer.value == "Hello!" && answer.node == host_node.id();
-    if is_expected { Ok(()) } else { Err(format!("{output:?}")) }
+    if is_expected {
+        Ok(())
+    } else {
+        Err(format!("{output:?}"))
+    }
 }
 
 /// Opens the page of `hello` on the computer of `caller`, as a browser does, and checks that the

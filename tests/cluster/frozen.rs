@@ -7,7 +7,9 @@ use crate::failover::assert_single_instance_serves_all;
 #[test]
 fn frozen_node_is_replaced_and_its_instance_stops_when_it_resumes() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [first, second, third] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [first, second, third] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     cluster.run(test_program("pupil", &[]));
     first.request(&move_agent("pupil", Some(third)));
     // All nodes must know the instance on the third node before the preference is removed.

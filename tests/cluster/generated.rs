@@ -40,7 +40,9 @@ fn files_survive_restart_update_move_and_power_loss() {
 /// Starts histories for `COVEY_HISTORY_MINUTES`, an hour by default.
 #[test]
 fn random_histories_break_no_rule() {
-    let Some(_) = require_root().and_then(|()| Lan::new(1)) else { return };
+    let Some(_) = require_root().and_then(|()| Lan::new(1)) else {
+        return;
+    };
     let minutes = env::var("COVEY_HISTORY_MINUTES").map_or(60, |text| text.parse().unwrap());
     let end = Instant::now() + Duration::from_mins(minutes);
     let seeds = env::var("COVEY_SEED").unwrap_or_else(|_| format!("0..{}", u64::MAX));
@@ -80,7 +82,9 @@ fn missing_sync_of_snapshots_is_detected() {
     compiler.args(["-shared", "-fPIC", "-o"]).arg(&library).arg(source);
     assert!(compiler.status().unwrap().success());
     let history = outage_with_a_lost_disk();
-    let Some(mut home) = RealHome::new(&history.home, 1, Some(&library)) else { return };
+    let Some(mut home) = RealHome::new(&history.home, 1, Some(&library)) else {
+        return;
+    };
 
     let failure = covey_history_checker::run(&history, &mut home).unwrap_err();
 
@@ -91,7 +95,9 @@ fn missing_sync_of_snapshots_is_detected() {
 
 /// Runs a history, and fails if it breaks a rule of the model or damages a file.
 fn check(history: &History, seed: u64) {
-    let Some(mut home) = RealHome::new(&history.home, seed, None) else { return };
+    let Some(mut home) = RealHome::new(&history.home, seed, None) else {
+        return;
+    };
 
     let result = covey_history_checker::run(history, &mut home);
 

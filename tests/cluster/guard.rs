@@ -138,7 +138,9 @@ fn rates_of(node: &Node) -> Vec<RateView> {
 
 /// Returns `true` if the rate limit admits a request.
 fn is_admitted(node: &Node, request: &impl CommandRequest) -> bool {
-    let Err(error) = node.try_request(request) else { return true };
+    let Err(error) = node.try_request(request) else {
+        return true;
+    };
     assert!(is_rejection(&error), "{error}");
     false
 }

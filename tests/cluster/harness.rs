@@ -35,7 +35,9 @@ fn multicast_reaches_every_other_host() {
     let group = Ipv4Addr::new(224, 0, 0, 251);
     let [one, two, three] = [1, 2, 3].map(|number| host(&lan, number));
     for host in [&two, &three] {
-        host.socket.join_multicast_v4(&group, &Lan::address(host.number)).unwrap();
+        host.socket
+            .join_multicast_v4(&group, &Lan::address(host.number))
+            .unwrap();
     }
 
     // A port of the switch starts forwarding a moment after its cable is plugged in.
@@ -87,5 +89,9 @@ fn receives<const N: usize>(sender: &Host, receivers: [&Host; N]) -> [bool; N] {
 }
 
 fn check_reachable(sender: &Host, receiver: &Host) -> Result<(), String> {
-    if receives(sender, [receiver]) == [true] { Ok(()) } else { Err("nothing arrives".to_owned()) }
+    if receives(sender, [receiver]) == [true] {
+        Ok(())
+    } else {
+        Err("nothing arrives".to_owned())
+    }
 }

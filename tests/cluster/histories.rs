@@ -98,7 +98,9 @@ fn inject_fault(round: u32, cluster: &mut Cluster, shared: &RoundState) -> &'sta
         }
         3 => {
             let host = |node: usize| cluster.nodes[node].host();
-            cluster.lan.split(&[&[host(leader)], &[host(followers[0]), host(followers[1])]]);
+            cluster
+                .lan
+                .split(&[&[host(leader)], &[host(followers[0]), host(followers[1])]]);
             hold(FAULT_DURATION);
             cluster.lan.heal();
             "the leader cut off"
@@ -183,13 +185,18 @@ impl RoundState {
             Err(error) => result_of_error(operation, &error),
         };
         if let Some(result) = &result {
-            self.history.lock().unwrap().end(self.now(), &call_id, operation, result.clone());
+            self.history
+                .lock()
+                .unwrap()
+                .end(self.now(), &call_id, operation, result.clone());
         }
         result
     }
 
     fn read_all(&self, node: usize) -> Result<(), String> {
-        let Some(caller) = self.caller(node) else { return Err("it does not run".to_owned()) };
+        let Some(caller) = self.caller(node) else {
+            return Err("it does not run".to_owned());
+        };
         for object in 0..OBJECTS {
             let object = self.object(object);
             for operation in
@@ -233,7 +240,9 @@ impl Client {
             hold(Duration::from_millis(
                 self.rng.micros(Self::PAUSE_RANGE_MS.0, Self::PAUSE_RANGE_MS.1),
             ));
-            let Some(caller) = self.shared.caller(self.node) else { continue };
+            let Some(caller) = self.shared.caller(self.node) else {
+                continue;
+            };
             let object = self.rng.below(OBJECTS);
             let operation = self.random_operation(object);
             let name = self.shared.object(object);

@@ -13,7 +13,9 @@ fn pages_and_grpc_calls_pass_over_http_2() {
     const PHONE: u8 = 3;
 
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [host_node, other_node] = &*cluster.nodes else { panic!("two nodes") };
+    let [host_node, other_node] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     cluster.serve(site("photos").ports([lan_port()]));
     let echo = TestAgent::program("echo", &["node", &script("grpc.mjs")]);
     cluster.start(echo.ports([Port::default()]).on(host_node));
@@ -29,7 +31,9 @@ fn pages_and_grpc_calls_pass_over_http_2() {
     assert!(phone.wait().unwrap().success());
 
     let mut caller = start_check_at_gateway(other_node, "loss");
-    BufReader::new(caller.stdout.take().unwrap()).read_line(&mut String::new()).unwrap();
+    BufReader::new(caller.stdout.take().unwrap())
+        .read_line(&mut String::new())
+        .unwrap();
     host_node.unplug();
     assert!(caller.wait().unwrap().success(), "the open call ends, and the next is answered");
 }
@@ -42,9 +46,16 @@ fn start_check_at_gateway(node: &Node, check: &str) -> Child {
 
 fn start_client(address: &str, check: &str) -> Child {
     let mut node = Command::new("node");
-    node.args([&script("http2.mjs"), address, check]).stdout(Stdio::piped()).spawn().unwrap()
+    node.args([&script("http2.mjs"), address, check])
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap()
 }
 
 fn script(name: &str) -> String {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("agents").join(name).display().to_string()
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("agents")
+        .join(name)
+        .display()
+        .to_string()
 }

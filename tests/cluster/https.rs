@@ -22,7 +22,9 @@ const PHONE_HOST: u8 = 3;
 #[test]
 fn phone_verifies_agents_on_every_computer_also_while_the_admin_is_off() {
     let Some(mut cluster) = Cluster::new(2, 1) else { return };
-    let [admin, operator] = &*cluster.nodes else { panic!("two nodes") };
+    let [admin, operator] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let authority = turn_on_https(admin);
     start_photos(operator);
     let by_name =
@@ -53,7 +55,9 @@ fn phone_verifies_agents_on_every_computer_also_while_the_admin_is_off() {
 #[test]
 fn paired_browser_answers_and_restarts_and_gets_nothing_after_its_revocation() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [admin, operator] = &*cluster.nodes else { panic!("two nodes") };
+    let [admin, operator] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let authority = turn_on_https(admin);
     start_photos(operator);
     check_walls(admin, &authority);
@@ -62,10 +66,14 @@ fn paired_browser_answers_and_restarts_and_gets_nothing_after_its_revocation() {
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel/support");
     let mut command = Command::new("node");
     command.arg(scripts.join("device.mjs")).arg(pairing.link);
-    command.arg(Lan::address(admin.host()).to_string()).stdout(Stdio::piped());
+    command
+        .arg(Lan::address(admin.host()).to_string())
+        .stdout(Stdio::piped());
 
     let mut browser = cluster.lan.inside(PHONE_HOST, || command.spawn()).unwrap();
-    let mut steps = BufReader::new(browser.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut steps = BufReader::new(browser.stdout.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
     assert_eq!(steps.next().as_deref(), Some("paired"));
     let question = approval("Water the plants?", 80_000);
     let answer = thread::scope(|scope| {
@@ -144,7 +152,11 @@ fn panel_host(node: &Node) -> String {
 fn await_response(node: &Node, request: &Value, start: &str) {
     eventually(&format!("{} answers for {}", node.name(), request["host"]), TIMEOUT, || {
         let response = send(node, request)?;
-        if response.starts_with(start) { Ok(()) } else { Err(response) }
+        if response.starts_with(start) {
+            Ok(())
+        } else {
+            Err(response)
+        }
     });
 }
 
@@ -153,8 +165,17 @@ fn send(node: &Node, request: &Value) -> Result<String, String> {
     let mut request = request.clone();
     request["address"] = json!(Lan::address(node.host()).to_string());
     let mut command = Command::new("python3");
-    command.args(["-c", include_str!("agents/phone.py")]).arg(request.to_string());
-    let output = node.lan().inside(PHONE_HOST, || command.output()).map_err(|e| e.to_string())?;
+    command
+        .args(["-c", include_str!("agents/phone.py")])
+        .arg(request.to_string());
+    let output = node
+        .lan()
+        .inside(PHONE_HOST, || command.output())
+        .map_err(|e| e.to_string())?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
+    if output.status.success() {
+        Ok(text(&output.stdout))
+    } else {
+        Err(text(&output.stderr))
+    }
 }

@@ -31,7 +31,9 @@ fn images_are_converted_once_although_one_computer_is_lost_and_one_joins() {
     let scratch = tempfile::tempdir().unwrap();
     let folder = scratch.path().join("images");
     fs::create_dir(&folder).unwrap();
-    let [caller, _, victim] = &mut cluster.nodes[..] else { panic!("three nodes") };
+    let [caller, _, victim] = &mut cluster.nodes[..] else {
+        panic!("three nodes")
+    };
     let caller = &*caller;
     shell(caller, &folder, &PREPARE_SCRIPT.replace("COUNT", &IMAGES.to_string()));
 

@@ -68,7 +68,9 @@ fn half_open_connections_leave_memory_bounded_and_members_unaffected() {
 /// without a pause. Checks that memory stays bounded and that no member is suspected.
 fn check_under_attack(attack: impl Fn(&Lan, &Node)) {
     let Some(cluster) = Cluster::new(3, 1) else { return };
-    let [target, caller, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [target, caller, _] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     let spec = builtin("echo", Builtin::Echo);
     target.start_agent(spec.on(target));
     // A node that does not know the agent yet reports it as unknown.
@@ -111,7 +113,11 @@ fn check_under_attack(attack: impl Fn(&Lan, &Node)) {
 
 /// Alternates between the two ports.
 fn either_port(number: u32) -> u16 {
-    if number.is_multiple_of(2) { Node::LOBBY_PORT } else { Node::FABRIC_PORT }
+    if number.is_multiple_of(2) {
+        Node::LOBBY_PORT
+    } else {
+        Node::FABRIC_PORT
+    }
 }
 
 fn socket_address(node: &Node, port: u16) -> SocketAddr {
@@ -150,5 +156,9 @@ fn junk(number: u32) -> Vec<u8> {
         1 => b"\x13/multistream/1.0.0\n\x07/noise\n\x00\x20",
         _ => b"",
     };
-    prefix.iter().copied().chain((0..number % 1_150).map(pseudo_random_byte)).collect()
+    prefix
+        .iter()
+        .copied()
+        .chain((0..number % 1_150).map(pseudo_random_byte))
+        .collect()
 }

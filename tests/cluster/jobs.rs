@@ -19,7 +19,9 @@ const SLEEP_CMDLINE: &[u8] = b"sleep\x0086399\0";
 fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let folder = tempfile::tempdir().unwrap();
-    let [caller, other_node, victim] = &mut cluster.nodes[..] else { panic!("three nodes") };
+    let [caller, other_node, victim] = &mut cluster.nodes[..] else {
+        panic!("three nodes")
+    };
     let caller = &*caller;
     let other_node = &*other_node;
 
@@ -32,8 +34,12 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
     });
     assert_eq!(outputs, expected, "each output once, in order");
 
-    let count_effects =
-        || fs::read_to_string(folder.path().join("effects")).unwrap().lines().count();
+    let count_effects = || {
+        fs::read_to_string(folder.path().join("effects"))
+            .unwrap()
+            .lines()
+            .count()
+    };
     let effects_before = count_effects();
     assert_eq!(map(caller, folder.path(), JOBS + 1).len(), JOBS + 1);
     assert_eq!(count_effects(), effects_before + 1, "only the new job runs");
@@ -70,7 +76,9 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
 #[test]
 fn observer_is_told_which_role_reads_a_long_output() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [admin, observer] = &cluster.nodes[..] else { panic!("two nodes") };
+    let [admin, observer] = &cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     admin.cli_ok(&["node", "role", &observer.id().to_string(), "observer"]);
     let command = strings(&["seq", "100000"]);
     let jobs = vec![JobSpec { command, node: Some(admin.id()), ..JobSpec::default() }];
@@ -88,9 +96,13 @@ fn observer_is_told_which_role_reads_a_long_output() {
 /// snapshot, and must not start the job a second time.
 #[test]
 fn job_does_not_begin_again_when_its_node_replays_the_log() {
-    let Some(mut cluster) = Cluster::of_admins(2) else { return };
+    let Some(mut cluster) = Cluster::of_admins(2) else {
+        return;
+    };
     let folder = tempfile::tempdir().unwrap();
-    let [voter, node] = &mut cluster.nodes[..] else { panic!("two nodes") };
+    let [voter, node] = &mut cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let starts = folder.path().join("starts");
     let gate = folder.path().join("gate");
     let script = r#"echo begun >> "$0"; until [ -e "$1" ]; do sleep 0.1; done"#;
@@ -121,7 +133,8 @@ pub(crate) fn await_job_on(observer: &Node, host: &Node) {
         &format!("{} runs a job", host.name()),
         || observer.request(&ListJobs { before: None, limit: Some(1_000) }),
         |jobs| {
-            jobs.iter().any(|job| job.state == TaskPhase::Running && job.node == Some(host.id()))
+            jobs.iter()
+                .any(|job| job.state == TaskPhase::Running && job.node == Some(host.id()))
         },
     );
 }

@@ -37,7 +37,11 @@ fn key_from_settings_file_or_environment_admits_workers() {
     }
     eventually("the key is removed from the settings", TIMEOUT, || {
         let settings = fs::read_to_string(joiners[0].data().join("covey.toml")).unwrap();
-        if settings.contains("join_key") { Err(settings) } else { Ok(()) }
+        if settings.contains("join_key") {
+            Err(settings)
+        } else {
+            Ok(())
+        }
     });
 }
 

@@ -75,7 +75,9 @@ fn review_and_panel_keep_their_budgets_although_a_model_and_the_steward_are_lost
 
 /// Starts three models on two nodes, and a participant for each.
 fn start_models(cluster: &Cluster, file: &Path) {
-    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, _] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     for (name, node, models) in [("near", first, &MODELS[..1]), ("far", second, &MODELS[1..])] {
         let models: Vec<&str> = models.iter().map(|(model, _)| *model).collect();
         node.start_agent(model_server(name, file, &models).on(node));
@@ -95,7 +97,9 @@ fn start_models(cluster: &Cluster, file: &Path) {
 /// Starts a session whose steward is the node without participants. Returns its id, and the file that the
 /// slow model waits for.
 fn start_session(cluster: &Cluster, protocol: &str, gate: &Path) -> (u64, PathBuf) {
-    let [first, _, steward] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, _, steward] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     // The steward depends on the session id, so about one session in three gets the wanted steward.
     // Sessions with another steward are cancelled.
     let attempt = |number: u32| {

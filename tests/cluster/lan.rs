@@ -139,6 +139,9 @@ fn await_codes(joiner: &Node, host: &Node) -> [(String, Vec<String>); 2] {
         let sent = joiner.pairing().own_request?;
         let received = host.pairing().requests.pop()?;
         let codes = [(sent.digits?, sent.words), (received.digits, received.words)];
-        codes.iter().all(|(digits, words)| digits.len() == 6 && words.len() == 4).then_some(codes)
+        codes
+            .iter()
+            .all(|(digits, words)| digits.len() == 6 && words.len() == 4)
+            .then_some(codes)
     })
 }

@@ -29,7 +29,9 @@ struct Daemon(Child);
 #[test]
 fn software_of_the_guide_is_used_from_a_host_without_covey() {
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [admin, entrance] = &*cluster.nodes else { panic!("two nodes") };
+    let [admin, entrance] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let temporary_folder = tempfile::tempdir().unwrap();
     let folder = temporary_folder.path();
     install(folder);
@@ -44,7 +46,9 @@ fn software_of_the_guide_is_used_from_a_host_without_covey() {
         visit.await_success(&format!("curl -fsS -H 'Host: {agent}.local' http://$TO:4703/"));
     }
     let browser = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel/support/visitor.mjs");
-    visit.run(&format!("timeout 600 node {} $TO", browser.display())).unwrap();
+    visit
+        .run(&format!("timeout 600 node {} $TO", browser.display()))
+        .unwrap();
 
     visit.await_success("mosquitto_pub -h $TO -q 1 -r -t kitchen -m 21.5");
     assert_eq!(visit.run("mosquitto_sub -h $TO -t kitchen -C 1 -W 60").unwrap(), "21.5\n");
@@ -60,13 +64,19 @@ fn software_of_the_guide_is_used_from_a_host_without_covey() {
 /// Returns the first code block of the guide in `language` that contains `part`.
 fn block(language: &str, part: &str) -> &'static str {
     let mut blocks = GUIDES.split("```").filter_map(|block| block.strip_prefix(language));
-    blocks.find(|block| block.starts_with('\n') && block.contains(part)).unwrap()
+    blocks
+        .find(|block| block.starts_with('\n') && block.contains(part))
+        .unwrap()
 }
 
 fn install(folder: &Path) {
     fs::write(folder.join("settings.py"), block("python", "ALLOWED_HOSTS")).unwrap();
     let script = include_str!("lan_software/install.sh");
-    let output = Command::new("sh").args(["-c", script]).current_dir(folder).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-c", script])
+        .current_dir(folder)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     fs::write(folder.join("chat/chat.js"), include_str!("lan_software/chat.js")).unwrap();
 }
@@ -102,16 +112,24 @@ fn await_replicas(node: &Node) {
 impl Visit<'_> {
     fn shell(&self, script: &str) -> Command {
         let mut command = Command::new("bash");
-        command.args(["-ec", script]).current_dir(self.folder).stdin(Stdio::null());
-        command.env("TO", Lan::address(self.entrance.host()).to_string()).env("no_proxy", "*");
+        command
+            .args(["-ec", script])
+            .current_dir(self.folder)
+            .stdin(Stdio::null());
+        command
+            .env("TO", Lan::address(self.entrance.host()).to_string())
+            .env("no_proxy", "*");
         command
     }
 
     /// Runs a script on a host, with the address of the entrance as `TO`, and returns its output.
     fn run_on(&self, host: u8, script: &str) -> Result<String, String> {
         let mut command = self.shell(script);
-        let output =
-            self.entrance.lan().inside(host, || command.output()).map_err(|e| e.to_string())?;
+        let output = self
+            .entrance
+            .lan()
+            .inside(host, || command.output())
+            .map_err(|e| e.to_string())?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         if output.status.success() {
             return Ok(text);
@@ -129,7 +147,9 @@ impl Visit<'_> {
 
     fn spawn(&self, host: u8, line: &str) -> Daemon {
         let mut command = self.shell(&format!("exec {line}"));
-        command.env("XDG_DATA_HOME", self.folder).env("XDG_CONFIG_HOME", self.folder);
+        command
+            .env("XDG_DATA_HOME", self.folder)
+            .env("XDG_CONFIG_HOME", self.folder);
         Daemon(self.entrance.lan().inside(host, || command.spawn()).unwrap())
     }
 

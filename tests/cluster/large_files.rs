@@ -57,7 +57,10 @@ fn gigabyte_reaches_four_nodes_although_its_publisher_leaves_half_way() {
             .collect();
         println!("of {} parts, the receivers had {counts:?}", parts.len());
         assert!(counts.iter().any(|count| *count < parts.len()), "the publisher left too late");
-        fetch_threads.into_iter().map(|fetch_thread| fetch_thread.join().unwrap()).collect()
+        fetch_threads
+            .into_iter()
+            .map(|fetch_thread| fetch_thread.join().unwrap())
+            .collect()
     });
 
     // Comparing one archive is enough, because all receivers have verified the same hashes.
@@ -71,7 +74,9 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     let _volume = Volume::under(&cluster.nodes[2], VOLUME_MIB);
     cluster.nodes[2].start();
     cluster.await_all();
-    let [source, holder, full_node] = &cluster.nodes[..] else { panic!("three nodes") };
+    let [source, holder, full_node] = &cluster.nodes[..] else {
+        panic!("three nodes")
+    };
     let [source_caller, holder_caller, full_caller] =
         [source, holder, full_node].map(|node| node.caller().unwrap());
 
@@ -85,7 +90,11 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     let small_file = StoredFile::new(&source_caller, SMALL_FILE_BYTES, TIMEOUT).unwrap();
     drop(small_file.fetch(&holder_caller, TIMEOUT).unwrap());
     for part in object_files(holder) {
-        let file = File::options().read(true).write(true).open(holder.data().join(part)).unwrap();
+        let file = File::options()
+            .read(true)
+            .write(true)
+            .open(holder.data().join(part))
+            .unwrap();
         let mut byte = [0];
         file.read_exact_at(&mut byte, 0).unwrap();
         file.write_all_at(&[byte[0] ^ 1], 0).unwrap();
@@ -137,7 +146,9 @@ fn chunks_of_old_snapshots_leave_room_for_a_film() {
 #[test]
 fn snapshot_of_a_stopped_agent_is_repaired_after_a_start() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let [host_node, standby] = &mut cluster.nodes[..] else { panic!("two nodes") };
+    let [host_node, standby] = &mut cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     let folder = start_with_data(host_node);
     let chunks = write_version(&folder, 1, 1 << 20, standby);
     host_node.cli_ok(&["stop", "db", "--wait", "0s"]);
@@ -172,7 +183,11 @@ fn start_with_data(node: &Node) -> PathBuf {
     let script = format!(r#"printf %s "$COVEY_DATA" > {}; exec sleep 3600"#, path_file.display());
     let start = ["start", "db", "--on", node.name(), "--keep-data", "--copy-every", "1s"];
     node.cli_ok(&[&start[..], &["--", "sh", "-c", &script]].concat());
-    let read_path = || fs::read_to_string(&path_file).ok().filter(|folder| !folder.is_empty());
+    let read_path = || {
+        fs::read_to_string(&path_file)
+            .ok()
+            .filter(|folder| !folder.is_empty())
+    };
     await_ok("the program runs", || read_path().ok_or_else(String::new)).into()
 }
 
@@ -191,11 +206,16 @@ fn write_version(folder: &Path, version: u32, size: u64, standby: &Node) -> Vec<
         new_objects.retain(|file| !old_objects.contains(file));
         let stats: Vec<_> = new_objects.iter().filter_map(stat).collect();
         let arrived_bytes: u64 = stats.iter().map(fs::Metadata::len).sum();
-        let last_arrival =
-            stats.iter().map(|stat| stat.modified().unwrap()).max().unwrap_or(written_at);
+        let last_arrival = stats
+            .iter()
+            .map(|stat| stat.modified().unwrap())
+            .max()
+            .unwrap_or(written_at);
         // The snapshot is retained once a list of owned objects was written after the last new
         // object.
-        let owners = fs::read_dir(standby.data().join("content/owners")).into_iter().flatten();
+        let owners = fs::read_dir(standby.data().join("content/owners"))
+            .into_iter()
+            .flatten();
         let mut lists = owners.flatten().filter(|list| list.path().extension().is_none());
         let is_retained = lists.any(|list| {
             list.metadata()
@@ -216,16 +236,22 @@ fn write_version(folder: &Path, version: u32, size: u64, standby: &Node) -> Vec<
 /// Returns the files of all stored objects, relative to the data folder of the node.
 fn object_files(node: &Node) -> Vec<PathBuf> {
     let data = node.data();
-    let folders = fs::read_dir(data.join("content")).unwrap().map(|folder| folder.unwrap().path());
+    let folders = fs::read_dir(data.join("content"))
+        .unwrap()
+        .map(|folder| folder.unwrap().path());
     // The first byte of the hashes names the folders of objects.
     let folders = folders.filter(|folder| folder.file_name().unwrap().len() == 2);
     let files = folders.flat_map(|folder| fs::read_dir(folder).unwrap());
-    files.map(|file| file.unwrap().path().strip_prefix(&data).unwrap().to_owned()).collect()
+    files
+        .map(|file| file.unwrap().path().strip_prefix(&data).unwrap().to_owned())
+        .collect()
 }
 
 /// Returns the size of the content store of a node, in bytes.
 fn size(node: &Node) -> u64 {
     let files = object_files(node).into_iter().map(|file| node.data().join(file));
     // A file may be deleted meanwhile.
-    files.map(|file| fs::metadata(file).map_or(0, |metadata| metadata.len())).sum()
+    files
+        .map(|file| fs::metadata(file).map_or(0, |metadata| metadata.len()))
+        .sum()
 }

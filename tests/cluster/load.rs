@@ -44,7 +44,9 @@ pub(crate) fn await_agents(cluster: &Cluster) {
             |agents| {
                 let count = cluster.nodes[0].status().agents_known as usize;
                 agents.len() == count
-                    && agents.iter().all(|agent| agent.is_running() && agent.moving_to.is_none())
+                    && agents
+                        .iter()
+                        .all(|agent| agent.is_running() && agent.moving_to.is_none())
             },
         );
     }

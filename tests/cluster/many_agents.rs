@@ -109,14 +109,19 @@ fn agents_of_a_frozen_node_fail_over_and_stale_instances_stop() {
 /// After a partition in which both sides ran all agents, one instance of each is left.
 #[test]
 fn healed_partition_leaves_one_instance_of_each_agent() {
-    let Some(cluster) = start_cluster_with_class(PartitionClass::AnyPartition) else { return };
+    let Some(cluster) = start_cluster_with_class(PartitionClass::AnyPartition) else {
+        return;
+    };
 
     for round in 1..=rounds_or(1) {
         let isolated_host = u8::try_from(round % 3 + 1).unwrap();
         let other_hosts: Vec<u8> = (1..=3).filter(|host| *host != isolated_host).collect();
         cluster.lan.split(&[&[isolated_host], &other_hosts]);
         let duplicates = || {
-            all_processes(&cluster.nodes).values().filter(|processes| processes.len() == 2).count()
+            all_processes(&cluster.nodes)
+                .values()
+                .filter(|processes| processes.len() == 2)
+                .count()
         };
         await_eq("each side runs all agents", duplicates, agent_count());
 
@@ -160,8 +165,9 @@ fn census_without(
     cluster: &Cluster,
     excluded_index: Option<usize>,
 ) -> Result<BTreeMap<String, AgentProcess>, String> {
-    let excluded_id =
-        excluded_index.and_then(|excluded_index| cluster.nodes.get(excluded_index)).map(Node::id);
+    let excluded_id = excluded_index
+        .and_then(|excluded_index| cluster.nodes.get(excluded_index))
+        .map(Node::id);
     let mut process_by_agent = BTreeMap::new();
     for (agent, mut processes) in all_processes(&cluster.nodes) {
         processes.retain(|process| Some(process.node) != excluded_id);
@@ -171,19 +177,24 @@ fn census_without(
         if !agent.starts_with(PREFIX) {
             continue;
         }
-        let [process] = processes.as_slice() else { return Err(format!("{agent}: {processes:?}")) };
+        let [process] = processes.as_slice() else {
+            return Err(format!("{agent}: {processes:?}"));
+        };
         process_by_agent.insert(agent, process.clone());
     }
     if process_by_agent.len() != agent_count() {
         return Err(format!("{} of {} run", process_by_agent.len(), agent_count()));
     }
-    let reporting_nodes =
-        cluster.nodes.iter().filter(|node| node.is_running() && Some(node.id()) != excluded_id);
+    let reporting_nodes = cluster
+        .nodes
+        .iter()
+        .filter(|node| node.is_running() && Some(node.id()) != excluded_id);
     for node in reporting_nodes {
         let reported = [nodes_by_agent(node), nodes_by_name(node)];
         for (agent, process) in &process_by_agent {
-            if let Some(wrong_report) =
-                reported.iter().find(|reported| reported.get(agent) != Some(&process.node))
+            if let Some(wrong_report) = reported
+                .iter()
+                .find(|reported| reported.get(agent) != Some(&process.node))
             {
                 let reported_node = wrong_report.get(agent);
                 return Err(format!("{} reports {reported_node:?} for {process:?}", node.name()));
@@ -196,7 +207,9 @@ fn census_without(
 /// The node that runs each agent, as `node` shows them.
 fn nodes_by_agent(node: &Node) -> BTreeMap<String, NodeId> {
     let running = node.agents().into_iter().filter(AgentView::is_running);
-    running.filter_map(|agent| Some((agent.id.to_string(), agent.node?))).collect()
+    running
+        .filter_map(|agent| Some((agent.id.to_string(), agent.node?)))
+        .collect()
 }
 
 /// The node that holds each name, as `node` finds them.

@@ -18,7 +18,9 @@ const KINDS: [&str; 4] = ["english", "dutch", "first_price", "vickrey"];
 /// auction has the same outcome on all nodes, and is paid once.
 #[test]
 fn auction_ends_once_whichever_node_dies() {
-    let Some(mut cluster) = start_funded_cluster(3) else { return };
+    let Some(mut cluster) = start_funded_cluster(3) else {
+        return;
+    };
 
     for (turn, kind) in KINDS.into_iter().enumerate() {
         // A sampled run has only one auction of each kind.
@@ -75,8 +77,9 @@ fn sealed_amount_stays_on_the_bidders_node_until_the_reveal() {
     let [seller, bidder] = [&cluster.nodes[0], &cluster.nodes[1]];
     let owner = format!("owner/{}", bidder.id());
     seller.cli_ok(&["ledger", "issue", &owner, "1000000000000"]);
-    let auction =
-        seller.request(&terms("vickrey", "a vase", 600_000, &[("reveal", 60_000)])).auction;
+    let auction = seller
+        .request(&terms("vickrey", "a vase", 600_000, &[("reveal", 60_000)]))
+        .auction;
     let query = GetAuction { auction, stale: false };
     let feeds: Vec<_> = cluster.nodes.iter().map(|node| node.watch("events")).collect();
 
@@ -86,7 +89,9 @@ fn sealed_amount_stays_on_the_bidders_node_until_the_reveal() {
     seal(bidder, auction, AMOUNT);
     let taps = vec![seller_tap, Tap::on(&cluster.lan, bidder.host())];
     let bidding = bidder.request(&query).bidding;
-    let Some(AuctionBidsView::Sealed { rows, .. }) = bidding else { panic!("{bidding:?}") };
+    let Some(AuctionBidsView::Sealed { rows, .. }) = bidding else {
+        panic!("{bidding:?}")
+    };
     assert_eq!(rows[0].state, BidState::Sealed);
     let locations = search(&cluster, auction, AMOUNT, taps);
     let openings = bidder.data().join("market");
@@ -121,7 +126,11 @@ fn agents_of_all_nodes_bid_when_they_are_asked() {
         let valuation = json!({ "lot": "a job", "credits": 100 * (index + 1) });
         seller.request(&agent_call(&name, "value", valuation));
     }
-    cluster.start(builtin("mute", Builtin::Echo).capabilities(&["render"]).on(&cluster.nodes[1]));
+    cluster.start(
+        builtin("mute", Builtin::Echo)
+            .capabilities(&["render"])
+            .on(&cluster.nodes[1]),
+    );
     seller.await_running_on("mute", &cluster.nodes[1]);
 
     // The English price depends on which bidder leads when the others drop out. The second bidder
@@ -162,7 +171,10 @@ fn terms(kind: &str, lot: &str, duration_ms: u64, options: &[(&str, u64)]) -> Cr
         kind: kind.to_owned(),
         lot: lot.to_owned(),
         duration_ms,
-        options: options.iter().map(|&(name, value)| (name.to_owned(), value)).collect(),
+        options: options
+            .iter()
+            .map(|&(name, value)| (name.to_owned(), value))
+            .collect(),
         capability: None,
         bidders: Vec::new(),
         solicit: false,
@@ -193,7 +205,9 @@ fn open_auction(seller: &Node, kind: &str) -> u64 {
     };
     // The durations leave a killed node enough time to return.
     let duration_ms = if kind == "dutch" { 60_000 } else { 10_000 };
-    seller.await_reply(&terms(kind, &format!("a {kind} vase"), duration_ms, options)).auction
+    seller
+        .await_reply(&terms(kind, &format!("a {kind} vase"), duration_ms, options))
+        .auction
 }
 
 pub(crate) fn bid(node: &Node, auction: u64, amount: u64) {
@@ -215,7 +229,13 @@ fn seal(node: &Node, auction: u64, amount: u64) {
 /// Waits until the auction has ended with the same result on all nodes, and returns it.
 fn await_end(cluster: &Cluster, auction: u64) -> AuctionView {
     let query = GetAuction { auction, stale: false };
-    let read = || cluster.nodes.iter().map(|node| node.await_reply(&query)).collect::<Vec<_>>();
+    let read = || {
+        cluster
+            .nodes
+            .iter()
+            .map(|node| node.await_reply(&query))
+            .collect::<Vec<_>>()
+    };
 
     let mut views = await_state("the auction is over", read, |views| {
         let has_ended = matches!(views[0].phase, AuctionPhase::Sold | AuctionPhase::Unsold);
@@ -231,7 +251,11 @@ fn balances(node: &Node) -> BTreeMap<Account, i64> {
 }
 
 fn tap(cluster: &Cluster) -> Vec<Tap> {
-    cluster.nodes.iter().map(|node| Tap::on(&cluster.lan, node.host())).collect()
+    cluster
+        .nodes
+        .iter()
+        .map(|node| Tap::on(&cluster.lan, node.host()))
+        .collect()
 }
 
 /// Searches for an amount in the files, logs, responses, events and captured traffic of all nodes.
@@ -309,7 +333,9 @@ fn read_without_padding(file: &Path) -> Vec<u8> {
 }
 
 fn contains(bytes: &[u8], needle: &[u8]) -> bool {
-    let Some((first, rest)) = needle.split_first() else { return false };
+    let Some((first, rest)) = needle.split_first() else {
+        return false;
+    };
     let mut remaining = bytes;
     while let Some(index) = remaining.iter().position(|byte| byte == first) {
         remaining = &remaining[index + 1..];
@@ -323,6 +349,10 @@ fn contains(bytes: &[u8], needle: &[u8]) -> bool {
 fn walk(folder: &Path, files: &mut Vec<std::path::PathBuf>) {
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let path = entry.path();
-        if path.is_dir() { walk(&path, files) } else { files.push(path) }
+        if path.is_dir() {
+            walk(&path, files)
+        } else {
+            files.push(path)
+        }
     }
 }

@@ -14,7 +14,9 @@ fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
     let folder = tempfile::tempdir().unwrap();
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let spec = root.join("../../examples/agents/mcp/agent.json");
-    let [host_node, second, assistant_node] = &mut *cluster.nodes else { panic!("three nodes") };
+    let [host_node, second, assistant_node] = &mut *cluster.nodes else {
+        panic!("three nodes")
+    };
     host_node.cli_ok(&["start", "--spec", spec.to_str().unwrap(), "--on", "a"]);
     let script = format!("exec 2>&1; python3 {}", root.join("agents/assistant.py").display());
 
@@ -30,8 +32,11 @@ fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
         await_marker("place-1");
         host_node.cli_ok(&["agent", "move", "dice", "b"]);
         await_marker("place-2");
-        let server_pid =
-            |node| processes_of("dice", slice::from_ref(node)).first().map(|process| process.pid);
+        let server_pid = |node| {
+            processes_of("dice", slice::from_ref(node))
+                .first()
+                .map(|process| process.pid)
+        };
         let old_pid = server_pid(second);
         host_node.cli_ok(&["agent", "restart", "dice", "--wait", "0s"]);
         eventually("the server has restarted", TIMEOUT, || {
@@ -49,7 +54,9 @@ fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
         let (agent, tool) = await_some("a call is recorded", || {
             let calls: Vec<EventView> = assistant_node.cli_as(&["assistant", "calls", "editor"]);
             let kind = calls.first()?.record.payload.base_kind();
-            let EventKind::AssistantCalled { agent, tool, .. } = kind else { panic!("{kind:?}") };
+            let EventKind::AssistantCalled { agent, tool, .. } = kind else {
+                panic!("{kind:?}")
+            };
             Some((agent.clone(), tool.clone()))
         });
         assert_eq!((agent, tool.as_str()), (Some(named("dice")), "where"));

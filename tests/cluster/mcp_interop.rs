@@ -83,7 +83,9 @@ const STREAM_EXCEPTIONS: &str = "
 fn conformance_suite_fails_at_the_known_exceptions_alone() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let folder = install(INSTALL_SUITE);
-    let [host_node, client_node] = &*cluster.nodes else { panic!("two nodes") };
+    let [host_node, client_node] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let bin = folder.path().join("bin");
     let [server, python] = ["mcp-everything-server", "python"].map(|name| bin.join(name));
     let start_on_port =
@@ -169,7 +171,9 @@ fn clients_of_other_projects_use_the_servers_of_an_imported_configuration() {
     fs::write(folder.path().join("calls"), calls).unwrap();
     // Node.js searches for packages beside the script.
     fs::copy(format!("{CLIENTS_FOLDER}/client.mjs"), folder.path().join("client.mjs")).unwrap();
-    let [host_node, client_node] = &*cluster.nodes else { panic!("two nodes") };
+    let [host_node, client_node] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     host_node.cli_ok(&["apply", file.to_str().unwrap(), "--yes"]);
     await_tools(client_node, &["everything", "filesystem", "git", "memory", "time"]);
 
@@ -204,7 +208,9 @@ const OAUTH_EXAMPLE: &str =
 fn client_uses_a_server_behind_oauth_after_a_sign_in_and_an_approval_elsewhere() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     let folder = install(INSTALL_OAUTH_EXAMPLE);
-    let [host_node, person_node, client_node] = &*cluster.nodes else { panic!("three nodes") };
+    let [host_node, person_node, client_node] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let path = folder.path().to_str().unwrap();
     let start = ["start", "example", "--on", "a", "--port", "3000", "--folder", path, "--"];
     let program = format!("{path}/bin/node");
@@ -215,7 +221,9 @@ fn client_uses_a_server_behind_oauth_after_a_sign_in_and_an_approval_elsewhere()
     host_node.cli_ok(&["start", "far", "--mcp", "--url", url, "--approve", "greet"]);
 
     // Only the first host reaches the example, whose redirect a browser follows on the second.
-    let link = await_question(person_node, |question| question.link.is_some()).link.unwrap();
+    let link = await_question(person_node, |question| question.link.is_some())
+        .link
+        .unwrap();
     let script = format!("curl -s --noproxy '*' -o /dev/null -w '%{{redirect_url}}' '{link}'");
     let (_, redirect) = host_node.shell(folder.path(), &script);
     let port = Address::of(person_node, "").port();
@@ -281,14 +289,22 @@ fn hundred_clients_share_ten_servers_and_no_process_is_left() {
     cluster.nodes[0].kill();
     eventually("no server is left", TIMEOUT, || {
         let pids = server_pids(&cluster);
-        if pids.is_empty() { Ok(()) } else { Err(format!("{pids:?}")) }
+        if pids.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("{pids:?}"))
+        }
     });
 }
 
 /// Runs an installation in a new folder.
 fn install(script: &str) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new("bash").args(["-euc", script]).current_dir(&folder).output().unwrap();
+    let output = Command::new("bash")
+        .args(["-euc", script])
+        .current_dir(&folder)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     folder
 }
@@ -318,6 +334,10 @@ fn server_pids(cluster: &Cluster) -> BTreeSet<i32> {
 fn await_file(file: &Path) {
     eventually(&format!("{} appears", file.display()), TIMEOUT, || {
         let log = fs::read_to_string(file.with_file_name("log"));
-        if file.exists() { Ok(()) } else { Err(log.unwrap_or_default()) }
+        if file.exists() {
+            Ok(())
+        } else {
+            Err(log.unwrap_or_default())
+        }
     });
 }

@@ -36,8 +36,10 @@ fn agents_on_three_nodes_send_each_other_messages() {
     assert_eq!(notices, json!((0..100).collect::<Vec<_>>()), "in their order, each once");
 
     let outcomes = cluster.nodes[2].request(&broadcast_to("hear", "who"));
-    let responders: Vec<_> =
-        outcomes.into_iter().map(|outcome| outcome.answer.unwrap().value).collect();
+    let responders: Vec<_> = outcomes
+        .into_iter()
+        .map(|outcome| outcome.answer.unwrap().value)
+        .collect();
     assert_eq!(responders, NAMES);
 
     check_first_answer_or_default_counts(&cluster);
@@ -66,7 +68,9 @@ fn call_with_an_idempotency_key_runs_once_through_any_node() {
 /// instance has to subscribe again.
 #[test]
 fn subscribers_on_all_nodes_receive_a_publication() {
-    let Some(mut cluster) = cluster_with_agents() else { return };
+    let Some(mut cluster) = cluster_with_agents() else {
+        return;
+    };
     for index in 0..3 {
         ask(&cluster, index, "topic.subscribe", &json!({ "topic": "news" }));
     }
@@ -98,7 +102,11 @@ fn subscribers_on_all_nodes_receive_a_publication() {
         let event_kind = received_messages(&cluster, 0)[3]["payload"].clone();
         let is_expected =
             (&event_kind["type"], &event_kind["source"]) == (&json!("shop.order"), &json!("m2"));
-        if is_expected { Ok(()) } else { Err(event_kind.to_string()) }
+        if is_expected {
+            Ok(())
+        } else {
+            Err(event_kind.to_string())
+        }
     });
     check_resumed_subscription(&cluster);
     let agents: Vec<AgentView> = field(&ask(&cluster, 0, "agent.list", &json!({})), "/result");
@@ -120,7 +128,10 @@ fn check_resumed_subscription(cluster: &Cluster) {
 
     let kind = await_ok("the agent receives an event", || {
         let messages = received_messages(cluster, 2);
-        messages[3]["payload"].get("type").cloned().ok_or_else(|| messages.to_string())
+        messages[3]["payload"]
+            .get("type")
+            .cloned()
+            .ok_or_else(|| messages.to_string())
     });
     assert_eq!(kind, "shop.missed");
 }
@@ -136,7 +147,9 @@ pub(crate) fn cluster_with_agents() -> Option<Cluster> {
 /// Lets the agent at `index` send a request to its node, and returns the response.
 fn ask(cluster: &Cluster, index: usize, method: &str, params: &Value) -> Value {
     let request = json!({ "method": method, "params": params });
-    cluster.nodes[index].request(&agent_call(NAMES[index], "ask", request)).value
+    cluster.nodes[index]
+        .request(&agent_call(NAMES[index], "ask", request))
+        .value
 }
 
 fn received_messages(cluster: &Cluster, index: usize) -> Value {

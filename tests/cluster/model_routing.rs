@@ -50,7 +50,9 @@ http.server.ThreadingHTTPServer(("127.0.0.1", int(port)), Server).serve_forever(
 #[test]
 fn requests_reach_the_fast_server_and_a_hosted_api_only_as_a_stated_fallback() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let folder = tempfile::tempdir().unwrap();
     let [own_log, api_log] = ["own", "api"].map(|name| folder.path().join(name));
     let slow = serve(first, &own_log, "9001", "2");
@@ -81,7 +83,11 @@ fn requests_reach_the_fast_server_and_a_hosted_api_only_as_a_stated_fallback() {
 
     first.cli_ok(&["setting", "set", "models.fallback=api"]);
     until("the fallback is in effect", || {
-        first.catalog().models.iter().any(|row| row.priority == ServerPriority::Fallback)
+        first
+            .catalog()
+            .models
+            .iter()
+            .any(|row| row.priority == ServerPriority::Fallback)
     });
     assert_eq!(header(&chat(first, "m"), "covey-server"), Some("slow"));
     drop((slow, fast));
@@ -91,11 +97,20 @@ fn requests_reach_the_fast_server_and_a_hosted_api_only_as_a_stated_fallback() {
 /// Starts a server of the model `m` on the host of a node, and waits until it listens.
 fn serve(node: &Node, log: &Path, port: &str, tokens: &str) -> ForeignServer {
     let arguments = ["-c", SERVER, log.to_str().unwrap(), port, "m", tokens];
-    let spawn = || Command::new("python3").args(arguments).stderr(Stdio::null()).spawn().unwrap();
+    let spawn = || {
+        Command::new("python3")
+            .args(arguments)
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap()
+    };
     let server = ForeignServer(node.lan().inside(node.host(), spawn));
     eventually("the server listens", TIMEOUT, || {
         let connect = || TcpStream::connect(format!("127.0.0.1:{port}"));
-        node.lan().inside(node.host(), connect).map(drop).map_err(|error| error.to_string())
+        node.lan()
+            .inside(node.host(), connect)
+            .map(drop)
+            .map_err(|error| error.to_string())
     });
     server
 }
@@ -107,5 +122,7 @@ fn chat(node: &Node, model: &str) -> String {
 
 fn header<'a>(response: &'a str, name: &str) -> Option<&'a str> {
     let mut headers = response.lines().filter_map(|line| line.split_once(": "));
-    headers.find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+    headers
+        .find(|(key, _)| key.eq_ignore_ascii_case(name))
+        .map(|(_, value)| value)
 }

@@ -101,12 +101,20 @@ impl Drop for ForeignServer {
 #[test]
 fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_computer() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &mut *cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &mut *cluster.nodes else {
+        panic!("two nodes")
+    };
     let folder = tempfile::tempdir().unwrap();
     let death_marker = folder.path().join("died");
     let death_marker = death_marker.to_str().unwrap();
     let server = ["-c", SERVER, death_marker, "11434", "remote", "both"];
-    let spawn = || Command::new("python3").args(server).stderr(Stdio::null()).spawn().unwrap();
+    let spawn = || {
+        Command::new("python3")
+            .args(server)
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap()
+    };
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
     second.start_agent(model_server("own", Path::new(death_marker), &["both"]).on(second));
 
@@ -121,7 +129,11 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
         let request = "GET /metrics HTTP/1.1\r\nConnection: close\r\n";
         let disconnect_report =
             Address::of(second, "ollama").exchange(request, read_to_end).unwrap();
-        if disconnect_report.ends_with("\r\n\r\n1") { Ok(()) } else { Err(disconnect_report) }
+        if disconnect_report.ends_with("\r\n\r\n1") {
+            Ok(())
+        } else {
+            Err(disconnect_report)
+        }
     });
     println!("the server notices after {} ms that its client has left", elapsed.as_millis());
 
@@ -145,7 +157,10 @@ fn chat_streams_from_another_computer_survives_a_lost_server_and_wakes_a_lost_co
     await_state(
         "the request is counted",
         || second.catalog().uses,
-        |uses| uses.iter().any(|row| row.usage.input_tokens == 3 && row.user.program == "test"),
+        |uses| {
+            uses.iter()
+                .any(|row| row.usage.input_tokens == 3 && row.user.program == "test")
+        },
     );
 
     first.kill();
@@ -179,7 +194,9 @@ fn check_wake_on_lan(lost_node: &Node, awake_node: &Node) {
 #[test]
 fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("key"), VALUE).unwrap();
     fs::write(folder.path().join("header"), format!("Authorization: Bearer {VALUE}")).unwrap();
@@ -187,7 +204,12 @@ fn hosted_api_serves_every_computer_and_its_key_stays_secret() {
     let server = ["-c", SERVER, death_marker.to_str().unwrap(), "9000", "hosted"];
     let spawn = || {
         let mut python = Command::new("python3");
-        python.args(server).env("KEY", VALUE).stderr(Stdio::null()).spawn().unwrap()
+        python
+            .args(server)
+            .env("KEY", VALUE)
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap()
     };
     let _server = ForeignServer(first.lan().inside(first.host(), spawn));
     let check_disconnect_count = |clients: &str| {

@@ -139,7 +139,9 @@ fn consensus_cluster() -> Option<Cluster> {
     for node in &cluster.nodes {
         until("the node knows the namespace", || {
             let namespaces = node.request(&ListNamespaces {});
-            namespaces.iter().any(|row| row.id == "desk" && row.backend == NameBackend::Consensus)
+            namespaces
+                .iter()
+                .any(|row| row.id == "desk" && row.backend == NameBackend::Consensus)
         });
     }
     Some(cluster)
@@ -158,8 +160,9 @@ fn claim(cluster: &Cluster, node: usize) -> Result<u64, String> {
 
 /// Returns the token, or the error code.
 fn register(cluster: &Cluster, node: usize, name: &str) -> Result<Option<u64>, Option<ErrorCode>> {
-    let mut reply =
-        cluster.nodes[node].try_request(&register_name(name)).map_err(|error| error.code)?;
+    let mut reply = cluster.nodes[node]
+        .try_request(&register_name(name))
+        .map_err(|error| error.code)?;
     match reply.outcomes.remove(0) {
         None => Ok(reply.tokens.pop().flatten()),
         Some(error) => Err(Some(error.cause)),

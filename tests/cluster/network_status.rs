@@ -74,7 +74,11 @@ fn toggle_fault(cluster: &mut Cluster, index: usize, host: &mut Host, fault: u64
         }
         port_fault => {
             let ports = if port_fault == 2 { Ports::Fabric } else { Ports::Both };
-            host.blocked = if host.blocked == Ports::None { ports } else { Ports::None };
+            host.blocked = if host.blocked == Ports::None {
+                ports
+            } else {
+                Ports::None
+            };
             let rules = match host.blocked {
                 Ports::None => Vec::new(),
                 Ports::Fabric => FABRIC_RULES.to_vec(),
@@ -103,7 +107,11 @@ impl<'a> ActualNetwork<'a> {
     fn compare(&self, panel: &mut Panel) -> Result<(), String> {
         if self.own_host.killed {
             let link = panel.read().link;
-            return if link == "Live" { Err("its panel is live".to_owned()) } else { Ok(()) };
+            return if link == "Live" {
+                Err("its panel is live".to_owned())
+            } else {
+                Ok(())
+            };
         }
         self.compare_status()?;
         self.compare_doctor()?;
@@ -120,7 +128,10 @@ impl<'a> ActualNetwork<'a> {
     }
 
     fn lost_peers(&self) -> impl Iterator<Item = &'a Node> {
-        self.peers.iter().filter(|(_, host)| !self.is_connected(*host)).map(|(node, _)| *node)
+        self.peers
+            .iter()
+            .filter(|(_, host)| !self.is_connected(*host))
+            .map(|(node, _)| *node)
     }
 
     /// Returns `true` if a linearizable read succeeds, which needs a majority.
@@ -143,7 +154,9 @@ impl<'a> ActualNetwork<'a> {
         let are_connections_correct = if has_problem(ProblemKind::CutOff) {
             alive_count == 1 && !has_problem(ProblemKind::NodeDown)
         } else {
-            self.peers.iter().all(|(node, host)| is_reported_down(node) != self.is_connected(*host))
+            self.peers
+                .iter()
+                .all(|(node, host)| is_reported_down(node) != self.is_connected(*host))
         };
         let is_correct = status.nodes_alive as usize == alive_count
             && are_connections_correct
@@ -183,7 +196,10 @@ impl<'a> ActualNetwork<'a> {
         let is_named =
             |node: &Node| one_way.evidence.concat().contains(&format!("“{}”", node.name()));
         if is_failing(one_way)
-            && self.peers.iter().any(|(node, host)| is_named(node) != is_only_audible(*host))
+            && self
+                .peers
+                .iter()
+                .any(|(node, host)| is_named(node) != is_only_audible(*host))
         {
             return Err(format!("{one_way:?}"));
         }
@@ -232,6 +248,10 @@ impl<'a> ActualNetwork<'a> {
             self.peers.iter().all(is_peer_shown_correctly),
             has_problem("Too few computers") != self.has_majority(),
         ];
-        if statements == [true; 6] { Ok(()) } else { Err(format!("{statements:?}: {panel:?}")) }
+        if statements == [true; 6] {
+            Ok(())
+        } else {
+            Err(format!("{statements:?}: {panel:?}"))
+        }
     }
 }

@@ -37,7 +37,10 @@ fn receiver_that_was_down_gets_open_problems_and_questions_once() {
     report_queue(node, 200);
     let late = webhook.await_message("late on worker: reached 200");
     cluster.nodes[1].await_status("another node lists the same words", |status| {
-        status.problems.iter().any(|it| late["text"] == it.text && late["detail"] == it.detail)
+        status
+            .problems
+            .iter()
+            .any(|it| late["text"] == it.text && late["detail"] == it.detail)
     });
     node.await_no_problem(ProblemKind::NotificationsFailing);
     report_queue(node, 0);
@@ -107,7 +110,9 @@ impl Webhook {
         let server = webhook.clone();
         // A killed sender may break its connection.
         thread::spawn(move || {
-            listener.incoming().for_each(|stream| drop(server.answer(stream.unwrap())));
+            listener
+                .incoming()
+                .for_each(|stream| drop(server.answer(stream.unwrap())));
         });
         webhook
     }
@@ -140,7 +145,11 @@ impl Webhook {
         reader.read_exact(&mut body)?;
 
         let mut state = self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        let status = if state.is_up { "200 OK" } else { "503 Service Unavailable" };
+        let status = if state.is_up {
+            "200 OK"
+        } else {
+            "503 Service Unavailable"
+        };
         if state.is_up {
             state.messages.push(serde_json::from_slice(&body)?);
         }

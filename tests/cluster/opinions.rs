@@ -97,7 +97,8 @@ fn models_and_people_decide_on_whole_subjects_although_a_computer_is_lost() {
 fn subjects_pass_whole_or_are_refused(node: &Node, folder: &Path) {
     let review = |bytes: usize, model: &str| {
         let start = format!("covey session start review --with model:{model},model:{model}");
-        node.shell(folder, &format!("yes '+ line' | head -c {bytes} | {start}; echo exit $?")).1
+        node.shell(folder, &format!("yes '+ line' | head -c {bytes} | {start}; echo exit $?"))
+            .1
     };
     // The second patch is too long for a command, and is uploaded.
     for bytes in [50_000, 3_000_000] {
@@ -142,6 +143,8 @@ fn cancellation_reaches_the_model(node: &Node, folder: &Path) {
 
 fn await_file(path: &Path) {
     eventually("the model server creates a file", TIMEOUT, || {
-        fs::metadata(path).map(drop).map_err(|error| format!("{}: {error}", path.display()))
+        fs::metadata(path)
+            .map(drop)
+            .map_err(|error| format!("{}: {error}", path.display()))
     });
 }

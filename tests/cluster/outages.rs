@@ -102,8 +102,13 @@ fn with_request_load(
         let stop_guard = StopOnDrop(&should_stop);
         event(cluster);
         drop(stop_guard);
-        clients
-            .map(|clients| clients.into_iter().map(|client| client.join().unwrap()).max().unwrap())
+        clients.map(|clients| {
+            clients
+                .into_iter()
+                .map(|client| client.join().unwrap())
+                .max()
+                .unwrap()
+        })
     })
 }
 

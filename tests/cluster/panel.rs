@@ -38,10 +38,15 @@ fn services_started_in_the_panel_open_on_every_computer() {
 pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let _home = cluster.nodes[0].restart_with_temporary_home();
-    let Some(_docker) = Docker::beside(&cluster.nodes[2]) else { return };
+    let Some(_docker) = Docker::beside(&cluster.nodes[2]) else {
+        return;
+    };
     let photos = tempfile::tempdir().unwrap();
     fs::write(photos.path().join("holiday.txt"), "").unwrap();
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel").canonicalize().unwrap();
+    let scripts = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../panel")
+        .canonicalize()
+        .unwrap();
     let compose =
         format!("services:\n  wiki:\n    image: {}\n    ports: ['8080:80']\n", busybox::IMAGE);
     let services = json!([
@@ -82,7 +87,9 @@ pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
     for (index, node) in cluster.nodes.iter().enumerate() {
         let mut browser = Command::new("node");
         browser.arg(scripts.join("support/services.mjs")).arg(node.panel());
-        browser.arg(services.to_string()).args((index == 0).then_some("start"));
+        browser
+            .arg(services.to_string())
+            .args((index == 0).then_some("start"));
         let status = cluster.lan.inside(node.host(), || browser.status()).unwrap();
         assert!(status.success(), "the browser of {} fails", node.name());
 

@@ -11,7 +11,9 @@ use crate::failover::assert_single_instance_serves_all;
 #[test]
 fn name_claimed_on_both_sides_has_one_holder_after_healing() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [left, middle, right] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [left, middle, right] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     cluster.run(test_program("pupil", &[]).class(PartitionClass::AnyPartition));
 
     cluster.lan.split(&[&[1], &[2, 3]]);

@@ -64,7 +64,11 @@ fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
     let unconfirmed_stop = laptop.cli(&["stop", "mail"]);
     assert_eq!(unconfirmed_stop.code, Some(1), "{unconfirmed_stop:?}");
     assert!(laptop.agent("mail").should_run);
-    assert!(laptop.shell(&laptop.data(), "echo y | covey restart mail --wait 0s").0);
+    assert!(
+        laptop
+            .shell(&laptop.data(), "echo y | covey restart mail --wait 0s")
+            .0
+    );
 
     lan.unplug(LAPTOP);
     lan.heal();
@@ -133,7 +137,9 @@ fn logind_waits_for_the_hand_over_and_for_jobs() {
 #[test]
 fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
     let Some(cluster) = Cluster::of_admins(3) else { return };
-    let [first, leaving_node, removed_node] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, leaving_node, removed_node] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let script = r#"echo "$COVEY_NODE" >>"$COVEY_DATA/log"; cat "$COVEY_DATA/log"
         trap 'echo "stop-$COVEY_NODE" >>"$COVEY_DATA/log"; exit' TERM; sleep 600 & wait"#;
     let options =
@@ -143,7 +149,10 @@ fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
         |node: &Node| first.await_log_line("diary", &format!("stop-{}", node.id()));
     first.cli_ok(&["node", "cordon", first.name()]);
     until("the cordon is known", || {
-        leaving_node.member(first.id()).scheduling.is_some_and(|scheduling| scheduling.cordoned)
+        leaving_node
+            .member(first.id())
+            .scheduling
+            .is_some_and(|scheduling| scheduling.cordoned)
     });
 
     leaving_node.cli_ok(&["node", "leave"]);
@@ -158,8 +167,12 @@ fn computers_hand_their_data_over_before_they_leave_or_are_removed() {
 
 #[test]
 fn leaving_computer_passes_its_older_snapshots_on() {
-    let Some(mut cluster) = Cluster::of_admins(2) else { return };
-    let [first, leaver] = &mut *cluster.nodes else { panic!("two nodes") };
+    let Some(mut cluster) = Cluster::of_admins(2) else {
+        return;
+    };
+    let [first, leaver] = &mut *cluster.nodes else {
+        panic!("two nodes")
+    };
     let scratch = tempfile::tempdir().unwrap();
     let folder = scratch.path().join("folder");
     let script = r#"ln -sn "$COVEY_DATA" "$0"; echo ready; exec sleep 600"#;
@@ -168,7 +181,10 @@ fn leaving_computer_passes_its_older_snapshots_on() {
     first.await_log_line("diary", "ready");
     let has_snapshot = |node: &Node, text: &str| {
         let history: DataHistory = node.cli_as(&["data", "ls", "diary"]);
-        history.snapshots.iter().any(|snapshot| snapshot.size == text.len() as u64)
+        history
+            .snapshots
+            .iter()
+            .any(|snapshot| snapshot.size == text.len() as u64)
     };
 
     first.kill();
@@ -178,7 +194,9 @@ fn leaving_computer_passes_its_older_snapshots_on() {
     }
     first.start();
     cluster.await_all();
-    let [first, leaver] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, leaver] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
 
     leaver.cli_ok(&["node", "leave"]);
 
@@ -188,7 +206,9 @@ fn leaving_computer_passes_its_older_snapshots_on() {
 #[test]
 fn leaving_computer_passes_on_a_change_by_hand_and_lists_excluded_files() {
     let Some(cluster) = Cluster::of_admins(2) else { return };
-    let [first, leaver] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, leaver] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let scratch = tempfile::tempdir().unwrap();
     let folder = scratch.path().join("folder");
     let script = r#"touch a.film; ln -s "$COVEY_DATA" "$0"; echo ready; exec sleep 600"#;
@@ -200,7 +220,12 @@ fn leaving_computer_passes_on_a_change_by_hand_and_lists_excluded_files() {
 
     until("the computer has left", || leaver.cli(&["node", "leave"]).code == Some(0));
 
-    assert!(first.cli(&["data", "ls", "diary", "newest"]).stdout.contains("by hand"));
+    assert!(
+        first
+            .cli(&["data", "ls", "diary", "newest"])
+            .stdout
+            .contains("by hand")
+    );
     until("the film is listed", || {
         leaver.cli(&["data", "leftovers", "ls"]).stdout.contains("a.film")
     });
@@ -209,7 +234,9 @@ fn leaving_computer_passes_on_a_change_by_hand_and_lists_excluded_files() {
 #[test]
 fn retirement_strands_no_file_of_a_stopped_agent() {
     let Some(cluster) = Cluster::of_admins(2) else { return };
-    let [first, retired] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, retired] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let scratch = tempfile::tempdir().unwrap();
     let [folder, saved] = ["folder", "saved"].map(|name| scratch.path().join(name));
     let script = r#"touch a.film; ln -s "$COVEY_DATA" "$0"; echo ready; exec sleep 600"#;
@@ -252,13 +279,16 @@ impl Logind {
         let mut logind = Self { address: node.system_bus(), processes: Vec::new() };
         let mut bus = Command::new("dbus-daemon");
         bus.args(["--session", "--nofork", "--print-address", "--address", &logind.address]);
-        logind.processes.push(bus.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+        logind
+            .processes
+            .push(bus.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
         // The bus prints its address once it listens.
         let bus_output = logind.processes[0].stdout.as_mut().unwrap();
         BufReader::new(bus_output).read_line(&mut String::new()).unwrap();
         let mut mock = Command::new("/usr/bin/python3");
         mock.args(["-m", "dbusmock", "--system", "--template", "logind"]);
-        mock.env("DBUS_SYSTEM_BUS_ADDRESS", &logind.address).stdout(Stdio::null());
+        mock.env("DBUS_SYSTEM_BUS_ADDRESS", &logind.address)
+            .stdout(Stdio::null());
         logind.processes.push(mock.spawn().unwrap());
         let delay = [Self::MANAGER, "InhibitDelayMaxUSec", "<uint64 30000000>"];
         until("logind runs", || logind.call(Self::MOCK, "AddProperty", &delay).is_some());
@@ -284,7 +314,10 @@ impl Logind {
         call.args(["--object-path", "/org/freedesktop/login1", "--method"]);
         call.arg(format!("{interface}.{method}")).args(arguments);
         let output = call.env("DBUS_SYSTEM_BUS_ADDRESS", &self.address).output().unwrap();
-        output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+        output
+            .status
+            .success()
+            .then(|| String::from_utf8_lossy(&output.stdout).into_owned())
     }
 }
 

@@ -28,7 +28,9 @@ const DEVICE: u8 = 4;
 fn two_projects_run_side_by_side_and_one_survives_a_power_loss() {
     let Some(mut cluster) = Cluster::new(3, 1) else { return };
     let _engines = start_engines(&cluster);
-    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, _] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     for name in ["shop", "wiki"] {
         second.start_agent(project(name).on(first));
     }
@@ -49,7 +51,9 @@ fn volume_of_another_user_follows_nodes_without_root() {
     let Some(mut cluster) = Cluster::new(3, 1) else { return };
     let _engines = start_engines(&cluster);
     drop_root(&mut cluster);
-    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, _] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     second.start_agent(project("shop").on(first));
     await_items(first, "shop", "apple", "apple");
     let volume = fs::metadata(first.data().join("data/shop/files/volumes/db")).unwrap();
@@ -101,19 +105,25 @@ fn project(name: &str) -> TestAgent {
         project.services.insert(name.to_owned(), service);
     }
 
-    TestAgent::new(name, Runtime::Project(project)).ports([lan_port()]).with(|spec| {
-        spec.limits.memory_mib = 1 << 20;
-        spec.limits.start_ms = 240_000;
-        spec.limits.stop_ms = Some(120_000);
-        spec.data =
-            Some(DataFolder { takeover_after_s: 5, max_loss_s: 600, ..DataFolder::default() });
-    })
+    TestAgent::new(name, Runtime::Project(project))
+        .ports([lan_port()])
+        .with(|spec| {
+            spec.limits.memory_mib = 1 << 20;
+            spec.limits.start_ms = 240_000;
+            spec.limits.stop_ms = Some(120_000);
+            spec.data =
+                Some(DataFolder { takeover_after_s: 5, max_loss_s: 600, ..DataFolder::default() });
+        })
 }
 
 pub(crate) fn start_engines(cluster: &Cluster) -> Vec<Podman> {
     let folder = tempfile::tempdir().unwrap();
     let archive = folder.path().join("image.tar");
-    let status = Command::new("sh").arg("agents/shop-image.sh").arg(&archive).status().unwrap();
+    let status = Command::new("sh")
+        .arg("agents/shop-image.sh")
+        .arg(&archive)
+        .status()
+        .unwrap();
     assert!(status.success(), "{status}");
     let start = |node: &Node| {
         let podman = Podman::with_networks(node);
@@ -136,25 +146,36 @@ fn restart_web_alone(host: &Node, observer: &Node) {
     drop(get(host, "shop", "/cgi-bin/quit"));
     eventually("only the web server has restarted", TIMEOUT, || {
         let services = observer.try_request(&GetAgentServices { name: named("shop") })?;
-        let states =
-            services.iter().map(|service| (service.status.phase, service.status.restarts > 0));
+        let states = services
+            .iter()
+            .map(|service| (service.status.phase, service.status.restarts > 0));
         let expected = [
             (ServicePhase::Running, false),
             (ServicePhase::Finished, false),
             (ServicePhase::Running, true),
         ];
-        if states.eq(expected) { Ok(()) } else { Err(format!("{services:?}")) }
+        if states.eq(expected) {
+            Ok(())
+        } else {
+            Err(format!("{services:?}"))
+        }
     });
     await_state(
         "the log names the service of a line",
         || observer.agent_log("shop", "[db]"),
-        |lines| lines.iter().any(|line| line.text.contains("ready to accept connections")),
+        |lines| {
+            lines
+                .iter()
+                .any(|line| line.text.contains("ready to accept connections"))
+        },
     );
 }
 
 /// Cuts the power of the computer of `shop`, and checks that a device finds its items elsewhere.
 fn lose_first_computer(cluster: &mut Cluster, items: &str) {
-    let [first, second, _] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, _] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     // All nodes share one clock. The item `zest` changes the folder, so a later snapshot follows.
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis();
     let later_items = format!("{items},zest");
@@ -162,7 +183,11 @@ fn lose_first_computer(cluster: &mut Cluster, items: &str) {
     eventually("a second node has a snapshot with the items", TIMEOUT, || {
         let agent = second.agent("shop");
         let is_copied = agent.copied_at().is_some_and(|taken| u128::from(taken.0) > now);
-        if is_copied { Ok(()) } else { Err(format!("{:?}", agent.data)) }
+        if is_copied {
+            Ok(())
+        } else {
+            Err(format!("{:?}", agent.data))
+        }
     });
 
     first.unplug();
@@ -171,18 +196,28 @@ fn lose_first_computer(cluster: &mut Cluster, items: &str) {
     let (successor, _) = eventually("the project runs elsewhere", TIMEOUT, || {
         let agent = cluster.nodes[1].agent("shop");
         let mut survivors = cluster.nodes.iter().skip(1);
-        survivors.find(|node| agent.runs_on(node)).ok_or_else(|| format!("{agent:?}"))
+        survivors
+            .find(|node| agent.runs_on(node))
+            .ok_or_else(|| format!("{agent:?}"))
     });
     eventually("the device reads the items", TIMEOUT, || {
         let page = get(successor, "shop", "/cgi-bin/items").map_err(|error| error.to_string())?;
-        if page.contains(&format!("items:{items}")) { Ok(()) } else { Err(page) }
+        if page.contains(&format!("items:{items}")) {
+            Ok(())
+        } else {
+            Err(page)
+        }
     });
 }
 
 fn await_running_on(observer: &Node, name: &str, host: &Node) {
     eventually(&format!("{name} runs on {}", host.name()), TIMEOUT, || {
         let agent = observer.agent(name);
-        if agent.runs_on(host) { Ok(()) } else { Err(format!("{agent:?}")) }
+        if agent.runs_on(host) {
+            Ok(())
+        } else {
+            Err(format!("{agent:?}"))
+        }
     });
 }
 

@@ -12,7 +12,9 @@ use serde_json::json;
 /// The agent `m1` on the first node asks two questions. Two people answer the first at the same
 /// moment, and only one answer counts. The second question expires with its default.
 pub(crate) fn check_first_answer_or_default_counts(cluster: &Cluster) {
-    let [agent_node, kitchen, attic] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [agent_node, kitchen, attic] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
 
     let (response, results) = thread::scope(|scope| {
         let ask_thread = scope.spawn(|| ask(agent_node, "Deploy 2.4?", 60_000));
@@ -27,7 +29,11 @@ pub(crate) fn check_first_answer_or_default_counts(cluster: &Cluster) {
         panic!("one answer counts: {results:?}")
     };
     assert!(matches!(error.code, Some(ErrorCode::QuestionRejected { .. })), "{error}");
-    let (winner, value) = if results[0].is_ok() { (kitchen, true) } else { (attic, false) };
+    let (winner, value) = if results[0].is_ok() {
+        (kitchen, true)
+    } else {
+        (attic, false)
+    };
     assert_eq!(response.answer, Some(json!(value)));
     assert_eq!(response.answered_by, Some(winner.id()));
     assert_eq!(ask(agent_node, "Deploy 2.4?", 60_000), response, "repeated under its key");
@@ -58,7 +64,9 @@ pub(crate) fn await_question(
     is_expected: impl Fn(&QuestionView) -> bool,
 ) -> QuestionView {
     await_some("people are asked", || {
-        node.request(&ListQuestions { question: None }).into_iter().find(&is_expected)
+        node.request(&ListQuestions { question: None })
+            .into_iter()
+            .find(&is_expected)
     })
 }
 

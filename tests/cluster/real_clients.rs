@@ -35,7 +35,9 @@ struct ModelClients<'a> {
 #[test]
 fn clients_work_from_a_computer_a_container_and_a_device_with_a_key() {
     let Some(cluster) = Cluster::new(3, 1) else { return };
-    let [first, second, third] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, third] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let software = ModelSoftware::install();
     let ollama = software.ollama(first);
     ollama.share(first, "ollama");
@@ -47,7 +49,10 @@ fn clients_work_from_a_computer_a_container_and_a_device_with_a_key() {
     local.check(&["everything"]);
     local.check_page();
     let mut list = Command::new(software.ollama_program());
-    list.arg("list").env_clear().env("HOME", third.data()).env("OLLAMA_HOST", &local.address);
+    list.arg("list")
+        .env_clear()
+        .env("HOME", third.data())
+        .env("OLLAMA_HOST", &local.address);
     assert!(local.run(list).contains("smol:latest"));
 
     check_container(&local, third);
@@ -57,7 +62,9 @@ fn clients_work_from_a_computer_a_container_and_a_device_with_a_key() {
 #[test]
 fn server_that_is_killed_goes_unnoticed_before_its_first_byte_and_is_an_error_later() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
-    let [first, second, third] = &*cluster.nodes else { panic!("three nodes") };
+    let [first, second, third] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let software = ModelSoftware::install();
     let hosts = [first, second];
     let mut servers = hosts.map(|node| software.ollama(node));
@@ -92,7 +99,11 @@ fn share_with_key(node: &Node, key: &str) {
         let output = node.cli(&["apply", "--running", "--yes"]);
         let text = format!("{output:?}");
         assert_ne!(output.code, Some(0), "{text}");
-        if text.contains("LLAMA_CPP_API_KEY") { Ok(()) } else { Err(text) }
+        if text.contains("LLAMA_CPP_API_KEY") {
+            Ok(())
+        } else {
+            Err(text)
+        }
     });
     let script = format!("covey secret set LLAMA_CPP_API_KEY <<< {key} 2>&1");
     let (is_set, output) = node.shell(Path::new("/"), &script);
@@ -110,8 +121,14 @@ fn check_container(local: &ModelClients<'_>, node: &Node) {
 
     let pid = processes_of("web", std::slice::from_ref(node))[0].pid.to_string();
     let mut command = Command::new("nsenter");
-    command.args(["--net", "--target", &pid]).arg(local.software.python()).env("no_proxy", "*");
-    command.arg(CLIENTS_SCRIPT).arg(format!("http://10.88.0.1:{port}")).args(["any", "everything"]);
+    command
+        .args(["--net", "--target", &pid])
+        .arg(local.software.python())
+        .env("no_proxy", "*");
+    command
+        .arg(CLIENTS_SCRIPT)
+        .arg(format!("http://10.88.0.1:{port}"))
+        .args(["any", "everything"]);
     local.run(command);
 }
 
@@ -134,7 +151,11 @@ fn check_keys(local: &ModelClients<'_>, admin: &Node, entrance: &Node) {
             curl.args(["-fsS", "--noproxy", "*", "--oauth2-bearer", &clients.key]);
             curl.arg(format!("{}/v1/models", clients.address));
             let output = local.lan.inside(PHONE, || curl.output()).unwrap();
-            if output.status.success() { Ok(()) } else { Err(format!("{output:?}")) }
+            if output.status.success() {
+                Ok(())
+            } else {
+                Err(format!("{output:?}"))
+            }
         });
     }
 
@@ -176,7 +197,9 @@ fn await_request(node: &Node) -> usize {
 }
 
 fn process_groups(servers: &[RealServer; 2]) -> [String; 2] {
-    servers.each_ref().map(|server| server.process_group().unwrap().as_raw_nonzero().to_string())
+    servers
+        .each_ref()
+        .map(|server| server.process_group().unwrap().as_raw_nonzero().to_string())
 }
 
 impl<'a> ModelClients<'a> {
@@ -187,7 +210,11 @@ impl<'a> ModelClients<'a> {
 
     fn command(&self, check: &[&str]) -> Command {
         let mut command = Command::new(self.software.python());
-        command.arg(CLIENTS_SCRIPT).args([&self.address, &self.key]).args(check).env_clear();
+        command
+            .arg(CLIENTS_SCRIPT)
+            .args([&self.address, &self.key])
+            .args(check)
+            .env_clear();
         command
     }
 
@@ -199,14 +226,19 @@ impl<'a> ModelClients<'a> {
     #[track_caller]
     fn check_page(&self) {
         let mut command = Command::new("timeout");
-        command.args(["300", "node", PAGE_SCRIPT]).args([&self.address, &self.key]);
+        command
+            .args(["300", "node", PAGE_SCRIPT])
+            .args([&self.address, &self.key]);
         self.run(command);
     }
 
     /// Runs a command that must succeed, and returns its output.
     #[track_caller]
     fn run(&self, mut command: Command) -> String {
-        let output = self.lan.inside(self.host, || command.stdin(Stdio::null()).output()).unwrap();
+        let output = self
+            .lan
+            .inside(self.host, || command.stdin(Stdio::null()).output())
+            .unwrap();
         let errors = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{command:?}:\n{errors}");
         String::from_utf8_lossy(&output.stdout).into_owned()

@@ -34,7 +34,9 @@ const MODEL: &str = ModelSoftware::CHAT_MODEL;
 #[test]
 fn model_of_one_ollama_reaches_a_second_across_a_cut_and_answers_there() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let [source, receiver] = &mut *cluster.nodes else { panic!("two nodes") };
+    let [source, receiver] = &mut *cluster.nodes else {
+        panic!("two nodes")
+    };
     let software = ModelSoftware::install();
     let (mut full, empty) = (software.ollama(source), software.empty_ollama(receiver));
     full.share(source, "full");
@@ -67,7 +69,11 @@ fn model_of_one_ollama_reaches_a_second_across_a_cut_and_answers_there() {
         let rows = receiver.catalog().models;
         let own = rows.iter().filter(|row| row.agent.as_str() == "empty");
         let names: Vec<&str> = own.map(|row| row.model.as_str()).collect();
-        if names == [format!("{MODEL}:latest")] { Ok(()) } else { Err(format!("{rows:?}")) }
+        if names == [format!("{MODEL}:latest")] {
+            Ok(())
+        } else {
+            Err(format!("{rows:?}"))
+        }
     });
     let messages = json!([{ "role": "user", "content": "Hello" }]);
     let chat = json!({ "model": MODEL, "messages": messages, "max_tokens": 4 });
@@ -78,7 +84,9 @@ fn model_of_one_ollama_reaches_a_second_across_a_cut_and_answers_there() {
 #[test]
 fn ollama_takes_no_damaged_model_and_none_against_the_policy_of_its_computer() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [source, receiver] = &*cluster.nodes else { panic!("two nodes") };
+    let [source, receiver] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let software = ModelSoftware::install();
     let (full, empty) = (software.ollama(source), software.empty_ollama(receiver));
     damage_weights(&full, fs::metadata(software.gguf()).unwrap().len());
@@ -101,7 +109,9 @@ fn ollama_takes_no_damaged_model_and_none_against_the_policy_of_its_computer() {
 #[test]
 fn model_of_llama_server_arrives_as_a_file() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [source, receiver] = &*cluster.nodes else { panic!("two nodes") };
+    let [source, receiver] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let software = ModelSoftware::install();
     let server = software.llama_server(source, "small", &[]);
     server.share(source, "llama");
@@ -115,7 +125,9 @@ fn model_of_llama_server_arrives_as_a_file() {
 #[test]
 fn file_of_five_gibibytes_resumes_and_passes_with_flat_memory() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [source, receiver] = &*cluster.nodes else { panic!("two nodes") };
+    let [source, receiver] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("large.gguf");
     let file = File::create(&path).unwrap();
@@ -151,7 +163,11 @@ fn await_copy(
     let check = || {
         let copy = receiver.request(&ListModelCopies {}).copies.pop().ok_or("no copy")?;
         assert!(is_met(&copy) || copy.state != ModelCopyState::Failed, "{copy:?}");
-        if is_met(&copy) { Ok(copy) } else { Err(format!("{copy:?}")) }
+        if is_met(&copy) {
+            Ok(copy)
+        } else {
+            Err(format!("{copy:?}"))
+        }
     };
     eventually("the copy reaches the expected state", timeout, check).0
 }
@@ -160,18 +176,34 @@ fn await_copy(
 fn received_bytes(node: &Node) -> u64 {
     let read = || fs::read_to_string("/proc/thread-self/net/dev").unwrap();
     let devices = node.lan().inside(node.host(), read);
-    let counters = devices.lines().find_map(|line| line.trim().strip_prefix("eth0:")).unwrap();
+    let counters = devices
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("eth0:"))
+        .unwrap();
     counters.split_whitespace().next().unwrap().parse().unwrap()
 }
 
 /// Returns the space that the files in a folder take on the disk.
 fn folder_bytes(folder: &Path) -> u64 {
-    let output = Command::new("du").args(["-s", "--block-size=1"]).arg(folder).output().unwrap();
-    String::from_utf8(output.stdout).unwrap().split('\t').next().unwrap().parse().unwrap()
+    let output = Command::new("du")
+        .args(["-s", "--block-size=1"])
+        .arg(folder)
+        .output()
+        .unwrap();
+    String::from_utf8(output.stdout)
+        .unwrap()
+        .split('\t')
+        .next()
+        .unwrap()
+        .parse()
+        .unwrap()
 }
 
 fn assert_equal_files(original: &Path, copy: &ModelCopyView) {
-    let status = Command::new("cmp").arg(original).arg(copy.path.as_ref().unwrap()).status();
+    let status = Command::new("cmp")
+        .arg(original)
+        .arg(copy.path.as_ref().unwrap())
+        .status();
     assert!(status.unwrap().success());
 }
 
@@ -179,7 +211,10 @@ fn assert_equal_files(original: &Path, copy: &ModelCopyView) {
 /// installation, so it is replaced and not changed.
 fn damage_weights(server: &RealServer, size: u64) {
     let mut blobs = fs::read_dir(server.models_folder().join("blobs")).unwrap().flatten();
-    let blob = blobs.find(|blob| blob.metadata().unwrap().len() == size).unwrap().path();
+    let blob = blobs
+        .find(|blob| blob.metadata().unwrap().len() == size)
+        .unwrap()
+        .path();
     let mut bytes = fs::read(&blob).unwrap();
     *bytes.last_mut().unwrap() ^= 1;
     fs::remove_file(&blob).unwrap();

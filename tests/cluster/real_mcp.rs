@@ -8,7 +8,9 @@ const CLIENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/mcp_interop/second_op
 #[test]
 fn client_gets_a_second_opinion_from_a_different_computer() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [host_node, client_node] = &*cluster.nodes else { panic!("two nodes") };
+    let [host_node, client_node] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let folder = tempfile::tempdir().unwrap();
     let software = ModelSoftware::install();
     let ollama = software.ollama(host_node);
@@ -25,7 +27,9 @@ fn client_gets_a_second_opinion_from_a_different_computer() {
     assert!(reply["state"] == "settled" || reply["state"] == "unsettled", "{reply}");
     assert_eq!(answers.len(), 5, "{reply}");
     assert!(
-        answers.iter().any(|answer| answer["answer"].as_str().is_some_and(|text| !text.is_empty())),
+        answers
+            .iter()
+            .any(|answer| answer["answer"].as_str().is_some_and(|text| !text.is_empty())),
         "{reply}"
     );
 }

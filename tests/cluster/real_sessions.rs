@@ -8,7 +8,9 @@ use covey_cluster::{
 #[test]
 fn real_models_review_a_patch_and_refuse_one_that_is_too_long() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let software = ModelSoftware::install();
     let (ollama, llama) = (software.ollama(first), software.llama_server(second, "llama", &[]));
     ollama.share(first, "ollama");
@@ -38,8 +40,10 @@ fn real_models_review_a_patch_and_refuse_one_that_is_too_long() {
     for lines in [250, 1_500] {
         let refused = run(lines, &format!("ask 'Is this code?' --model {smol},llama"));
         assert_eq!(refused.row.answered, 0, "{refused:?}");
-        let is_explained =
-            refused.journal.iter().any(|note| note.text.contains("too long for the model"));
+        let is_explained = refused
+            .journal
+            .iter()
+            .any(|note| note.text.contains("too long for the model"));
         assert!(is_explained, "{refused:?}");
     }
 }

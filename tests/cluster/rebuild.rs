@@ -20,7 +20,9 @@ const FRAME: u64 = 4_096 + 24;
 #[test]
 fn damaged_database_of_a_member_is_filled_by_the_others() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    let [first, second, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [first, second, _] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     first.cli_ok(&["node", "label", "rack=7"]);
     first.cli_ok(&["start", "tally", "--builtin", "counter"]);
     first.cli_ok(&["coordination", "counter", "add", "visits", "2", "--scope", "global"]);
@@ -43,7 +45,9 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
 
     cluster.nodes[0].start();
     cluster.await_all();
-    let [first, second, third] = cluster.nodes.as_slice() else { panic!("three nodes") };
+    let [first, second, third] = cluster.nodes.as_slice() else {
+        panic!("three nodes")
+    };
     assert_eq!(first.id(), id);
     let new_status = first.status();
     assert_eq!((new_status.cluster, new_status.role), (status.cluster, status.role));
@@ -70,7 +74,9 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
 #[test]
 fn truncated_database_log_is_refilled_by_peers() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
+    let [first, second] = cluster.nodes.as_slice() else {
+        panic!("two nodes")
+    };
     let id = first.id();
     let recovery = first.data().join("recovery");
     let earlier_recovery = fs::read(&recovery).unwrap();
@@ -94,7 +100,9 @@ fn truncated_database_log_is_refilled_by_peers() {
 
     cluster.nodes[0].start();
 
-    let [first, second] = cluster.nodes.as_slice() else { panic!("two nodes") };
+    let [first, second] = cluster.nodes.as_slice() else {
+        panic!("two nodes")
+    };
     await_eq("the node has its events again", || order_seq(first, id), Ok(last_order.0));
     await_ok("it accepts events", || first.try_request(&append_event("a.b", None)));
     let next = await_ok("the other node has the new event", || latest_seq(second, id, "a.b"));
@@ -170,5 +178,8 @@ fn order_seq(node: &Node, origin: NodeId) -> Result<u64, String> {
 fn latest_seq(node: &Node, origin: NodeId, kind: &str) -> Result<u64, String> {
     let query =
         EventQuery { kinds: Some(strings(&[kind])), origin: Some(origin), ..EventQuery::default() };
-    node.query_events(query).first().map(|event| event.seq).ok_or_else(|| format!("no {kind}"))
+    node.query_events(query)
+        .first()
+        .map(|event| event.seq)
+        .ok_or_else(|| format!("no {kind}"))
 }

@@ -18,7 +18,9 @@ fn program_of_one_computer_is_reported_and_moves_once_it_is_installed() {
         node.start();
     }
     cluster.await_all();
-    let [desk, mini] = &*cluster.nodes else { panic!("two nodes") };
+    let [desk, mini] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let install = |index: usize| symlink("/bin/sh", folders[index].path().join("rare-shell"));
     install(0).unwrap();
 
@@ -57,6 +59,9 @@ fn image_of_one_computer_is_reported() {
 /// Waits for the notice `text`, with `cause` in its detail.
 fn await_notice(node: &Node, text: &str, cause: &str) {
     node.await_status(text, |status| {
-        status.problems.iter().any(|problem| problem.text == text && problem.detail.contains(cause))
+        status
+            .problems
+            .iter()
+            .any(|problem| problem.text == text && problem.detail.contains(cause))
     });
 }

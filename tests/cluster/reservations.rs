@@ -39,7 +39,9 @@ fn leading_examples_of_the_guides_keep_their_promises() {
     let Some(cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
-    let [rival, studio, holder] = &*cluster.nodes else { panic!("three nodes") };
+    let [rival, studio, holder] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     studio.start_agent(model_server("gpu", &folder.path().join("died"), &["llama"]).on(studio));
     fs::write(folder.path().join("ask.sh"), ASK_MODEL).unwrap();
     let shell = |node: &Node, script: &str| {
@@ -95,7 +97,8 @@ fn first_example(guide: &str) -> String {
 /// Returns the credits of the user of `owner`, as `node` reads them.
 fn balance(node: &Node, owner: &Node) -> i64 {
     let account = Account::Owner(owner.id());
-    node.await_reply(&GetStatement { account, limit: None, stale: false }).balance
+    node.await_reply(&GetStatement { account, limit: None, stale: false })
+        .balance
 }
 
 #[test]
@@ -103,7 +106,9 @@ fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     let folder = tempfile::tempdir().unwrap();
-    let [rival, winner, studio] = &*cluster.nodes else { panic!("three nodes") };
+    let [rival, winner, studio] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let marker = folder.path().join("died");
     studio.start_agent(model_server("gpu", &marker, &["llama"]).on(studio));
     for node in &cluster.nodes {
@@ -176,7 +181,9 @@ fn check_refund(cluster: &mut Cluster) {
 /// Auctions a span of the third computer, which the second wins for 100 credits. Returns the number
 /// of the reservation once it is in force on all nodes.
 fn auction(cluster: &Cluster, length: &str) -> u64 {
-    let [rival, winner, studio] = &*cluster.nodes else { panic!("three nodes") };
+    let [rival, winner, studio] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
     let reserve = ["reserve", studio.name(), "--for", length];
     let held = rival.cli_as::<Reserved>(&reserve).reservations[0].reservation;
     let auction = studio.cli_as::<Reserved>(&reserve).auctions[0].auction;
@@ -190,7 +197,12 @@ fn auction(cluster: &Cluster, length: &str) -> u64 {
 }
 
 fn now_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis().try_into().unwrap()
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap()
+        .as_millis()
+        .try_into()
+        .unwrap()
 }
 
 fn await_phase(node: &Node, number: u64, phase: ReservationPhase) -> ReservationView {

@@ -38,7 +38,9 @@ fn five_nodes_restart_under_200_calls_a_second() {
 /// reveals a lost or duplicated count. If its connection breaks, a caller reads the count before it
 /// retries.
 fn restart_all_under_calls(node_count: u8, caller_count: usize) {
-    let Some(cluster) = Cluster::new(node_count, 0) else { return };
+    let Some(cluster) = Cluster::new(node_count, 0) else {
+        return;
+    };
     let counter_count = caller_count * COUNTERS_PER_CALLER;
     let Cluster { nodes, .. } = cluster;
     for n in 0..counter_count {
@@ -69,7 +71,10 @@ fn restart_all_under_calls(node_count: u8, caller_count: usize) {
             restart(node, &nodes);
         }
         drop(stop_guard);
-        callers.into_iter().flat_map(|caller| caller.join().unwrap()).collect()
+        callers
+            .into_iter()
+            .flat_map(|caller| caller.join().unwrap())
+            .collect()
     });
 
     let calls: u64 = counts.iter().sum();
@@ -148,12 +153,18 @@ fn send_via_running_node(
         candidates.filter_map(|node| node.try_read().ok().filter(|node| node.is_running()));
     let mut results = running_nodes.map(|node| send(&node)).take(2);
     let first_result = results.find(|result| !matches!(result, Err(error) if error.code.is_none()));
-    first_result.expect("one node at a time is restarted").map_err(|error| error.text)
+    first_result
+        .expect("one node at a time is restarted")
+        .map_err(|error| error.text)
 }
 
 /// Calls `method` of counter number `n` through `node`, and returns the count.
 fn call_counter(node: &Node, n: usize, method: &str) -> Result<u64, ErrorResponse> {
-    let params = if method == "add" { json!({ "by": 1 }) } else { Value::Null };
+    let params = if method == "add" {
+        json!({ "by": 1 })
+    } else {
+        Value::Null
+    };
     Ok(from_json(&node.try_request(&agent_call(&counter_name(n), method, params))?.value))
 }
 

@@ -27,7 +27,10 @@ fn restart_of_the_router_replaces_no_instance() {
     cluster.lan.stop_router(&[]);
     hold(OUTAGE);
     cluster.nodes[1].await_agent("pupil", "waits for the router", |agent| {
-        agent.waiting.iter().any(|reason| reason.contains("does not reach its router"))
+        agent
+            .waiting
+            .iter()
+            .any(|reason| reason.contains("does not reach its router"))
     });
     let processes_during_outage = processes();
     cluster.lan.start_router();
@@ -40,7 +43,9 @@ fn restart_of_the_router_replaces_no_instance() {
 
 #[test]
 fn agents_leave_a_lost_computer_and_return() {
-    let Some(mut cluster) = cluster_with_agents() else { return };
+    let Some(mut cluster) = cluster_with_agents() else {
+        return;
+    };
 
     cluster.nodes[0].unplug();
     cluster.nodes[0].kill();
@@ -55,8 +60,13 @@ fn agents_leave_a_lost_computer_and_return() {
 /// data, and `notes` has a data folder with a copy on the second node.
 fn cluster_with_agents() -> Option<Cluster> {
     let cluster = Cluster::with_router(2)?;
-    let [first, second] = &cluster.nodes[..] else { panic!("two nodes") };
-    cluster.nodes.iter().for_each(|node| node.await_witness(Witness::Router));
+    let [first, second] = &cluster.nodes[..] else {
+        panic!("two nodes")
+    };
+    cluster
+        .nodes
+        .iter()
+        .for_each(|node| node.await_witness(Witness::Router));
     cluster.run(test_program("pupil", &[]).on(first));
     first.cli_ok(&[
         "start",
@@ -78,7 +88,11 @@ fn await_agents_on(observer: &Node, host: &Node, timeout: Duration) {
     eventually(&format!("the agents run on {}", host.name()), timeout, || {
         ["pupil", "notes"].into_iter().try_for_each(|name| {
             let agent = observer.agent(name);
-            if agent.runs_on(host) { Ok(()) } else { Err(format!("{agent:?}")) }
+            if agent.runs_on(host) {
+                Ok(())
+            } else {
+                Err(format!("{agent:?}"))
+            }
         })
     });
 }

@@ -68,8 +68,14 @@ fn reader_spec() -> TestAgent {
 /// Lists all files below a folder. Errors are ignored, because running nodes may delete files
 /// meanwhile.
 fn list_files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    entries.flat_map(|path| if path.is_dir() { list_files(&path) } else { vec![path] }).collect()
+    let entries = fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.path());
+    entries
+        .flat_map(|path| if path.is_dir() { list_files(&path) } else { vec![path] })
+        .collect()
 }
 
 fn contains_secret(path: &Path) -> bool {

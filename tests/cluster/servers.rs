@@ -113,20 +113,28 @@ fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) 
     let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../node-core/cli/src/import/tests");
     let (name, file) = project.split_once('/').unwrap();
     let copy = tempfile::tempdir().unwrap();
-    let copy_status = Command::new("cp").arg("-r").arg(files.join(name)).arg(copy.path()).status();
+    let copy_status = Command::new("cp")
+        .arg("-r")
+        .arg(files.join(name))
+        .arg(copy.path())
+        .status();
     assert!(copy_status.unwrap().success(), "{name}");
     let folder = copy.path().join(name);
     let path = folder.join(file);
     let plan = first.cli_ok(&["apply", path.to_str().unwrap(), "--dry-run"]);
     let spec: AgentSpec = field(&plan, "/agents/0/spec");
     let agent = spec.name.as_str();
-    let Runtime::Project(Project { services, .. }) = &spec.runtime else { panic!("{spec:?}") };
+    let Runtime::Project(Project { services, .. }) = &spec.runtime else {
+        panic!("{spec:?}")
+    };
     let images: Vec<&str> = services.values().map(|service| service.image.as_str()).collect();
     for engine in engines {
         engine.provide(&images);
     }
     let overrides = folder.join("stand-ins.yaml");
-    let entries = services.iter().map(|(name, service)| stand_in_override(name, service));
+    let entries = services
+        .iter()
+        .map(|(name, service)| stand_in_override(name, service));
     fs::write(&overrides, format!("services:\n{}", entries.collect::<String>())).unwrap();
     let apply = ["apply", path.to_str().unwrap(), overrides.to_str().unwrap(), "--yes"];
 
@@ -182,7 +190,9 @@ fn postgresql_started_in_the_panel_opens_on_every_computer() {
 #[test]
 fn interactive_psql_runs_in_an_agent_on_another_computer() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let data = tempfile::tempdir().unwrap();
     let server = format!("exec {} -D . -p 5432 -k ''", init_postgres(data.path()));
     let database = TestAgent::program("db", &["sh", "-c", &server])
@@ -211,7 +221,9 @@ fn interactive_psql_runs_in_an_agent_on_another_computer() {
 #[test]
 fn command_runs_in_a_container_and_ends_with_its_client() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let _podman = Podman::beside(second);
     second.cli_ok(&["start", "web", "--on", second.name(), "--image", busybox::IMAGE]);
     first.await_running_on("web", second);
@@ -224,12 +236,17 @@ fn command_runs_in_a_container_and_ends_with_its_client() {
     assert!(output.ends_with("exit code 4\n"), "{output}");
 
     let command = Some(strings(&["sleep", "777"]));
-    let id =
-        first.request(&OpenExec { name: named("web"), command, service: None, terminal: None }).id;
+    let id = first
+        .request(&OpenExec { name: named("web"), command, service: None, terminal: None })
+        .id;
     let await_sleep = |is_expected: bool| {
         eventually("the command begins or ends", TIMEOUT, || {
             let (has_run, list) = first.shell(folder.path(), "covey exec web /busybox ps");
-            if has_run && list.contains("sleep 777") == is_expected { Ok(()) } else { Err(list) }
+            if has_run && list.contains("sleep 777") == is_expected {
+                Ok(())
+            } else {
+                Err(list)
+            }
         });
     };
     await_sleep(true);
@@ -240,7 +257,9 @@ fn command_runs_in_a_container_and_ends_with_its_client() {
 #[test]
 fn command_runs_in_the_chosen_service_of_a_project() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     let _podman = Podman::beside(second);
     let service = |role: &str| ProjectService {
         image: busybox::IMAGE.to_owned(),
@@ -269,8 +288,11 @@ fn data_follows_postgresql() {
 
 /// Makes a database in `data`. Returns the command that starts PostgreSQL.
 fn init_postgres(data: &Path) -> String {
-    let output =
-        Command::new("sh").args(["-c", POSTGRES_INIT_SCRIPT]).current_dir(data).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-c", POSTGRES_INIT_SCRIPT])
+        .current_dir(data)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
@@ -294,14 +316,17 @@ fn servers_run_unchanged_restart_and_move() {
     let agents: Vec<_> = lines.iter().filter_map(|line| line.split(' ').nth(2)).collect();
     assert_eq!(agents, PROBES.map(|(agent, ..)| agent), "each server has an answer");
     for line in lines {
-        let command_line =
-            replacements.iter().fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
+        let command_line = replacements
+            .iter()
+            .fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
         let (is_success, output) =
             first.shell(folder.path(), &format!("exec 2>&1\n{command_line}"));
         assert!(is_success, "{line}:\n{output}");
     }
-    let instances =
-        agents.iter().map(|agent| await_instance(&cluster, agent, |_| true)).collect::<Vec<_>>();
+    let instances = agents
+        .iter()
+        .map(|agent| await_instance(&cluster, agent, |_| true))
+        .collect::<Vec<_>>();
 
     for agent in &agents {
         first.cli_ok(&["agent", "restart", agent, "--wait", "0s"]);
@@ -334,7 +359,11 @@ ls \"$PWD\"/lib/python*/site-packages/rotel/rotel-agent
 fn traces_arrive_at_an_opentelemetry_collector() {
     let Some(cluster) = cluster_with_agents() else { return };
     let folder = tempfile::tempdir().unwrap();
-    let output = Command::new("sh").args(["-c", COLLECTOR]).current_dir(&folder).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-c", COLLECTOR])
+        .current_dir(&folder)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     let program = String::from_utf8(output.stdout).unwrap();
     let options = "--exporter blackhole --debug-log traces --debug-log-verbosity detailed";
@@ -353,7 +382,8 @@ fn traces_arrive_at_an_opentelemetry_collector() {
 /// Returns the `covey start` command lines from the table in `page`.
 pub(crate) fn command_lines(page: &str) -> Vec<&str> {
     let rows = page.lines().filter(|line| line.starts_with('|'));
-    rows.filter_map(|row| row.split('`').find(|code| code.starts_with("covey start "))).collect()
+    rows.filter_map(|row| row.split('`').find(|code| code.starts_with("covey start ")))
+        .collect()
 }
 
 /// Waits until an instance of the agent runs that `is_expected` accepts, and until the agent

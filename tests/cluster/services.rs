@@ -203,7 +203,9 @@ fn devices_on_the_network_open_a_shared_agent_and_nothing_else() {
     const PHONE_HOST: u8 = 3;
 
     let Some(cluster) = Cluster::new(2, 1) else { return };
-    let [first, second] = &*cluster.nodes else { panic!("two nodes") };
+    let [first, second] = &*cluster.nodes else {
+        panic!("two nodes")
+    };
     cluster.serve(site("photos").ports([lan_port()]));
     cluster.serve(site("films"));
     let send_get = |node: &Node, host: &str| {
@@ -221,7 +223,11 @@ fn devices_on_the_network_open_a_shared_agent_and_nothing_else() {
             let dns_response = dns_response.map_err(|error| error.to_string())?;
             let address = Lan::address(host_node.host()).octets();
             let has_address = dns_response.windows(4).any(|part| part == address);
-            if has_address { Ok(()) } else { Err(format!("{dns_response:?}")) }
+            if has_address {
+                Ok(())
+            } else {
+                Err(format!("{dns_response:?}"))
+            }
         });
         let host_address = Lan::address(host_node.host()).to_string();
         for host in ["photos.local:4703", &host_address] {
@@ -283,7 +289,9 @@ fn hundreds_of_open_connections_leave_the_nodes_connected() {
     };
     let connections = ["photos", "films"].map(|agent| {
         let address = Address::of(&cluster.nodes[1], agent);
-        (0..COUNT).map_while(|_| address.exchange(head, keep_open).ok()).collect::<Vec<_>>()
+        (0..COUNT)
+            .map_while(|_| address.exchange(head, keep_open).ok())
+            .collect::<Vec<_>>()
     });
 
     assert_eq!(connections.each_ref().map(Vec::len), [COUNT; 2]);

@@ -18,7 +18,9 @@ const NAMES: [&str; 5] = ["d1", "d2", "p1", "p2", "p3"];
 /// are still working. The next steward continues from there.
 #[test]
 fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
-    let Some(mut cluster) = cluster_with_agents("2") else { return };
+    let Some(mut cluster) = cluster_with_agents("2") else {
+        return;
+    };
     for (protocol, options) in [
         ("vote", &[("early", "no")][..]),
         ("weighted", &[("early", "no")]),
@@ -71,7 +73,9 @@ fn session_of_each_protocol_ends_once_although_its_steward_is_killed() {
 #[test]
 fn votes_that_do_not_count_are_refused_each_for_its_reason() {
     // The slow agents stay silent throughout the test.
-    let Some(cluster) = cluster_with_agents("600") else { return };
+    let Some(cluster) = cluster_with_agents("600") else {
+        return;
+    };
     let [d1, d2, p2, p3] = ["d1", "d2", "p2", "p3"].map(|agent| cluster.host_index(agent));
     let start = StartSession {
         answer_timeout_ms: Some(50_000),
@@ -146,5 +150,8 @@ pub(crate) fn await_responses(node: &Node, session: u64) -> Vec<NoteView> {
 }
 
 fn accepted_responses(view: SessionView) -> Vec<NoteView> {
-    view.journal.into_iter().filter(|note| note.kind == NoteKind::Answered).collect()
+    view.journal
+        .into_iter()
+        .filter(|note| note.kind == NoteKind::Answered)
+        .collect()
 }

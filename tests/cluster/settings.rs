@@ -107,9 +107,15 @@ fn change_without_a_majority_waits_and_is_made_in_order() {
     assert_eq!(leases, ["1m", "3m"]);
     let counts = || {
         [
-            survivor.events(|event| matches!(event, EventKind::SettingsQueued { .. })).len(),
-            survivor.events(|event| matches!(event, EventKind::SettingsDropped { .. })).len(),
-            survivor.events(|event| matches!(event, EventKind::SettingChanged { .. })).len(),
+            survivor
+                .events(|event| matches!(event, EventKind::SettingsQueued { .. }))
+                .len(),
+            survivor
+                .events(|event| matches!(event, EventKind::SettingsDropped { .. }))
+                .len(),
+            survivor
+                .events(|event| matches!(event, EventKind::SettingChanged { .. }))
+                .len(),
         ]
     };
     await_eq("the outcomes are recorded as events", counts, [3, 1, 3]);
@@ -124,14 +130,22 @@ fn lost_voter_is_replaced_after_the_configured_time() {
     cluster.await_voters(3);
     let is_voter = |node: &Node, id: NodeId| {
         let members = node.raft_group().members;
-        members.iter().any(|member| member.node == id && member.role != RaftRole::Learner)
+        members
+            .iter()
+            .any(|member| member.node == id && member.role != RaftRole::Learner)
     };
     let leader = cluster.nodes[0].await_leader();
     let observer = &cluster.nodes[cluster.index_of(leader)];
-    let lost =
-        cluster.nodes.iter().find(|node| node.id() != leader && is_voter(observer, node.id()));
+    let lost = cluster
+        .nodes
+        .iter()
+        .find(|node| node.id() != leader && is_voter(observer, node.id()));
     let lost = cluster.index_of(lost.unwrap().id());
-    let spare = cluster.nodes.iter().find(|node| !is_voter(observer, node.id())).unwrap();
+    let spare = cluster
+        .nodes
+        .iter()
+        .find(|node| !is_voter(observer, node.id()))
+        .unwrap();
     let spare = spare.id();
     let observer = cluster.index_of(leader);
 
@@ -140,7 +154,11 @@ fn lost_voter_is_replaced_after_the_configured_time() {
 
     // The wait ends before the default of a minute, which would hide an ignored setting.
     eventually("the spare votes", Duration::from_secs(55), || {
-        if is_voter(&cluster.nodes[observer], spare) { Ok(()) } else { Err("not yet".to_owned()) }
+        if is_voter(&cluster.nodes[observer], spare) {
+            Ok(())
+        } else {
+            Err("not yet".to_owned())
+        }
     });
     let elapsed = killed_at.elapsed();
     assert!(elapsed > Duration::from_secs(9), "{elapsed:?} is sooner than ten seconds");

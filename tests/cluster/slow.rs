@@ -15,7 +15,9 @@ const RUNS: usize = 6;
 
 #[test]
 fn slow_nodes_with_one_second_round_trips_keep_one_leader_and_run_their_schedules() {
-    let Some(shares) = create_cpu_shares("apart") else { return };
+    let Some(shares) = create_cpu_shares("apart") else {
+        return;
+    };
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let runs = add_schedule(&cluster);
     cluster.nodes.iter_mut().for_each(Node::kill);
@@ -33,7 +35,9 @@ fn slow_nodes_with_one_second_round_trips_keep_one_leader_and_run_their_schedule
 
 #[test]
 fn nodes_saturated_by_a_map_keep_one_leader_and_run_their_schedules() {
-    let Some(shares) = create_cpu_shares("filled") else { return };
+    let Some(shares) = create_cpu_shares("filled") else {
+        return;
+    };
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     let runs = add_schedule(&cluster);
     cluster.nodes.iter_mut().for_each(Node::kill);
@@ -115,9 +119,14 @@ fn leadership(cluster: &Cluster) -> (Option<NodeId>, u64) {
     };
     let (common_view, _) = eventually("all know one leader", TIMEOUT, || {
         let views: Vec<_> = cluster.nodes.iter().map(leader_and_term).collect();
-        let all_agree =
-            views.iter().all(|node_view| *node_view == views[0] && node_view.0.is_some());
-        if all_agree { Ok(views[0]) } else { Err(format!("{views:?}")) }
+        let all_agree = views
+            .iter()
+            .all(|node_view| *node_view == views[0] && node_view.0.is_some());
+        if all_agree {
+            Ok(views[0])
+        } else {
+            Err(format!("{views:?}"))
+        }
     });
     println!("leader and term: {common_view:?}");
     common_view

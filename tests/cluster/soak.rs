@@ -61,7 +61,9 @@ fn memory_and_descriptors_are_flat_under_load() {
         assert!(is_flat, "{name} grew from {middle:?} to {last:?}");
     }
     assert_eq!(failures.first(), None);
-    clients.iter().for_each(|client| client.check_effects(&cluster.nodes[0]));
+    clients
+        .iter()
+        .for_each(|client| client.check_effects(&cluster.nodes[0]));
 }
 
 fn work(client: &mut Client, round: usize) -> Result<(), String> {

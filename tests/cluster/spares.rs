@@ -9,9 +9,14 @@ use covey_cluster::{
 #[test]
 fn spare_answers_for_a_silent_computer_and_takes_over_without_a_restart() {
     let Some(cluster) = Cluster::with_router(3) else { return };
-    cluster.nodes.iter().for_each(|node| node.await_witness(Witness::Router));
+    cluster
+        .nodes
+        .iter()
+        .for_each(|node| node.await_witness(Witness::Router));
     cluster.serve(site("photos"));
-    let [lost, client, _] = &*cluster.nodes else { panic!("three nodes") };
+    let [lost, client, _] = &*cluster.nodes else {
+        panic!("three nodes")
+    };
 
     lost.unplug();
 

@@ -203,12 +203,18 @@ fn process_count(node: &Node) -> usize {
     let processes = fs::read_dir("/proc").unwrap().flatten();
     let lines = processes.filter_map(|process| fs::read(process.path().join("cmdline")).ok());
     let mark = format!("of-{}", node.id());
-    lines.filter(|line| String::from_utf8_lossy(line).contains(&mark)).count()
+    lines
+        .filter(|line| String::from_utf8_lossy(line).contains(&mark))
+        .count()
 }
 
 fn announce(node: &Node, message: [&str; 2]) {
     let mut command = Command::new("wine");
-    command.args(["python", "announce.py"]).args(message).current_dir(FILES).stdin(Stdio::piped());
+    command
+        .args(["python", "announce.py"])
+        .args(message)
+        .current_dir(FILES)
+        .stdin(Stdio::piped());
     let output = node.lan().inside(node.host(), || command.output()).unwrap();
     assert!(output.status.success(), "{output:?}");
 }

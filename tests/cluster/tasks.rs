@@ -39,7 +39,9 @@ const READ_BACK_TASKS: usize = 200;
 
 /// Returns the duration of the kill phase, which the environment may extend.
 fn kill_phase_duration() -> Duration {
-    let configured = env::var("COVEY_TASKS_SECONDS").ok().and_then(|text| text.parse().ok());
+    let configured = env::var("COVEY_TASKS_SECONDS")
+        .ok()
+        .and_then(|text| text.parse().ok());
     Duration::from_secs(configured.unwrap_or(30))
 }
 
@@ -131,8 +133,14 @@ fn kill_busy_agent(cluster: &Cluster, turn: usize) -> bool {
     while started_at.elapsed() < Duration::from_secs(1) {
         let query = ListTasks { state: Some(TaskPhase::Running), ..ListTasks::default() };
         let running = cluster.nodes[0].await_reply(&query).tasks;
-        let agent = running.get(turn % running.len().max(1)).and_then(|task| task.agent.as_ref());
-        for process in agent.and_then(|agent| processes.get(agent.as_str())).into_iter().flatten() {
+        let agent = running
+            .get(turn % running.len().max(1))
+            .and_then(|task| task.agent.as_ref());
+        for process in agent
+            .and_then(|agent| processes.get(agent.as_str()))
+            .into_iter()
+            .flatten()
+        {
             let pid = i32::try_from(process.pid).ok().and_then(Pid::from_raw);
             if pid.is_some_and(|pid| kill_process(pid, Signal::KILL).is_ok()) {
                 return true;
@@ -169,11 +177,15 @@ fn check_ledger(cluster: &Cluster, payer: &Account, ended_tasks: &[TaskView]) {
         let page = entry_node.request(&ExportLedger { after, limit: Some(5_000) });
         let Some(last) = page.last() else { break };
         after = last.posting;
-        for posting in
-            page.iter().filter(|posting| matches!(posting.reason, PostingReason::Captured(_)))
+        for posting in page
+            .iter()
+            .filter(|posting| matches!(posting.reason, PostingReason::Captured(_)))
         {
             let amount = posting.amount.get();
-            payments_by_task.entry(posting.task.unwrap()).or_default().push(amount);
+            payments_by_task
+                .entry(posting.task.unwrap())
+                .or_default()
+                .push(amount);
             paid_to_others += if posting.credit == *payer { 0 } else { amount };
         }
     }

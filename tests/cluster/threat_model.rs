@@ -60,7 +60,9 @@ struct Scene {
 
 #[test]
 fn every_party_can_do_what_the_table_states_and_nothing_else() {
-    let Some(()) = covey_cluster::require_root() else { return };
+    let Some(()) = covey_cluster::require_root() else {
+        return;
+    };
     let (mut parties, rows) = read_table();
     let Some(lan) = Lan::new(6) else { return };
     let nodes = start_nodes(&lan);
@@ -71,7 +73,9 @@ fn every_party_can_do_what_the_table_states_and_nothing_else() {
     open_to_all(&folder);
     open_to_all(&probe);
     let scope = McpScope { covey: McpAccess::Read, ..McpScope::default() };
-    let assistant_key = nodes[0].request(&AddAssistantKey { name: named("editor"), scope }).key;
+    let assistant_key = nodes[0]
+        .request(&AddAssistantKey { name: named("editor"), scope })
+        .key;
     let scene = Scene { nodes, rows, folder, assistant_key };
     scene.start_services();
     if !scene.start_confined_agent() {
@@ -96,7 +100,11 @@ fn every_party_can_do_what_the_table_states_and_nothing_else() {
     // A node has further sockets for a moment, while it sends a datagram.
     eventually("the nodes listen at the ports of the table", TIMEOUT, || {
         let found: BTreeSet<String> = scene.nodes.iter().flat_map(listeners).collect();
-        if found == ports { Ok(()) } else { Err(format!("{found:?}, and not {ports:?}")) }
+        if found == ports {
+            Ok(())
+        } else {
+            Err(format!("{found:?}, and not {ports:?}"))
+        }
     });
 }
 
@@ -130,8 +138,9 @@ impl Scene {
             .with_program(|program| program.confinement = Some(confinement))
             .with(|spec| spec.limits.handle_ms = 60_000);
 
-        let preview =
-            self.node("admin").request(&PreviewAgent { spec: probe.spec.clone(), pin: None });
+        let preview = self
+            .node("admin")
+            .request(&PreviewAgent { spec: probe.spec.clone(), pin: None });
         let can_confine = !format!("{preview:?}").contains("cannot confine");
         if can_confine {
             self.start(probe, "admin");
@@ -143,7 +152,8 @@ impl Scene {
     /// prove nothing.
     fn start(&self, agent: TestAgent, host: &str) {
         let name = agent.name();
-        self.node("admin").await_reply(&agent.on(self.node(host)).into_request());
+        self.node("admin")
+            .await_reply(&agent.on(self.node(host)).into_request());
         for role in ROLES {
             self.node(role).await_running(&name);
         }
@@ -164,7 +174,11 @@ impl Scene {
             report.extend(self.probe(number, party, &achieved)?);
             let achieved = self.achieved(number, &report);
             let missing: Vec<_> = permitted.difference(&achieved).collect();
-            if missing.is_empty() { Ok(()) } else { Err(format!("it cannot {missing:?}")) }
+            if missing.is_empty() {
+                Ok(())
+            } else {
+                Err(format!("it cannot {missing:?}"))
+            }
         });
         report
     }
@@ -174,12 +188,16 @@ impl Scene {
     fn achieved(&self, number: usize, report: &Map<String, Value>) -> BTreeSet<String> {
         let admin_shows = |command: &str, text: &str| {
             let (list, _) = eventually(command, TIMEOUT, || {
-                self.node("admin").ask(command, &json!({})).map_err(|error| error.text)
+                self.node("admin")
+                    .ask(command, &json!({}))
+                    .map_err(|error| error.text)
             });
             list.to_string().contains(text)
         };
         let is_proven = |(_, result): &(&String, &Value)| {
-            result.as_str().is_none_or(|invite| admin_shows("pairing.get", invite))
+            result
+                .as_str()
+                .is_none_or(|invite| admin_shows("pairing.get", invite))
         };
         let reported = report.iter().filter(is_proven).map(|(action, _)| action.clone());
         let mark = format!("mark-{number:02}");
@@ -232,11 +250,17 @@ impl Scene {
             _ => assert!(is_member, "the test does not know the column {party:?}"),
         }
         let mut command = Command::new(PYTHON);
-        command.arg("probe.py").arg(config.to_string()).current_dir(&self.folder).env_clear();
+        command
+            .arg("probe.py")
+            .arg(config.to_string())
+            .current_dir(&self.folder)
+            .env_clear();
         if !is_member {
             command.uid(NOBODY).gid(NOBODY);
         }
-        let output = host.lan().inside(host.host(), || command.stdin(Stdio::null()).output());
+        let output = host
+            .lan()
+            .inside(host.host(), || command.stdin(Stdio::null()).output());
         let output = output.map_err(|error| error.to_string())?;
         assert!(output.status.success(), "{party}: {}", String::from_utf8_lossy(&output.stderr));
         parse_report(&String::from_utf8_lossy(&output.stdout))
@@ -331,7 +355,10 @@ fn open_to_all(path: &Path) {
 
 /// Returns the line of a probe's output that holds its report; the error is the whole output.
 fn parse_report(output: &str) -> Result<Map<String, Value>, String> {
-    output.lines().find_map(|line| serde_json::from_str(line).ok()).ok_or_else(|| output.to_owned())
+    output
+        .lines()
+        .find_map(|line| serde_json::from_str(line).ok())
+        .ok_or_else(|| output.to_owned())
 }
 
 fn control_file(node: &Node) -> Endpoint {
@@ -351,7 +378,10 @@ fn private_paths(node: &Node) -> Vec<PathBuf> {
     let entries = fs::read_dir(node.data()).unwrap().flatten().map(|entry| entry.path());
     let rendezvous_folder = node.data().with_file_name("covey");
     let others = [node.data(), rendezvous_folder, process.join("environ"), process.join("mem")];
-    entries.filter(|path| !path.ends_with("public")).chain(others).collect()
+    entries
+        .filter(|path| !path.ends_with("public"))
+        .chain(others)
+        .collect()
 }
 
 /// Adds a login code as `covey open` does, and returns it. All users can read such a code in the
@@ -398,5 +428,8 @@ fn listeners(node: &Node) -> Vec<String> {
         format!("{reach}{} {port}", fields[0].to_uppercase())
     };
     let text = String::from_utf8_lossy(&output.stdout);
-    text.lines().filter(|line| line.contains(&owner)).map(describe).collect()
+    text.lines()
+        .filter(|line| line.contains(&owner))
+        .map(describe)
+        .collect()
 }

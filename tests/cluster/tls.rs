@@ -42,7 +42,9 @@ const BAD_CERTIFICATES: [(u16, &str); 3] = [
 
 #[test]
 fn servers_listed_in_no_proxy_are_reached_directly() {
-    let Some(fixture) = TlsFixture::new(&Lan::address(SERVER_HOST).to_string()) else { return };
+    let Some(fixture) = TlsFixture::new(&Lan::address(SERVER_HOST).to_string()) else {
+        return;
+    };
 
     fixture.assert_reaches_all_servers();
 
@@ -51,7 +53,9 @@ fn servers_listed_in_no_proxy_are_reached_directly() {
 
 #[test]
 fn requests_pass_the_proxy_and_email_does_not() {
-    let Some(fixture) = TlsFixture::new("other.example") else { return };
+    let Some(fixture) = TlsFixture::new("other.example") else {
+        return;
+    };
 
     fixture.assert_reaches_all_servers();
 
@@ -62,7 +66,9 @@ fn requests_pass_the_proxy_and_email_does_not() {
 
 #[test]
 fn bad_certificates_are_refused_with_their_reason() {
-    let Some(fixture) = TlsFixture::new("other.example") else { return };
+    let Some(fixture) = TlsFixture::new("other.example") else {
+        return;
+    };
     let address = Lan::address(SERVER_HOST);
 
     for (port, reason) in BAD_CERTIFICATES {
@@ -130,7 +136,11 @@ impl TlsFixture {
         ] {
             assert!(mails.contains(line), "{mails}");
         }
-        let events = self.node.ask("event.query", &json!({ "limit": 500 })).unwrap().to_string();
+        let events = self
+            .node
+            .ask("event.query", &json!({ "limit": 500 }))
+            .unwrap()
+            .to_string();
         assert!(events.contains("alerts.smtp") && !events.contains(MAIL_PASSWORD), "{events}");
         assert!(!self.node.log().contains(MAIL_PASSWORD));
 
@@ -157,7 +167,9 @@ impl TlsFixture {
         // nginx logs a request at its end.
         eventually("the stream is cancelled", TIMEOUT, || {
             let log = self.read("access.log");
-            (log.matches("/v1/chat/completions").count() == 2).then_some(()).ok_or(log)
+            (log.matches("/v1/chat/completions").count() == 2)
+                .then_some(())
+                .ok_or(log)
         });
     }
 
@@ -214,7 +226,11 @@ fn start_servers(lan: &Arc<Lan>, folder: &TempDir) -> Vec<ForeignServer> {
         "set -e; sh {FILES}/certificates.sh {address}; cp {FILES}/nginx.conf .\n\
          printf 'Port 8888\\nTimeout 600\\n' > proxy.conf\n{COLLECTOR}"
     );
-    let output = Command::new("sh").args(["-c", &setup]).current_dir(folder).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-c", &setup])
+        .current_dir(folder)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{output:?}");
     let collector = format!(
         "{} start --pid-file pid --otlp-http-endpoint 127.0.0.1:4318 --exporter blackhole \
@@ -233,7 +249,10 @@ fn start_servers(lan: &Arc<Lan>, folder: &TempDir) -> Vec<ForeignServer> {
         let path = folder.path().join(format!("{name}.log"));
         let log = File::create(&path).unwrap();
         let mut command = Command::new("sh");
-        command.args(["-c", &format!("exec {line} 2>&1")]).current_dir(folder).stdout(log);
+        command
+            .args(["-c", &format!("exec {line} 2>&1")])
+            .current_dir(folder)
+            .stdout(log);
         command.env("SERVER", models::SERVER).env("KEY", VALUE);
         let server = ForeignServer(lan.inside(host, || command.spawn().unwrap()));
         eventually(&format!("{name} listens"), TIMEOUT, || {

@@ -25,7 +25,11 @@ pub(crate) fn request_is_one_trace(cluster: &Cluster) {
     eventually("the collector has every span", TIMEOUT, || {
         let (stream, _) = collector.accept().map_err(|error| error.to_string())?;
         exported_ids.extend(receive_span_ids(&stream));
-        if exported_ids == ids { Ok(()) } else { Err(format!("{exported_ids:?}")) }
+        if exported_ids == ids {
+            Ok(())
+        } else {
+            Err(format!("{exported_ids:?}"))
+        }
     });
 }
 
@@ -101,21 +105,32 @@ fn receive_span_ids(stream: &TcpStream) -> Vec<String> {
     let mut body = vec![0; length];
     reader.read_exact(&mut body).unwrap();
     let mut stream = stream;
-    stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}").unwrap();
+    stream
+        .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
+        .unwrap();
     let document: Value = serde_json::from_slice(&body).unwrap();
     let resources = document["resourceSpans"].as_array().unwrap().iter();
     let spans =
         resources.flat_map(|resource| resource["scopeSpans"][0]["spans"].as_array().unwrap());
     let spans = spans.filter(|span| span["traceId"] == TRACE);
-    spans.map(|span| span["spanId"].as_str().unwrap().to_owned()).collect()
+    spans
+        .map(|span| span["spanId"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 /// Name of a span, without the number of a task.
 fn name(span: &TraceSpan) -> &str {
-    if span.name.starts_with("task ") { "task" } else { &span.name }
+    if span.name.starts_with("task ") {
+        "task"
+    } else {
+        &span.name
+    }
 }
 
 /// Returns the name of the parent span; empty for a root.
 fn parent<'a>(span: &TraceSpan, spans: &'a [TraceSpan]) -> &'a str {
-    spans.iter().find(|candidate| Some(candidate.id) == span.parent).map_or("", name)
+    spans
+        .iter()
+        .find(|candidate| Some(candidate.id) == span.parent)
+        .map_or("", name)
 }

@@ -19,7 +19,9 @@ const REQUESTS: [(u16, u32); 4] = [(200, 5), (302, 1), (404, 2), (500, 2)];
 #[test]
 fn every_request_is_counted_once_on_every_node() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let [host, other] = &cluster.nodes[..] else { panic!("the cluster has two nodes") };
+    let [host, other] = &cluster.nodes[..] else {
+        panic!("the cluster has two nodes")
+    };
     host.cli_ok(&["setting", "set", "alerts.after=1s"]);
     host.start_agent(photos().on(host));
     assert_eq!(other.await_running("photos").kind, AgentKind::Web);
@@ -34,7 +36,10 @@ fn every_request_is_counted_once_on_every_node() {
     }
     let connect = || TcpStream::connect(("127.0.0.1", ECHO_PORT));
     let (mut connection, _) = eventually("the other node listens", TIMEOUT, || {
-        other.lan().inside(other.host(), connect).map_err(|error| error.to_string())
+        other
+            .lan()
+            .inside(other.host(), connect)
+            .map_err(|error| error.to_string())
     });
     connection.write_all(b"ping").unwrap();
 
@@ -55,12 +60,17 @@ fn every_request_is_counted_once_on_every_node() {
 #[test]
 fn totals_are_equal_in_every_range_also_while_their_computer_is_off() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let [other, host] = &mut cluster.nodes[..] else { panic!("the cluster has two nodes") };
+    let [other, host] = &mut cluster.nodes[..] else {
+        panic!("the cluster has two nodes")
+    };
     let port = Port { published: Some(8_080), ..Port::default() };
     other.start_agent(site("photos").ports([port]).on(host));
     other.await_running("photos");
     until("the port is published", || {
-        other.lan().inside(other.host(), || TcpStream::connect(("127.0.0.1", 8_080))).is_ok()
+        other
+            .lan()
+            .inside(other.host(), || TcpStream::connect(("127.0.0.1", 8_080)))
+            .is_ok()
     });
     // The search for model servers must not count as a visitor.
     other.request(&ListModels {});
@@ -134,7 +144,11 @@ fn check_scrape(node: &Node) {
     ];
     eventually("the page has the metrics of both nodes", TIMEOUT, || {
         let (_, page) = node.shell(Path::new("/"), &curl);
-        if lines.iter().all(|line| page.contains(line)) { Ok(()) } else { Err(page) }
+        if lines.iter().all(|line| page.contains(line)) {
+            Ok(())
+        } else {
+            Err(page)
+        }
     });
 }
 
@@ -161,7 +175,10 @@ fn check_metrics_and_alert(node: &Node) {
     assert!(series[3].mean.iter().all(Option::is_none), "{series:?}");
 
     until("the failures are a problem", || {
-        node.status().problems.iter().any(|problem| problem.rule == Some(AlertRule::Errors))
+        node.status()
+            .problems
+            .iter()
+            .any(|problem| problem.rule == Some(AlertRule::Errors))
     });
 }
 

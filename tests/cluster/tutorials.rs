@@ -9,7 +9,9 @@ use crate::{documents, projects};
 
 #[test]
 fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
-    let Some(mut cluster) = Cluster::of_admins(2) else { return };
+    let Some(mut cluster) = Cluster::of_admins(2) else {
+        return;
+    };
     let _engines = projects::start_engines(&cluster);
     let folder = tempfile::tempdir().unwrap();
     projects::drop_root(&mut cluster);
@@ -21,7 +23,9 @@ fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
     for text in [compose, page("backup.md")] {
         let commands = documents::scripts(&text).concat();
         let commands = commands.replace("/mnt/backup", "$PWD/backup");
-        let commands = commands.replace("attic", "$(standby)").replace("--on kitchen", "--on a");
+        let commands = commands
+            .replace("attic", "$(standby)")
+            .replace("--on kitchen", "--on a");
 
         let (succeeded, output) =
             cluster.nodes[0].shell(folder.path(), &format!("{prelude}{commands}"));

@@ -60,7 +60,9 @@ fn survivor_continues_and_the_other_rejoins_with_everything_recorded_once() {
 #[test]
 fn computers_that_lose_each_other_hold_no_lock_and_no_exclusive_agent_twice() {
     let Some(home) = Home::new() else { return };
-    let [voter, learner] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let [voter, learner] = &home.cluster.nodes[..] else {
+        panic!("two nodes")
+    };
     home.add_schedule("both", "run");
     home.add_schedule("one", "wait");
     let ledger = home.folder.path().join("ledger");
@@ -131,7 +133,11 @@ impl Home {
         let record = format!("echo $COVEY_JOB $COVEY_NODE >> {}", self.path("jobs").display());
         eventually("jobs are accepted", TIMEOUT, || {
             let output = node.cli(&["run", "--", "true"]);
-            if output.code == Some(0) { Ok(()) } else { Err(output.stderr) }
+            if output.code == Some(0) {
+                Ok(())
+            } else {
+                Err(output.stderr)
+            }
         });
         let script = format!(
             "covey run -- sh -c '{record}; echo out; exit 3' || echo $?; \
@@ -151,7 +157,14 @@ impl Home {
     fn await_runs(&self, schedule: &str, host: Option<NodeId>, more: usize) -> Duration {
         let before = self.count_runs(schedule, host);
         let has_run = || self.count_runs(schedule, host) >= before + more;
-        let all_logs = || self.cluster.nodes.iter().map(Node::log).collect::<Vec<_>>().join("\n");
+        let all_logs = || {
+            self.cluster
+                .nodes
+                .iter()
+                .map(Node::log)
+                .collect::<Vec<_>>()
+                .join("\n")
+        };
         eventually("the schedule runs", TIMEOUT, || has_run().then_some(()).ok_or_else(all_logs)).1
     }
 
@@ -167,8 +180,9 @@ impl Home {
         let job_starts = read_starts(&self.path("jobs"));
         let numbers: BTreeSet<u64> = job_starts.iter().map(|(job, _)| *job).collect();
         assert_eq!(numbers.len(), job_starts.len(), "a job began twice: {job_starts:?}");
-        let runs =
-            ["ticks", "both", "one"].map(|schedule| read_starts(&self.path(schedule))).concat();
+        let runs = ["ticks", "both", "one"]
+            .map(|schedule| read_starts(&self.path(schedule)))
+            .concat();
         for node in &self.cluster.nodes {
             eventually("all jobs are recorded", TIMEOUT, || {
                 let jobs = node.try_request(&ListJobs { before: None, limit: Some(1_000) })?;
@@ -180,7 +194,11 @@ impl Home {
                 let is_complete = numbers.iter().copied().all(is_done)
                     && jobs.iter().filter(is_command).count() == numbers.len()
                     && runs.iter().all(|(number, _)| find_job(*number).is_some());
-                if is_complete { Ok(()) } else { Err(format!("{job_starts:?} {runs:?} {jobs:?}")) }
+                if is_complete {
+                    Ok(())
+                } else {
+                    Err(format!("{job_starts:?} {runs:?} {jobs:?}"))
+                }
             });
         }
     }
@@ -218,7 +236,10 @@ fn acquire(node: &Node, lock: &str) -> Result<LeaseHeld, ErrorResponse> {
 /// Waits until a problem tells the user that work continues without a majority.
 pub(crate) fn await_work_without_majority(survivor: &Node) {
     survivor.await_status("work continues without a majority", |status| {
-        let mut texts = status.problems.iter().flat_map(|problem| [&problem.text, &problem.detail]);
+        let mut texts = status
+            .problems
+            .iter()
+            .flat_map(|problem| [&problem.text, &problem.detail]);
         texts.any(|text| text.contains("Jobs and schedules continue"))
     });
 }

@@ -75,7 +75,9 @@ fn files_of_an_unfinished_update_are_not_exported() {
 /// The shortened run has only the broken update of one replica, which needs no full trial.
 #[test]
 fn no_request_fails_during_updates_and_rollbacks() {
-    let Some(mut cluster) = Cluster::new(if is_sampled() { 1 } else { 3 }, 0) else { return };
+    let Some(mut cluster) = Cluster::new(if is_sampled() { 1 } else { 3 }, 0) else {
+        return;
+    };
     for (name, replicas) in [("single", 1), ("triple", 3)] {
         cluster.start(release(name).replicas(replicas));
         await_page(&cluster.nodes[0], name, "first:");
@@ -109,7 +111,11 @@ fn update_while_a_node_is_killed(
     release: &str,
     is_outcome: fn(&SpecVersionState) -> bool,
 ) {
-    let instance = if name == "single" { name.to_owned() } else { format!("{name}.1") };
+    let instance = if name == "single" {
+        name.to_owned()
+    } else {
+        format!("{name}.1")
+    };
     let victim = cluster.host_index(&instance);
     let client = (victim + 1) % 3;
     let address = Address::of(&cluster.nodes[client], name);
@@ -167,7 +173,9 @@ fn under_load(address: &Address, work: impl FnOnce()) {
         work();
         drop(stop);
         let responses = clients.into_iter().flat_map(|client| client.join().unwrap());
-        responses.filter(|response| !matches!(response, Ok((200, _)))).collect()
+        responses
+            .filter(|response| !matches!(response, Ok((200, _))))
+            .collect()
     });
     assert!(failures.is_empty(), "{failures:?}");
 }

@@ -37,7 +37,9 @@ const BACKUP_GUIDE: &str = include_str!("../../docs/how-to/back-up-covey.md");
 #[test]
 fn update_of_each_node_and_a_way_back_fail_no_request() {
     let next = next_program();
-    let Some(mut cluster) = Cluster::with_router(3) else { return };
+    let Some(mut cluster) = Cluster::with_router(3) else {
+        return;
+    };
     cluster.await_full_voter_set();
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
@@ -69,7 +71,9 @@ fn update_of_each_node_and_a_way_back_fail_no_request() {
 #[test]
 fn backups_bring_a_cluster_back_to_the_time_before_an_update() {
     let next = next_program();
-    let Some(mut cluster) = Cluster::with_router(3) else { return };
+    let Some(mut cluster) = Cluster::with_router(3) else {
+        return;
+    };
     cluster.await_full_voter_set();
     let mut clients = load::start(&cluster);
     clients.iter_mut().for_each(|client| client.round().unwrap());
@@ -170,7 +174,9 @@ fn two_versions_work_in_one_cluster() {
     assert_eq!(increment_counter(&cluster.nodes[1]), Ok(4));
 
     assert!(
-        cluster.nodes[1].log().contains("skipping a message of an unknown type"),
+        cluster.nodes[1]
+            .log()
+            .contains("skipping a message of an unknown type"),
         "no other kind of message came"
     );
     for node in &cluster.nodes {
@@ -196,10 +202,16 @@ fn check_relay_through_older_node(cluster: &mut Cluster, from: usize, to: usize)
     cluster.nodes[from].kill();
 
     cluster.nodes[from].start();
-    cluster.nodes[from].ask("agent.start", &json!({ "spec": spec })).unwrap();
+    cluster.nodes[from]
+        .ask("agent.start", &json!({ "spec": spec }))
+        .unwrap();
     let reported_seq = await_ok("its start is logged", || {
         let last_seq = last_seq(&cluster.nodes[from]);
-        if last_seq > before { Ok(last_seq) } else { Err(format!("{last_seq:?}")) }
+        if last_seq > before {
+            Ok(last_seq)
+        } else {
+            Err(format!("{last_seq:?}"))
+        }
     });
     let await_arrival = |node: &Node, capabilities: &[&str]| {
         await_eq("the event arrives", || last_seq(node), reported_seq);
@@ -219,13 +231,18 @@ fn last_tide_seq(node: &Node, origin: &str) -> Option<u64> {
     let page = node.ask("event.query", &json!({ "limit": 1000 })).ok()?;
     let events = page["events"].as_array()?.iter();
     let tides = events.filter(|event| event["payload"]["kind"] == "tide_turned");
-    tides.filter(|event| event["origin"] == origin).filter_map(|event| event["seq"].as_u64()).max()
+    tides
+        .filter(|event| event["origin"] == origin)
+        .filter_map(|event| event["seq"].as_u64())
+        .max()
 }
 
 #[test]
 fn data_folder_opens_with_the_next_version_and_no_longer_with_this_one() {
     let next = next_program();
-    let Some(mut node) = compatibility::create_filled_node() else { return };
+    let Some(mut node) = compatibility::create_filled_node() else {
+        return;
+    };
 
     node.set_program(Some(&next));
     node.start();

@@ -80,9 +80,9 @@ fn steps(effects: &Path) -> Value {
         let name = name(layer, column);
         let needs = match layer {
             1 => vec!["many".to_owned()],
-            _ if name == FAILING_STEP => {
-                (0..COLUMNS - 1).map(|needed_column| self::name(layer, needed_column)).collect()
-            }
+            _ if name == FAILING_STEP => (0..COLUMNS - 1)
+                .map(|needed_column| self::name(layer, needed_column))
+                .collect(),
             _ => [column, (column + 1) % COLUMNS]
                 .map(|needed_column| self::name(layer - 1, needed_column))
                 .into(),
@@ -146,16 +146,19 @@ fn check_effects(lines: &str, is_stopped: bool) {
         let (_, effect) = line.split_once(' ').unwrap();
         positions.entry(effect).or_default().push(position);
     }
-    let duplicates: Vec<_> =
-        positions.iter().filter(|(_, positions)| positions.len() > 1).collect();
+    let duplicates: Vec<_> = positions
+        .iter()
+        .filter(|(_, positions)| positions.len() > 1)
+        .collect();
     assert!(duplicates.is_empty(), "{duplicates:?} in\n{lines}");
     let position = |effect: &str| positions.get(effect).map(|positions| positions[0]);
     let elements = (1..=10).map(|item| format!("many {item}"));
     let grid_steps =
         (1..=LAYERS).flat_map(|l| (0..COLUMNS).map(move |c| format!("{} -", name(l, c))));
     for part in elements.chain(grid_steps) {
-        let is_left_out =
-            [SKIPPED_STEP, FAILING_STEP].iter().any(|name| part == format!("{name} -"));
+        let is_left_out = [SKIPPED_STEP, FAILING_STEP]
+            .iter()
+            .any(|name| part == format!("{name} -"));
         let done_position = position(&format!("do {part}"));
         let undo_position = position(&format!("undo {part}"));
         assert!(!is_left_out || done_position.is_none(), "{part} in\n{lines}");
@@ -163,8 +166,11 @@ fn check_effects(lines: &str, is_stopped: bool) {
             is_stopped || is_left_out || done_position.is_some(),
             "{part} is missing in\n{lines}"
         );
-        let column: usize =
-            part.split(['-', ' ']).nth(1).and_then(|text| text.parse().ok()).unwrap();
+        let column: usize = part
+            .split(['-', ' '])
+            .nth(1)
+            .and_then(|text| text.parse().ok())
+            .unwrap();
         let can_undo = part.starts_with("many") || column.is_multiple_of(3);
         assert!(
             done_position.is_none() || !can_undo || undo_position > done_position,
@@ -176,8 +182,9 @@ fn check_effects(lines: &str, is_stopped: bool) {
     for column in (0..COLUMNS).step_by(3) {
         let undo_position =
             (1..=LAYERS).filter_map(|l| position(&format!("undo {} -", name(l, column))));
-        let first_undo_position =
-            (1..=10).filter_map(|item| position(&format!("undo many {item}"))).min();
+        let first_undo_position = (1..=10)
+            .filter_map(|item| position(&format!("undo many {item}")))
+            .min();
         let order: Vec<usize> = first_undo_position.into_iter().chain(undo_position).collect();
         assert!(
             order.is_sorted_by(|later, earlier| later > earlier),

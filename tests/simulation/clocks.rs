@@ -108,6 +108,8 @@ fn ask(world: &mut World, index: usize, command: Command) {
 }
 
 fn epoch(world: &World, agent: &Name) -> Epoch {
-    let [(_, epoch)] = world.instances(agent)[..] else { panic!("{:?}", world.instances(agent)) };
+    let [(_, epoch)] = world.instances(agent)[..] else {
+        panic!("{:?}", world.instances(agent))
+    };
     epoch
 }

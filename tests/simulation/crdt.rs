@@ -49,9 +49,13 @@ fn acknowledgement_before_the_disk_write_is_detected() {
         let result = count_under_faults(seed, Some(Planted::EarlyAcknowledgement));
         // Only a violation of the count matters here, although the lost event of the change
         // violates another invariant too.
-        result.or_else(
-            |violation| if violation.invariant == "counted" { Err(violation) } else { Ok(()) },
-        )
+        result.or_else(|violation| {
+            if violation.invariant == "counted" {
+                Err(violation)
+            } else {
+                Ok(())
+            }
+        })
     });
 
     assert!(failure.is_some_and(|(_, reason)| reason.contains("counted")));
@@ -174,8 +178,14 @@ fn variable_that_was_removed_during_a_split_does_not_come_back() {
 fn local_variable_is_not_replicated_and_survives_a_restart() {
     let mut world = World::cluster(setup(1, 3));
     let set = |value: &str| VariableCommand::Write { value: value.to_owned(), expected: None };
-    world.ask(0, change("own", CrdtScope::Local, set("here"))).unwrap().unwrap();
-    world.ask(1, change("own", CrdtScope::Local, set("there"))).unwrap().unwrap();
+    world
+        .ask(0, change("own", CrdtScope::Local, set("here")))
+        .unwrap()
+        .unwrap();
+    world
+        .ask(1, change("own", CrdtScope::Local, set("there")))
+        .unwrap()
+        .unwrap();
     let global_reply = world.ask(0, change("own", CrdtScope::Global, set("everywhere")));
 
     world.power_off(0);

@@ -103,7 +103,9 @@ fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
         let before = state(&world);
 
         (0..3).for_each(|index| world.power_off(index));
-        (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
+        (0..3)
+            .filter(|index| *index != holder)
+            .for_each(|index| world.boot(index));
         world.run_for(Duration::from_secs(60));
         let while_waiting = state(&world);
         world.boot_all();
@@ -128,21 +130,35 @@ fn member_that_stays_off_after_a_restart_of_all_keeps_its_name() {
     assert_ne!(holder_name, world.id(holder).short());
 
     (0..3).for_each(|index| world.power_off(index));
-    (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
+    (0..3)
+        .filter(|index| *index != holder)
+        .for_each(|index| world.boot(index));
     world.run_for(Duration::from_secs(60));
 
     let placement = world.node(observer).unwrap().explain(&agent).unwrap();
     let reason = format!("waits for {holder_name}, which may have its newest data");
     assert!(placement.waiting.contains(&reason), "{placement:?}");
-    assert!(placement.candidates.iter().any(|candidate| candidate.name == holder_name));
+    assert!(
+        placement
+            .candidates
+            .iter()
+            .any(|candidate| candidate.name == holder_name)
+    );
 }
 
 #[test]
 fn reported_risk_outlasts_the_stop_of_its_agent() {
     let (mut world, agent) = cluster_with_written_agent(0, PartitionClass::default());
     let holder = machine_of(&world, &agent);
-    let has_risk =
-        |world: &World| world.node(holder).unwrap().data_status(&agent).unwrap().risk.is_some();
+    let has_risk = |world: &World| {
+        world
+            .node(holder)
+            .unwrap()
+            .data_status(&agent)
+            .unwrap()
+            .risk
+            .is_some()
+    };
     world.run_for(SOON);
     world.unplug(holder);
     assert!(world.call(holder, &agent).is_some());
@@ -295,7 +311,10 @@ fn newest_snapshot_on_two_nodes_is_known_for_every_seed() {
             world.run_for(Duration::from_secs(1));
         }
 
-        let known_size = world.agent(0, &agent).and_then(|agent| agent.data).map(|data| data.size);
+        let known_size = world
+            .agent(0, &agent)
+            .and_then(|agent| agent.data)
+            .map(|data| data.size);
         if known_size >= Some(WRITE_COUNT + 5) {
             return Ok(());
         }
@@ -331,9 +350,15 @@ fn person_starts_an_agent_whose_loss_nobody_saw_for_every_seed() {
         let holder = machine_of(&world, &agent);
         let survivor = (holder + 1) % 3;
         (0..3).for_each(|index| world.power_off(index));
-        (0..3).filter(|index| *index != holder).for_each(|index| world.boot(index));
+        (0..3)
+            .filter(|index| *index != holder)
+            .for_each(|index| world.boot(index));
         world.run_for(Duration::from_secs(90));
-        let wait = world.node(survivor).unwrap().data_status(&agent).and_then(|status| status.wait);
+        let wait = world
+            .node(survivor)
+            .unwrap()
+            .data_status(&agent)
+            .and_then(|status| status.wait);
         let offer = wait.map(|wait| (wait.holder, wait.offer.map(|offer| offer.files.size)));
 
         drop(world.ask(survivor, Command::AcceptDataLoss { name: agent.clone() }));
@@ -436,8 +461,11 @@ fn agent_of_a_removed_name_begins_empty_for_every_seed() {
         world.run_for(Duration::from_secs(10));
 
         let status = world.node(0).unwrap().data_status(&agent).unwrap_or_default();
-        let earlier_sizes: Vec<u64> =
-            status.earlier.iter().map(|old_set| old_set.snapshot.files.size).collect();
+        let earlier_sizes: Vec<u64> = status
+            .earlier
+            .iter()
+            .map(|old_set| old_set.snapshot.files.size)
+            .collect();
         expect("begins empty", (world.count(&agent), earlier_sizes), (Some(0), vec![WRITE_COUNT]))
     });
 }
@@ -474,7 +502,11 @@ fn expect<T: PartialEq + std::fmt::Debug>(
     actual: T,
     expected: T,
 ) -> Result<(), Violation> {
-    if actual == expected { Ok(()) } else { Err(Violation::new(rule, format!("{actual:?}"))) }
+    if actual == expected {
+        Ok(())
+    } else {
+        Err(Violation::new(rule, format!("{actual:?}")))
+    }
 }
 
 /// Returns a cluster of three with an agent that has written to its folder.

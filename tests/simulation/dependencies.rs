@@ -186,7 +186,9 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
             let mut owners = names.filter_map(|queue| registry.owner(&queue));
             let members = registry.members(&name("stores"));
             owners.all(|owner| owner.node == id)
-                && members.iter().all(|member| (member.node, member.epoch) == (id, epoch))
+                && members
+                    .iter()
+                    .all(|member| (member.node, member.epoch) == (id, epoch))
         });
         if is_running && was_split && is_consistent && world.instances(&web)[0].1 > epoch {
             return Ok(());
@@ -241,8 +243,11 @@ fn related_agents(seed: u64) -> Vec<AgentSpec> {
     let mut web = spec_depending_on(&name("web"), &name("db"), OnLoss::Stop);
     web.placement.strategy = strategies[usize::try_from(seed % 3).unwrap()];
     specs.push(web);
-    let strategy =
-        if seed.is_multiple_of(2) { GroupStrategy::OneForAll } else { GroupStrategy::RestForOne };
+    let strategy = if seed.is_multiple_of(2) {
+        GroupStrategy::OneForAll
+    } else {
+        GroupStrategy::RestForOne
+    };
     for (order, member) in ["left", "right"].into_iter().enumerate() {
         let order = u32::try_from(order).unwrap();
         let group = Some(SupervisionGroup { name: name("team"), strategy, order });

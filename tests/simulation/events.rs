@@ -96,7 +96,11 @@ fn events_of_one_batch_stay_together_on_every_disk() {
         for round in 0..60_u64 {
             let index = usize::try_from((seed + round) % 4).unwrap();
             if world.node(index).is_some() {
-                let class = if round % 3 == 0 { EventClass::Replicated } else { EventClass::Local };
+                let class = if round % 3 == 0 {
+                    EventClass::Replicated
+                } else {
+                    EventClass::Local
+                };
                 world.command(index, report(1 + (round * 37) % 250, class));
             }
             world.run_for(Duration::from_millis(333));
@@ -194,8 +198,11 @@ fn day_of_churn_loses_no_retained_event() {
                 world.heal();
             }
             if world.node(index).is_some() {
-                let class =
-                    if minute % 2 == 0 { EventClass::Replicated } else { EventClass::Local };
+                let class = if minute % 2 == 0 {
+                    EventClass::Replicated
+                } else {
+                    EventClass::Local
+                };
                 tickets.push(world.command(index, report(1 + minute % 4, class)));
             }
             world.run_for(Duration::from_secs(60));

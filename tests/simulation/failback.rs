@@ -39,7 +39,9 @@ fn agents_return_to_their_preferred_node_with_all_writes_for_every_seed() {
 #[test]
 fn failed_return_is_tried_again() {
     let mut home = cluster_after_takeover(0);
-    home.world.lacking.extend([(0, home.bot.clone()), (0, home.notes.clone())]);
+    home.world
+        .lacking
+        .extend([(0, home.bot.clone()), (0, home.notes.clone())]);
     home.world.boot(0);
     home.world.run_for(STABLE_PERIOD + SOON);
     assert!(!agent_machines(&home).contains(&0));
@@ -93,7 +95,10 @@ fn first_node_after_a_power_cut_keeps_only_its_share() {
         }
         assert!(all_run(&mut world, &agents, SOON));
         let all_machines = |world: &World| {
-            agents.iter().map(|name_of_agent| machine_of(world, name_of_agent)).collect::<Vec<_>>()
+            agents
+                .iter()
+                .map(|name_of_agent| machine_of(world, name_of_agent))
+                .collect::<Vec<_>>()
         };
         let before = all_machines(&world);
         world.run_for(SOON);

@@ -52,13 +52,19 @@ fn events_values_and_snapshots_are_bounded_over_a_year() {
             let _count = world.call(machine, notes);
             world.run_for(Duration::from_secs(10));
         }
-        world.ask(machine, Command::RemoveAgent { name: name("trial") }).unwrap().unwrap();
+        world
+            .ask(machine, Command::RemoveAgent { name: name("trial") })
+            .unwrap()
+            .unwrap();
         world.run_for(Duration::from_secs(2));
         let disks = || world.machines().iter().map(|machine| &machine.disk);
         let day_sizes: [usize; 3] = [
             disks().map(|disk| disk.events.len()).sum(),
             disks().map(|disk| disk.shared_writes().count()).sum(),
-            (0..3).map(|machine| world.catalog(machine, notes).snapshots.len()).max().unwrap(),
+            (0..3)
+                .map(|machine| world.catalog(machine, notes).snapshots.len())
+                .max()
+                .unwrap(),
         ];
         sizes.push(day_sizes);
         (0..3).for_each(|machine| world.power_off(machine));

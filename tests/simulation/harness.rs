@@ -205,16 +205,23 @@ pub(crate) fn starts(world: &World, name: &Name) -> usize {
 /// Returns the reasons that keep an agent from running; `None` unless all live nodes report the
 /// same.
 pub(crate) fn waiting_reasons(world: &World, name: &Name) -> Option<Vec<String>> {
-    let mut reports =
-        world.live().map(|(index, _)| world.agent(index, name).map(|view| view.waiting));
+    let mut reports = world
+        .live()
+        .map(|(index, _)| world.agent(index, name).map(|view| view.waiting));
     let first = reports.next()?;
-    if reports.all(|other| other == first) { first } else { None }
+    if reports.all(|other| other == first) {
+        first
+    } else {
+        None
+    }
 }
 
 /// Returns `true` if an agent has one instance, and every live node knows both its status and its
 /// route, which are replicated separately.
 pub(crate) fn runs_everywhere(world: &World, name: &Name) -> bool {
-    let [(holder, _)] = world.instances(name)[..] else { return false };
+    let [(holder, _)] = world.instances(name)[..] else {
+        return false;
+    };
     let id = world.id(holder);
     world.live().all(|(index, _)| {
         let view = world.agent(index, name);

@@ -28,7 +28,12 @@ fn check_seeds(topic: &str, seeds: Range<u64>, generate: fn(u64) -> History) {
 
     each_seed(topic, seeds, |seed| {
         if let Err(report) = run(seed, &generate(seed)) {
-            seeds_by_kind.lock().unwrap().entry(kind_of(&report)).or_default().push(seed);
+            seeds_by_kind
+                .lock()
+                .unwrap()
+                .entry(kind_of(&report))
+                .or_default()
+                .push(seed);
         }
         Ok(())
     });
@@ -59,7 +64,9 @@ fn run(seed: u64, history: &History) -> Result<(), String> {
     run_seed(seed, |seed| {
         let result =
             covey_history_checker::run(history, &mut SimulatedHome::new(seed, &history.home));
-        result.map(drop).map_err(|failure| Violation::new("history", failure.to_string()))
+        result
+            .map(drop)
+            .map_err(|failure| Violation::new("history", failure.to_string()))
     })
 }
 
@@ -75,5 +82,8 @@ fn shrunk_report(seed: u64, mut history: History, kind: &str) -> String {
 
 /// Returns the beginning of a report, up to the first detail.
 fn kind_of(report: &str) -> String {
-    report.chars().take_while(|char| !char.is_ascii_digit() && !"[\n".contains(*char)).collect()
+    report
+        .chars()
+        .take_while(|char| !char.is_ascii_digit() && !"[\n".contains(*char))
+        .collect()
 }

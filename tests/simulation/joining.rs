@@ -78,7 +78,11 @@ fn conflicts(world: &World) -> Vec<Name> {
     let node = world.node(1).unwrap();
     let own_events = node.recent_events().filter(|event| event.origin == me);
     let conflict = |kind: &EventKind| {
-        if let EventKind::AgentConflicted { name } = kind { Some(name.clone()) } else { None }
+        if let EventKind::AgentConflicted { name } = kind {
+            Some(name.clone())
+        } else {
+            None
+        }
     };
     own_events.filter_map(|event| conflict(&event.payload)).collect()
 }

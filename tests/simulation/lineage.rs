@@ -24,7 +24,14 @@ fn holder_that_starts_alone_yields_at_first_for_every_seed() {
     each_seed("lineage::holder_that_starts_alone", 0..20, |seed| {
         let (mut world, holder) = replaced_holder_alone(seed);
         assert!(has_problem(&world, holder, ProblemKind::DataUnconfirmed), "seed {seed}");
-        assert!(world.node(holder).unwrap().status().summary.ends_with("may be out of date."));
+        assert!(
+            world
+                .node(holder)
+                .unwrap()
+                .status()
+                .summary
+                .ends_with("may be out of date.")
+        );
 
         world.boot_all();
         world.run_for(2 * SOON);
@@ -80,7 +87,9 @@ fn restore_of_one_file_is_refused_during_a_trial() {
     assert!(world.run_until(SOON, |world| world.starts.len() > starts));
     assert!(all_run(&mut world, &[notes()], SOON));
     let (_, mut command) = world.restore_command(&notes(), &before, false);
-    let Command::ReplaceData { replacement, .. } = &mut command else { panic!("{command:?}") };
+    let Command::ReplaceData { replacement, .. } = &mut command else {
+        panic!("{command:?}")
+    };
     replacement.paths = vec![b"todo".to_vec()];
 
     execute(&mut world, 0, command);
@@ -299,7 +308,9 @@ fn version_fits_the_side_that_continues_after_a_rollback_for_every_seed() {
 fn rollback_with_data(world: &mut World, holder: usize) -> Command {
     let before = world.catalog(holder, &notes()).ways_back().next().cloned().unwrap();
     let (_, restore) = world.restore_command(&notes(), &before, false);
-    let Command::ReplaceData { name, mut replacement } = restore else { unreachable!() };
+    let Command::ReplaceData { name, mut replacement } = restore else {
+        unreachable!()
+    };
     replacement.fork = Some(before.version.position());
 
     let spec = Box::new(version("first"));
@@ -372,9 +383,18 @@ fn status(world: &World) -> DataStatus {
 
 /// Returns the number of acknowledged writes in each conflict.
 fn conflicts(world: &World) -> Vec<u64> {
-    status(world).conflicts.iter().map(|conflict| conflict.snapshot.files.size).collect()
+    status(world)
+        .conflicts
+        .iter()
+        .map(|conflict| conflict.snapshot.files.size)
+        .collect()
 }
 
 fn has_problem(world: &World, index: usize, kind: ProblemKind) -> bool {
-    world.node(index).unwrap().problems().iter().any(|problem| problem.kind == kind)
+    world
+        .node(index)
+        .unwrap()
+        .problems()
+        .iter()
+        .any(|problem| problem.kind == kind)
 }

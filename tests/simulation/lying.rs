@@ -41,7 +41,9 @@ fn rows_that_an_observer_adds_to_its_disk_reach_no_member() {
     world.kill(3);
 
     for (key, value) in pinned_program(&forged, world.id(2)) {
-        world.disk_mut(3).write(StoreRecord::Shared(SharedWrite { key, value, ..genuine.clone() }));
+        world
+            .disk_mut(3)
+            .write(StoreRecord::Shared(SharedWrite { key, value, ..genuine.clone() }));
     }
     world.boot(3);
     world.run_for(Duration::from_secs(10));
@@ -103,7 +105,10 @@ fn amendment_by_a_worker_lapses_with_the_next_command() {
     let agent = name("notes");
     start_program(&mut world, 0, program(&agent, "serve"), Some(0));
     assert!(world.run_until(TIMEOUT, |world| starts_on(world, &agent, 0) == 1));
-    let of = node(&world, 0).shared().stamp(&SharedKey::Intent(agent.clone())).unwrap();
+    let of = node(&world, 0)
+        .shared()
+        .stamp(&SharedKey::Intent(agent.clone()))
+        .unwrap();
     let amendment = Amendment { of, finished: true, moves: u32::MAX, pin: Some(worker) };
     let key = SharedKey::Amendment(agent.clone());
     let value = SharedValue::Amendment(Arc::new(amendment));
@@ -145,7 +150,9 @@ fn stamp_centuries_ahead_is_overwritten_and_moves_no_clock() {
     let write = signed(&world, 1, SharedWrite::new(key.clone(), stamp, cordon.clone()));
     send(&mut world, 1, 0, GossipDelta::Shared(vec![write]));
     let cordon_count = |world: &World| {
-        (0..3).filter(|index| node(world, *index).shared().get(&key) == Some(&cordon)).count()
+        (0..3)
+            .filter(|index| node(world, *index).shared().get(&key) == Some(&cordon))
+            .count()
     };
     assert!(world.run_until(TIMEOUT, |world| cordon_count(world) == 3));
 
@@ -258,7 +265,11 @@ fn pinned_program(agent: &Name, target: NodeId) -> [(SharedKey, SharedValue); 2]
 }
 
 fn starts_on(world: &World, agent: &Name, machine: usize) -> usize {
-    world.starts.iter().filter(|start| start.name == *agent && start.machine == machine).count()
+    world
+        .starts
+        .iter()
+        .filter(|start| start.name == *agent && start.machine == machine)
+        .count()
 }
 
 /// Returns a stamp in the name of machine `index` that is later than all clocks.

@@ -23,7 +23,9 @@ fn killed_node_is_down_within_a_tenth_of_a_second() {
         world.kill(2);
 
         let is_down = world.run_until(Duration::from_millis(100), |world| {
-            [0, 1].iter().all(|index| state(world, *index, 2) == Some(NodeState::Down))
+            [0, 1]
+                .iter()
+                .all(|index| state(world, *index, 2) == Some(NodeState::Down))
         });
         assert!(is_down, "seed {seed}: {:?} {:?}", state(&world, 0, 2), state(&world, 1, 2));
         Ok(())
@@ -39,7 +41,9 @@ fn unplugged_node_is_down_only_after_the_silence() {
         world.isolate(&[2]);
 
         let is_down = world.run_until(Duration::from_secs(9), |world| {
-            [0, 1].iter().all(|index| state(world, *index, 2) == Some(NodeState::Down))
+            [0, 1]
+                .iter()
+                .all(|index| state(world, *index, 2) == Some(NodeState::Down))
         });
         assert!(is_down, "seed {seed}: {:?} {:?}", state(&world, 0, 2), state(&world, 1, 2));
         let elapsed = world.now() - start;
@@ -115,7 +119,10 @@ fn second_admin_continues_after_the_founder_is_lost_and_revoked() {
         let members = |index: usize| world.node(index).map(|node| node.members().collect());
         [1, 2].map(|index| {
             let members: Vec<_> = members(index).unwrap_or_default();
-            members.into_iter().map(|(node, role, _)| (node, role)).collect::<BTreeMap<_, _>>()
+            members
+                .into_iter()
+                .map(|(node, role, _)| (node, role))
+                .collect::<BTreeMap<_, _>>()
         })
     };
     let expected_roles = BTreeMap::from([(operator, Role::Admin), (admin, Role::Admin)]);
@@ -236,18 +243,27 @@ fn everyone_sees(world: &World, other: usize, states: &[NodeState]) -> bool {
 
 /// State of machine `other` in the view of each live node.
 fn sees(world: &World, other: usize) -> Vec<(usize, Option<NodeState>)> {
-    world.live().map(|(index, _)| (index, state(world, index, other))).collect()
+    world
+        .live()
+        .map(|(index, _)| (index, state(world, index, other)))
+        .collect()
 }
 
 /// Checks that no node was ever reported as down, according to the events on all disks.
 fn check_no_node_down(world: &World) -> Result<(), Violation> {
     let is_down_event = |kind: &EventKind| matches!(kind, EventKind::MemberDown { .. });
     let disks = world.machines().iter().map(|machine| &machine.disk.events);
-    let down_events: Vec<_> =
-        disks.flatten().filter(|event| is_down_event(&event.payload)).collect();
+    let down_events: Vec<_> = disks
+        .flatten()
+        .filter(|event| is_down_event(&event.payload))
+        .collect();
     expect(&down_events, down_events.is_empty())
 }
 
 fn expect(details: &dyn Debug, holds: bool) -> Result<(), Violation> {
-    if holds { Ok(()) } else { Err(Violation::new("membership", format!("{details:?}"))) }
+    if holds {
+        Ok(())
+    } else {
+        Err(Violation::new("membership", format!("{details:?}")))
+    }
 }

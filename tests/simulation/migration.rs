@@ -107,7 +107,11 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
         settle(&mut world, Duration::from_secs(20))?;
         // A side of the partition without a snapshot starts with an empty state, and the later
         // instance wins.
-        if cut.is_some() { Ok(()) } else { check_count_at_least(&world, &agent, 100) }
+        if cut.is_some() {
+            Ok(())
+        } else {
+            check_count_at_least(&world, &agent, 100)
+        }
     });
 }
 
@@ -201,8 +205,9 @@ fn two_nodes_keep_the_snapshot() {
         world.boot(holder);
         settle(&mut world, Duration::from_secs(20)).unwrap();
 
-        let holders: Vec<_> =
-            (0..5).filter_map(|index| world.node(index)?.snapshot_version(&agent)).collect();
+        let holders: Vec<_> = (0..5)
+            .filter_map(|index| world.node(index)?.snapshot_version(&agent))
+            .collect();
 
         assert_eq!(holders.len(), 2, "seed {seed}: {holders:?}");
         assert_eq!(holders[0], holders[1], "seed {seed}");
@@ -224,8 +229,11 @@ fn state_of_the_losing_instance_is_offered_to_the_winner_once_for_every_seed() {
         }
         // By then both sides have detected the partition, and the isolated instance will lose.
         world.run_for(Duration::from_micros(3_000_000 + seed * 6_131 % 1_000_000));
-        let loser_count =
-            world.machine(loser).process.as_ref().and_then(|process| process.host.count(&agent));
+        let loser_count = world
+            .machine(loser)
+            .process
+            .as_ref()
+            .and_then(|process| process.host.count(&agent));
         world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(20))?;
@@ -526,7 +534,12 @@ fn restart_by_plan(seed: u64) {
     assert_eq!([0, 1, 2].map(|index| agent_count_on(&world, index)), [2, 2, 2]);
     let plan = world.node(0).unwrap().rebalance().unwrap();
     assert!(plan.moves.iter().all(|step| step.state == MoveState::Done), "{plan:?}");
-    let is_any_pinned = world.node(0).unwrap().agents().iter().any(|agent| agent.pin.is_some());
+    let is_any_pinned = world
+        .node(0)
+        .unwrap()
+        .agents()
+        .iter()
+        .any(|agent| agent.pin.is_some());
     assert!(!is_any_pinned);
 }
 
@@ -612,7 +625,9 @@ fn newest_count_elsewhere(world: &World, agent: &Name, holder: usize) -> u64 {
 /// Number of running instances of an agent.
 fn running_count(world: &World, agent: &Name) -> usize {
     let instances = world.live().flat_map(|(_, process)| process.host.instances());
-    instances.filter(|(name, _, state)| *name == agent && *state == InstanceState::Running).count()
+    instances
+        .filter(|(name, _, state)| *name == agent && *state == InstanceState::Running)
+        .count()
 }
 
 /// Number of agents on a node, as the first node reports.
@@ -660,5 +675,11 @@ fn holder_of(world: &World, agent: &Name) -> usize {
 }
 
 fn count_events(world: &World, index: usize, is_match: impl Fn(&EventKind) -> bool) -> usize {
-    world.machine(index).disk.events.iter().filter(|event| is_match(&event.payload)).count()
+    world
+        .machine(index)
+        .disk
+        .events
+        .iter()
+        .filter(|event| is_match(&event.payload))
+        .count()
 }

@@ -190,7 +190,9 @@ impl Scenario {
         let command = Command::Name(NameCommand::SetBackend { namespace, backend });
         assert_eq!(self.world.ask(0, command), Some(Ok(CommandOutcome::Done)));
         let is_applied = self.world.run_until(Duration::from_secs(5), |world| {
-            world.live().all(|(_, process)| process.node.registry().backend("default") == backend)
+            world
+                .live()
+                .all(|(_, process)| process.node.registry().backend("default") == backend)
         });
         assert!(is_applied, "every node learns the backend of the namespace");
     }
@@ -252,7 +254,11 @@ impl Scenario {
             let command = match rng.below(4) {
                 0 => Command::Deregister { names: vec![chosen_name] },
                 1 => Command::Register {
-                    names: self.names.iter().map(|name| (name.clone(), BTreeMap::new())).collect(),
+                    names: self
+                        .names
+                        .iter()
+                        .map(|name| (name.clone(), BTreeMap::new()))
+                        .collect(),
                 },
                 _ => register(&chosen_name),
             };
@@ -291,9 +297,18 @@ impl Scenario {
             invariant::watched::check(world)?;
             one_holder::check(world)
         })?;
-        let held_names: BTreeSet<Name> =
-            self.world.name_leases().iter().map(|(name, _)| name.clone()).collect();
-        for free_name in self.names.clone().into_iter().filter(|name| !held_names.contains(name)) {
+        let held_names: BTreeSet<Name> = self
+            .world
+            .name_leases()
+            .iter()
+            .map(|(name, _)| name.clone())
+            .collect();
+        for free_name in self
+            .names
+            .clone()
+            .into_iter()
+            .filter(|name| !held_names.contains(name))
+        {
             let reply = self.world.ask(1, register(&free_name));
             if reply != Some(Ok(CommandOutcome::Names(vec![Ok(())]))) {
                 return Err(Violation::new(

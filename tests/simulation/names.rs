@@ -54,7 +54,9 @@ fn names_of_a_crashed_agent_are_released_everywhere_for_every_seed() {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("printer");
         let machine = run_agent(&mut world, 0, &agent);
-        let names = (0..20).map(|n| (name(&format!("queue-{n}")), Metadata::new())).collect();
+        let names = (0..20)
+            .map(|n| (name(&format!("queue-{n}")), Metadata::new()))
+            .collect();
         let command = NameCommand::RegisterFor { holder: agent.clone(), names };
         let outcome = world.ask(machine, Command::Name(command));
         let are_held = matches!(&outcome, Some(Ok(CommandOutcome::Names(results))) if results.iter().all(Result::is_ok));
@@ -300,7 +302,12 @@ fn metadata_is_replicated_everywhere() {
     };
     let rooms = |world: &World| -> BTreeSet<Option<String>> {
         let room = |index: usize| {
-            let page = world.node(index).unwrap().registry().index().search(&NameQuery::default());
+            let page = world
+                .node(index)
+                .unwrap()
+                .registry()
+                .index()
+                .search(&NameQuery::default());
             let values = page.unwrap().names[0].metadata.get("room").cloned();
             values.map(|values| values.0.concat())
         };
@@ -331,8 +338,9 @@ fn local_names_stay_on_their_node() {
     claim(&mut world, 1, &printer).unwrap();
     world.run_for(Duration::from_secs(1));
 
-    let routes: Vec<_> =
-        (0..3).map(|index| world.route(index, &printer).map(|route| route.node)).collect();
+    let routes: Vec<_> = (0..3)
+        .map(|index| world.route(index, &printer).map(|route| route.node))
+        .collect();
     assert_eq!(routes, [Some(world.id(0)), Some(world.id(1)), None]);
 
     // Once replicated, the two claims conflict, and one wins.
@@ -358,7 +366,14 @@ fn all_nodes(world: &World, holds: impl Fn(&World, usize) -> bool) -> bool {
 /// Number of names that a node reports for an agent.
 fn held_for(world: &World, index: usize, agent: &Name) -> u32 {
     let query = NameQuery::all(vec![NameTerm::Holder { agent: agent.clone() }]);
-    world.node(index).unwrap().registry().index().count(&query).unwrap().count
+    world
+        .node(index)
+        .unwrap()
+        .registry()
+        .index()
+        .count(&query)
+        .unwrap()
+        .count
 }
 
 fn members(world: &World, index: usize, group: &Name) -> usize {

@@ -47,7 +47,13 @@ fn stack_returns_by_itself_after_a_crash_for_every_seed() {
         world.write_unasked(0, &notes());
         world.write_unasked(1, &notes());
         assert!(has_problem(&world, ProblemKind::OriginalsOutdated));
-        assert!(!world.node(1).unwrap().data_at_stake(&Operation::Remove(notes())).is_empty());
+        assert!(
+            !world
+                .node(1)
+                .unwrap()
+                .data_at_stake(&Operation::Remove(notes()))
+                .is_empty()
+        );
         let current = world.folder(1, &notes());
 
         world.boot(0);
@@ -195,9 +201,18 @@ fn execute(world: &mut World, command: Command) {
 
 fn conflicts(world: &World) -> Vec<DataSnapshot> {
     let status = world.node(1).unwrap().data_status(&notes()).unwrap();
-    status.conflicts.into_iter().map(|conflict| conflict.snapshot).collect()
+    status
+        .conflicts
+        .into_iter()
+        .map(|conflict| conflict.snapshot)
+        .collect()
 }
 
 fn has_problem(world: &World, kind: ProblemKind) -> bool {
-    world.node(1).unwrap().problems().iter().any(|problem| problem.kind == kind)
+    world
+        .node(1)
+        .unwrap()
+        .problems()
+        .iter()
+        .any(|problem| problem.kind == kind)
 }

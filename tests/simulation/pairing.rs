@@ -16,7 +16,9 @@ fn nodes_alone_find_each_other_within_three_seconds() {
     world.boot_all();
 
     let has_found_peers = world.run_until(Duration::from_secs(3), |world| {
-        world.live().all(|(_, process)| process.node.pairing().nearby.len() == 2)
+        world
+            .live()
+            .all(|(_, process)| process.node.pairing().nearby.len() == 2)
     });
 
     assert!(has_found_peers);
@@ -226,7 +228,9 @@ fn any_admin_revokes_all_invites() {
     assert_eq!(world.ask(0, Command::UninviteAll), Some(Ok(CommandOutcome::Done)));
 
     assert!(world.run_until(Duration::from_secs(10), |world| {
-        world.live().all(|(_, process)| process.node.pairing().invites.is_empty())
+        world
+            .live()
+            .all(|(_, process)| process.node.pairing().invites.is_empty())
     }));
     assert!(!is_admitted(&mut world, key));
 }

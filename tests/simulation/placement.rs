@@ -64,7 +64,13 @@ fn lowest_ask_gets_the_agent() {
         world.run_for(Duration::from_secs(5));
         let agent = name("counter");
         let asks = |world: &World| -> BTreeMap<NodeId, Option<Ask>> {
-            world.node(1).unwrap().nodes().into_iter().map(|node| (node.id, node.ask)).collect()
+            world
+                .node(1)
+                .unwrap()
+                .nodes()
+                .into_iter()
+                .map(|node| (node.id, node.ask))
+                .collect()
         };
         let before = asks(&world);
         start_agent(&mut world, 1, spec_with_strategy(&agent, PlacementStrategy::Auction));
@@ -118,7 +124,11 @@ pub(crate) fn start_amid_disagreement(seed: u64) -> Result<(), Violation> {
     let sides: Vec<_> = (0..5).map(|_| rng.below(3)).collect();
     let pairs = (0..5).flat_map(|from| (0..5).map(move |to| (from, to)));
     let is_cut = |(from, to): &(usize, usize)| {
-        if seed.is_multiple_of(2) { sides[*from] != sides[*to] } else { rng.chance(400) }
+        if seed.is_multiple_of(2) {
+            sides[*from] != sides[*to]
+        } else {
+            rng.chance(400)
+        }
     };
     let cut = pairs.filter(|(from, to)| from != to).filter(is_cut).collect();
     let cut = world.cut(cut);
@@ -396,7 +406,13 @@ fn list_is_whole_while_a_member_is_out_of_reach() {
     assert_eq!(node.agents().len(), 9);
     let suspect = world.node_view(0, 2).unwrap();
     assert_eq!(suspect.state, covey_node_logic::node::NodeState::Suspect);
-    assert_eq!(node.agents().iter().filter(|view| view.node == Some(suspect.id)).count(), 3);
+    assert_eq!(
+        node.agents()
+            .iter()
+            .filter(|view| view.node == Some(suspect.id))
+            .count(),
+        3
+    );
 }
 
 /// The fail-over targets match those predicted before the loss.
@@ -459,7 +475,12 @@ fn refused_start_leaves_nothing() {
 
     assert!(matches!(reply, Some(Err(CommandError::Spec(_)))), "{reply:?}");
     world.run_for(Duration::from_secs(1));
-    assert!(world.machines().iter().all(|machine| machine.disk.shared.len() == before.len()));
+    assert!(
+        world
+            .machines()
+            .iter()
+            .all(|machine| machine.disk.shared.len() == before.len())
+    );
     assert_eq!(world.machine(0).disk.shared, before);
     invariant::one_instance::check(&world).unwrap();
 }

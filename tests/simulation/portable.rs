@@ -50,7 +50,13 @@ fn laptop_is_the_last_choice_for_agents_of_others() {
         let laptop = world.node(LAPTOP).unwrap();
         assert!(names.iter().all(|agent| machine_of(&world, agent) != LAPTOP));
         assert!(names.iter().all(|agent| laptop.snapshot_version(agent).is_none()));
-        assert!(laptop.preview_rebalance().moves.iter().all(|step| step.to != laptop.id()));
+        assert!(
+            laptop
+                .preview_rebalance()
+                .moves
+                .iter()
+                .all(|step| step.to != laptop.id())
+        );
 
         for index in [DESKTOP, PI] {
             run(&mut world, DESKTOP, |world| Command::Cordon { node: world.id(index), on: true });
@@ -357,5 +363,10 @@ fn is_away(world: &World, index: usize) -> bool {
 }
 
 fn is_home(world: &World, index: usize) -> bool {
-    world.node(index).unwrap().status().network.is_some_and(|network| network.home)
+    world
+        .node(index)
+        .unwrap()
+        .status()
+        .network
+        .is_some_and(|network| network.home)
 }

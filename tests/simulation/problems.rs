@@ -199,7 +199,10 @@ fn isolated_laptop_blames_no_other_computer() {
     each_seed("problems::isolated_laptop", 0..8, |seed| {
         let mut home = Home::new(seed, 3);
         let laptop = home.name(2);
-        home.world.ask(2, Command::SetPortable { portable: Some(true) }).unwrap().unwrap();
+        home.world
+            .ask(2, Command::SetPortable { portable: Some(true) })
+            .unwrap()
+            .unwrap();
         home.run(20);
 
         let cut = home.world.isolate(&[2]);

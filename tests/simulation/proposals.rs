@@ -106,7 +106,11 @@ fn equal_jobs_of_one_proposal_each_start() {
     let mut starts = JobStarts::default();
 
     for (_, job) in state.tasks().iter() {
-        starts.insert(starts.next_count(job.by, job.verified_terms(CLUSTER).unwrap()).unwrap());
+        starts.insert(
+            starts
+                .next_count(job.by, job.verified_terms(CLUSTER).unwrap())
+                .unwrap(),
+        );
     }
 
     assert_eq!(starts.counts().count(), 2);
@@ -149,7 +153,9 @@ fn random_proposal(rng: &mut SimRng, named: NodeId) -> (Proposal, Option<Role>) 
 
 /// Changes a job of the victim as a leader can, which has every key but that of the victim.
 fn forge(rng: &mut SimRng, mut job: Task) -> Task {
-    let TaskPayload::Job(spec) = &mut job.spec.payload else { panic!("no job") };
+    let TaskPayload::Job(spec) = &mut job.spec.payload else {
+        panic!("no job")
+    };
     let signature = job.spec.signature.as_mut().unwrap();
     match rng.below(12) {
         0 => spec.command.push("evil".to_owned()),
@@ -161,7 +167,9 @@ fn forge(rng: &mut SimRng, mut job: Task) -> Task {
         6 => signature.terms.max_starts = Some(1_000),
         7 => {
             // The genuine job is presented as the template of another.
-            signature.template.get_or_insert_with(|| TaskPayload::Job(spec.clone()));
+            signature
+                .template
+                .get_or_insert_with(|| TaskPayload::Job(spec.clone()));
             spec.command[0] = "evil".to_owned();
         }
         8 => job.spec.timeout_ms -= 1,
@@ -171,7 +179,9 @@ fn forge(rng: &mut SimRng, mut job: Task) -> Task {
             // The liar signs a job that waits in the queue of the victim.
             let mut proposal = Proposal::from(TaskCommand::Submit(vec![job.spec.clone()]));
             proposal.sign_jobs(context(), &key(LIAR));
-            let Proposal::Tasks(TaskCommand::Submit(mut tasks)) = proposal else { panic!() };
+            let Proposal::Tasks(TaskCommand::Submit(mut tasks)) = proposal else {
+                panic!()
+            };
             job.spec = tasks.remove(0);
             job.by = node([LIAR, VICTIM][rng.index(2)]);
         }
@@ -208,7 +218,9 @@ fn second_step(attempts: u32) -> Task {
         let plan = StepPlan { task, undo: None, needs, condition: None, each: None, retries: 0 };
         (step_name.to_owned(), plan)
     };
-    let steps = [("build", "make"), ("ship", "cp ${build.stdout} ${HOME}")].map(step).into();
+    let steps = [("build", "make"), ("ship", "cp ${build.stdout} ${HOME}")]
+        .map(step)
+        .into();
     let plan = Box::new(WorkflowPlan { steps });
     let agent = Name::from_node_id(node(LEADER));
     let choices = vec![TaskAssignment { task: 1, attempt: 1, agent: agent.clone(), price: None }];

@@ -118,5 +118,9 @@ fn claim(world: &mut World, index: usize, name: &Name) -> Result<(), Violation> 
 }
 
 fn expect(details: &dyn std::fmt::Debug, holds: bool) -> Result<(), Violation> {
-    if holds { Ok(()) } else { Err(Violation::new("arrangement", format!("{details:?}"))) }
+    if holds {
+        Ok(())
+    } else {
+        Err(Violation::new("arrangement", format!("{details:?}")))
+    }
 }

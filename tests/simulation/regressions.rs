@@ -60,7 +60,9 @@ fn node_sends_heartbeats_right_after_a_short_sleep() {
 
         let is_heard = |world: &World| {
             [0, 2].iter().all(|index| {
-                world.node_view(*index, 1).is_some_and(|view| view.state == NodeState::Resuming)
+                world
+                    .node_view(*index, 1)
+                    .is_some_and(|view| view.state == NodeState::Resuming)
             })
         };
         assert!(world.run_until(Duration::from_secs(3), is_heard), "seed {seed}");

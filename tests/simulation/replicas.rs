@@ -106,14 +106,20 @@ fn one_replica_is_stopped_restarted_and_crashed_alone() {
     assert!(all_run(&mut world, &replicas, SOON));
 
     assert_eq!(
-        replicas.iter().map(|replica_name| starts(&world, replica_name)).collect::<Vec<_>>(),
+        replicas
+            .iter()
+            .map(|replica_name| starts(&world, replica_name))
+            .collect::<Vec<_>>(),
         [1, 2, 2]
     );
     world.ask(0, Command::RestartAgent { name: name("web") });
     world.run_for(Duration::from_secs(1));
     assert!(all_run(&mut world, &replicas, SOON));
     assert_eq!(
-        replicas.iter().map(|replica_name| starts(&world, replica_name)).collect::<Vec<_>>(),
+        replicas
+            .iter()
+            .map(|replica_name| starts(&world, replica_name))
+            .collect::<Vec<_>>(),
         [2, 3, 3]
     );
     let reply = world.ask(0, Command::RemoveAgent { name: replicas[0].clone() });

@@ -126,7 +126,10 @@ fn returning_node_gets_the_changes() {
 
 fn size_of_claim(world: &World, node: NodeId, name: &Name) -> usize {
     let key = NodeRecordKey::Claim(name.clone());
-    let claim = world.node(2).and_then(|node_2| node_2.registry().claim(name, node)).cloned();
+    let claim = world
+        .node(2)
+        .and_then(|node_2| node_2.registry().claim(name, node))
+        .cloned();
     let value = claim.map(|claim| NodeRecord::Claim(std::sync::Arc::new(claim)));
     wire::encode(&(1_u64, key, value)).len()
 }

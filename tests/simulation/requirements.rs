@@ -69,7 +69,10 @@ fn data_is_copied_to_the_node_that_has_the_program() {
     let (mut world, books) = cluster_with_program(0, Some(DataFolder::default()));
     assert!(world.call(0, &books).is_some());
     let keepers = |world: &World| {
-        world.agent(0, &books).and_then(|agent| agent.data).map_or_else(Vec::new, |data| data.nodes)
+        world
+            .agent(0, &books)
+            .and_then(|agent| agent.data)
+            .map_or_else(Vec::new, |data| data.nodes)
     };
     assert!(world.run_until(Duration::from_mins(1), |world| keepers(world).len() == 1));
     let lacking = world.index(keepers(&world)[0]).unwrap();
@@ -98,14 +101,21 @@ fn cluster_with_program(seed: u64, data: Option<DataFolder>) -> (World, Name) {
 fn report_missing(world: &mut World, index: usize) {
     let requirements = world.node(index).unwrap().requirements();
     assert_eq!(requirements.len(), 1);
-    let unmet = requirements.into_iter().map(|requirement| (requirement, CAUSE.to_owned()));
+    let unmet = requirements
+        .into_iter()
+        .map(|requirement| (requirement, CAUSE.to_owned()));
     world.send_input(index, Input::Unmet(unmet.collect()));
     world.run_for(SOON);
 }
 
 /// Returns the forecast of machine 1 for the loss of machine 0.
 fn forecast(world: &World) -> FailoverTargetView {
-    world.node(1).unwrap().failover_targets(world.id(0)).unwrap().remove(0)
+    world
+        .node(1)
+        .unwrap()
+        .failover_targets(world.id(0))
+        .unwrap()
+        .remove(0)
 }
 
 fn has_notice(world: &World, index: usize) -> bool {

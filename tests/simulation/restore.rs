@@ -197,7 +197,9 @@ fn run_until_prepared(world: &mut World, command: Command) {
 /// Checks the number of writes of the running agent, and whether `observer` reports a failure.
 fn expect(world: &World, observer: usize, expected: (Option<u64>, bool)) -> Result<(), Violation> {
     let problems = world.node(observer).unwrap().problems();
-    let has_failed = problems.iter().any(|problem| problem.kind == ProblemKind::OperationFailed);
+    let has_failed = problems
+        .iter()
+        .any(|problem| problem.kind == ProblemKind::OperationFailed);
     let actual = (world.count(&notes()), has_failed);
     if actual == expected {
         Ok(())

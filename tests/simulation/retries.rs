@@ -46,12 +46,16 @@ fn failed_start_is_reported_and_repeated_for_every_seed() {
     each_seed("retries::failed_start", 0..12, |seed| {
         let machines = 1 + usize::try_from(seed % 3).unwrap();
         let (mut world, notes, first) = cluster_with_notes(seed, machines);
-        world.lacking.extend((0..machines).map(|machine| (machine, notes.clone())));
+        world
+            .lacking
+            .extend((0..machines).map(|machine| (machine, notes.clone())));
         world.crash_agent(first, &notes);
         world.run_for(SOON);
         let is_unreported = |world: &World| {
             let problems = world.node(0).unwrap().problems();
-            problems.iter().all(|problem| problem.kind != ProblemKind::AgentUnplaced)
+            problems
+                .iter()
+                .all(|problem| problem.kind != ProblemKind::AgentUnplaced)
         };
         assert!(!world.run_until(Duration::from_secs(30 + seed), is_unreported));
 
@@ -125,7 +129,10 @@ fn crashing_agent_returns_also_after_an_update() {
     shut_down(&mut world, first);
     let mut spec = AgentSpec::clone(world.node(other).unwrap().spec(&notes).unwrap());
     spec.restart.max_restarts -= 1;
-    world.ask(other, Command::UpdateAgent { spec: Box::new(spec) }).unwrap().unwrap();
+    world
+        .ask(other, Command::UpdateAgent { spec: Box::new(spec) })
+        .unwrap()
+        .unwrap();
     world.run_for(MINUTE);
 
     world.boot_all();

@@ -29,7 +29,11 @@ fn rolling_restart_keeps_every_count_for_every_seed() {
 /// Restarts every node in turn and checks every count.
 pub(crate) fn restart(seed: u64) -> Result<(), Violation> {
     let mut setup = setup(seed, 4);
-    setup.link_quality = if seed.is_multiple_of(3) { LinkQuality::FAIR } else { BUSY_LINK };
+    setup.link_quality = if seed.is_multiple_of(3) {
+        LinkQuality::FAIR
+    } else {
+        BUSY_LINK
+    };
     let mut world = World::cluster(setup);
     let counters: Vec<Name> = (0..COUNTERS).map(|n| name(&format!("counter-{n}"))).collect();
     for counter in &counters {

@@ -113,7 +113,9 @@ fn demotion_and_a_shorter_list_each_mark_the_secret_until_it_changes() {
     let mut world = World::cluster(setup(1, 3));
     let is_reported = |world: &World| {
         let problems = world.node(0).unwrap().problems();
-        problems.iter().any(|problem| problem.kind == ProblemKind::SecretExposed)
+        problems
+            .iter()
+            .any(|problem| problem.kind == ProblemKind::SecretExposed)
     };
     run(&mut world, 0, set("first"));
     assert!(world.run_until(TIMEOUT, |world| can_read(world, 1, "first")));
@@ -271,7 +273,9 @@ fn cluster_with_secret_for_admins() -> World {
 fn run_bot_of_operator(world: &mut World, secrets: Vec<SecretName>) -> Name {
     run(world, 0, Command::SetPrograms { programs: ProgramPolicy::Cluster });
     assert!(world.run_until(TIMEOUT, |world| {
-        world.node_view(1, 0).is_some_and(|view| view.programs == ProgramPolicy::Cluster)
+        world
+            .node_view(1, 0)
+            .is_some_and(|view| view.programs == ProgramPolicy::Cluster)
     }));
     let (spec, pin) = (bot_spec(secrets), Some(world.id(0)));
     let bot = spec.name.clone();
@@ -290,7 +294,9 @@ fn set_role(world: &mut World, admin: usize, index: usize, role: Role) {
     let node = world.id(index);
     assert!(matches!(world.ask(admin, Command::SetRole { node, role }), Some(Ok(_))));
     let has_role = |world: &World| {
-        [admin, index].iter().all(|at| world.node(*at).unwrap().role_of(node) == Some(role))
+        [admin, index]
+            .iter()
+            .all(|at| world.node(*at).unwrap().role_of(node) == Some(role))
     };
     assert!(world.run_until(TIMEOUT, has_role));
 }

@@ -57,7 +57,11 @@ fn interrupted_move_of_a_service_leaves_one_instance_for_every_seed() {
         let move_back = move_to(world.id(source));
         world.command(source, move_to_target);
         // The second instance runs after some 20 ms, and the first one stops a second later.
-        let range_micros = if (seed / 6).is_multiple_of(2) { 50_000 } else { 1_200_000 };
+        let range_micros = if (seed / 6).is_multiple_of(2) {
+            50_000
+        } else {
+            1_200_000
+        };
         world.run_for(Duration::from_micros(seed * 6_131 % range_micros));
 
         let name = service.clone();

@@ -166,7 +166,8 @@ impl Scenario {
                     // The new instance chooses its answers again.
                     let agent = self.rng.index(AGENTS.len());
                     self.boot_counts[agent] += 1;
-                    self.cached_answers.retain(|(answering_agent, _), _| *answering_agent != agent);
+                    self.cached_answers
+                        .retain(|(answering_agent, _), _| *answering_agent != agent);
                 }
             }
         }
@@ -181,7 +182,11 @@ impl Scenario {
         let from = self.nodes[node].applied_count;
         let batch_len = self.rng.index(log_len - from + 1);
         for (context, command) in &self.log[from..from + batch_len] {
-            drop(self.nodes[node].sessions.apply(*context, command.clone(), &mut Vec::new()));
+            drop(
+                self.nodes[node]
+                    .sessions
+                    .apply(*context, command.clone(), &mut Vec::new()),
+            );
         }
         self.nodes[node].applied_count += batch_len;
         if self.rng.chance(300) {
@@ -200,7 +205,9 @@ impl Scenario {
         if !is_steward {
             return;
         }
-        let Some(session) = self.nodes[node].sessions.get(self.session).cloned() else { return };
+        let Some(session) = self.nodes[node].sessions.get(self.session).cloned() else {
+            return;
+        };
         if session.end.is_some() {
             return;
         }
@@ -305,9 +312,14 @@ impl Scenario {
     }
 
     fn responses(&self) -> Vec<(u32, Name, String)> {
-        let journal = self.committed.get(self.session).map(|session| session.journal.clone());
+        let journal = self
+            .committed
+            .get(self.session)
+            .map(|session| session.journal.clone());
         let answers = journal.into_iter().flatten().filter_map(|note| {
-            let JournalEvent::Answered { agent, response, .. } = note.event else { return None };
+            let JournalEvent::Answered { agent, response, .. } = note.event else {
+                return None;
+            };
             Some((note.round, agent, response))
         });
         answers.collect()
@@ -336,10 +348,16 @@ impl Scenario {
 
     fn has_ended_everywhere(&self) -> bool {
         let has_ended = |sessions: &Sessions| {
-            sessions.get(self.session).is_some_and(|session| session.end.is_some())
+            sessions
+                .get(self.session)
+                .is_some_and(|session| session.end.is_some())
         };
         has_ended(&self.committed)
-            && self.nodes.iter().filter(|node| node.up).all(|node| has_ended(&node.sessions))
+            && self
+                .nodes
+                .iter()
+                .filter(|node| node.up)
+                .all(|node| has_ended(&node.sessions))
     }
 
     fn check(&self) -> Result<(), Violation> {
@@ -360,8 +378,11 @@ impl Scenario {
         if self.responses() != self.acknowledged {
             return violation("the stored responses differ from the acknowledged ones");
         }
-        let mut speakers: Vec<_> =
-            self.acknowledged.iter().map(|(round, agent, _)| (round, agent)).collect();
+        let mut speakers: Vec<_> = self
+            .acknowledged
+            .iter()
+            .map(|(round, agent, _)| (round, agent))
+            .collect();
         speakers.sort();
         speakers.dedup();
         if speakers.len() != self.acknowledged.len() {

@@ -24,9 +24,15 @@ fn spare_serves_soon_and_becomes_the_instance_for_every_seed() {
 
         let lost = world.id(0);
         world.run_for(Duration::from_millis(1_200));
-        assert!(world.live().all(|(_, process)| process.detours.overdue.contains(&lost)));
+        assert!(
+            world
+                .live()
+                .all(|(_, process)| process.detours.overdue.contains(&lost))
+        );
         world.run_for(SPARE_TIME - Duration::from_millis(1_200));
-        let [spare] = world.instances(&site)[..] else { panic!("{:?}", world.instances(&site)) };
+        let [spare] = world.instances(&site)[..] else {
+            panic!("{:?}", world.instances(&site))
+        };
         assert_eq!(served_by(&world, 1, &site), Some(spare));
         world.run_for(SOON);
         assert!(all_run(&mut world, slice::from_ref(&site), SOON));

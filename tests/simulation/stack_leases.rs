@@ -87,7 +87,10 @@ fn stack_that_no_watchdog_stops_is_not_taken_over_while_its_computer_is_on() {
     assert_eq!(lease_of(&world, holder, &stack), None);
 
     world.kill(holder);
-    world.ask(1 - holder, Command::Cordon { node, on: false }).unwrap().unwrap();
+    world
+        .ask(1 - holder, Command::Cordon { node, on: false })
+        .unwrap()
+        .unwrap();
     world.run_for(Duration::from_mins(2));
 
     assert!(!runs_elsewhere(&world, &stack, holder));
@@ -129,7 +132,10 @@ fn cluster_with_stack(seed: u64) -> (World, Name, usize) {
 }
 
 fn announce_restart(world: &mut World, machine: usize) {
-    world.ask(machine, Command::Detach(DetachReason::Restart)).unwrap().unwrap();
+    world
+        .ask(machine, Command::Detach(DetachReason::Restart))
+        .unwrap()
+        .unwrap();
     world.run_for(Duration::from_millis(100));
     world.kill(machine);
 }

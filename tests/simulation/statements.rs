@@ -76,7 +76,11 @@ fn damaged_copy_counts_on_no_computer_until_it_is_repaired() {
         world.send_input(1 - holder, Input::DamagedContent(damaged));
         world.run_for(SOON);
 
-        let ending = if is_damaged { "A snapshot of notes is damaged." } else { ALL_COPIED };
+        let ending = if is_damaged {
+            "A snapshot of notes is damaged."
+        } else {
+            ALL_COPIED
+        };
         assert!((0..2).all(|index| summary(&world, index).ends_with(ending)));
         assert_eq!(copy(&world).nodes.is_empty(), is_damaged);
         let node = world.node(holder).unwrap();
@@ -95,7 +99,11 @@ fn folder_of_the_computer_is_named_beside_copied_data() {
     let expected = "2 computers are on. Covey takes no snapshots of /srv/notes, used by notes.";
     assert_eq!(summary(&world, 1), expected);
     let problems = world.node(1).unwrap().problems();
-    assert!(problems.iter().any(|problem| problem.text == "notes has no snapshots of /srv/notes"));
+    assert!(
+        problems
+            .iter()
+            .any(|problem| problem.text == "notes has no snapshots of /srv/notes")
+    );
 }
 
 #[test]
@@ -165,7 +173,9 @@ fn wait_for_a_stopped_dependency_is_a_problem() {
     world.run_for(SOON * 4);
 
     let problems = world.node(0).unwrap().problems();
-    let problem = problems.iter().find(|problem| problem.text.starts_with("wiki waits for notes"));
+    let problem = problems
+        .iter()
+        .find(|problem| problem.text.starts_with("wiki waits for notes"));
     assert_eq!(problem.unwrap().remedies[0].line, "covey start notes");
 }
 

@@ -70,7 +70,10 @@ fn problem_of_a_lost_node_states_what_became_of_its_agents() {
     home.world.run_for(Duration::from_mins(1));
 
     let status = home.world.node(1).unwrap().status();
-    let problem = status.problems.iter().find(|problem| problem.kind == ProblemKind::NodeDown);
+    let problem = status
+        .problems
+        .iter()
+        .find(|problem| problem.kind == ProblemKind::NodeDown);
     assert!(problem.unwrap().detail.starts_with("bot and notes moved to "), "{problem:?}");
     assert!(status.headline.starts_with("2 agents are running, but "), "{}", status.headline);
     assert_eq!(home.world.agent(1, &home.bot).unwrap().health, AgentHealth::Healthy);
@@ -95,7 +98,8 @@ fn drain_is_recorded_with_and_without_a_hand_off() {
     let mut home = Home::new(0, 3, Gateway::Router);
     let node = home.world.id(0);
 
-    home.world.ask(1, Command::Drain { node, deadline: Duration::from_mins(1) });
+    home.world
+        .ask(1, Command::Drain { node, deadline: Duration::from_mins(1) });
     home.world.run_for(SOON);
 
     for agent in [&home.bot, &home.notes] {

@@ -129,7 +129,9 @@ fn cluster_with_one_admin(seed: u64) -> World {
 
 fn await_loss(world: &mut World, survivors: &[usize]) {
     let is_lost = |world: &World| {
-        survivors.iter().all(|index| world.node(*index).unwrap().succession().is_possible)
+        survivors
+            .iter()
+            .all(|index| world.node(*index).unwrap().succession().is_possible)
     };
     assert!(world.run_until(LIMIT, is_lost));
 }

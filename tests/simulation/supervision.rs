@@ -357,7 +357,9 @@ fn slow_starts_delay_no_other_agent() {
     }
     let is_starting = |world: &World, agent: &Name| {
         (0..3).all(|index| {
-            world.agent(index, agent).is_some_and(|view| view.phase == Some(AgentPhase::Starting))
+            world
+                .agent(index, agent)
+                .is_some_and(|view| view.phase == Some(AgentPhase::Starting))
         })
     };
     let are_all_starting = |world: &World| slow.iter().all(|agent| is_starting(world, agent));
@@ -467,7 +469,9 @@ fn nodes_on_one_computer_leave_the_tcp_ports_of_their_agents_alone() {
 fn node_that_runs_only_own_programs_opens_a_port_on_request() {
     let mut world = World::cluster(setup(1, 2));
     let listens = |world: &World| {
-        world.live().any(|(index, process)| index == 1 && !process.listeners.is_empty())
+        world
+            .live()
+            .any(|(index, process)| index == 1 && !process.listeners.is_empty())
     };
     let program = Program { command: vec!["server".to_owned()], ..Program::default() };
     let port = Port { protocol: PortProtocol::Tcp, number: Some(5_432), ..Port::default() };

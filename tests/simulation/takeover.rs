@@ -248,6 +248,9 @@ impl Home {
 
     /// Returns the reasons why an agent does not start yet, in the view of machine 1.
     fn reason(&self, name: &Name) -> String {
-        self.world.agent(1, name).map(|agent| agent.waiting.join("; ")).unwrap_or_default()
+        self.world
+            .agent(1, name)
+            .map(|agent| agent.waiting.join("; "))
+            .unwrap_or_default()
     }
 }

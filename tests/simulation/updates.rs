@@ -317,16 +317,25 @@ fn replace(world: &mut World, index: usize, spec: AgentSpec) {
 
 /// Returns the state of the latest version, as a machine sees it.
 fn state(world: &World, index: usize) -> SpecVersionState {
-    world.node(index).unwrap().spec_versions(&name("site")).remove(0).state
+    world
+        .node(index)
+        .unwrap()
+        .spec_versions(&name("site"))
+        .remove(0)
+        .state
 }
 
 /// Returns `true` if `spec` is in effect on every live node.
 fn has_everywhere(world: &World, spec: &AgentSpec) -> bool {
     let in_effect = |index| world.node(index)?.spec(&spec.name);
-    world.live().all(|(index, _)| in_effect(index).is_some_and(|in_effect| **in_effect == *spec))
+    world
+        .live()
+        .all(|(index, _)| in_effect(index).is_some_and(|in_effect| **in_effect == *spec))
 }
 
 fn reports_failure(world: &World) -> bool {
     let problems = world.node(0).unwrap().problems();
-    problems.iter().any(|problem| problem.kind == ProblemKind::UpdateFailed)
+    problems
+        .iter()
+        .any(|problem| problem.kind == ProblemKind::UpdateFailed)
 }

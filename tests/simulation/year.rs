@@ -179,7 +179,8 @@ impl Home {
         self.world.full_disks.clear();
         self.machines().for_each(|machine| self.world.plug(machine));
         self.world.heal();
-        self.machines().for_each(|machine| self.world.send_input(machine, network(self.router)));
+        self.machines()
+            .for_each(|machine| self.world.send_input(machine, network(self.router)));
         let result = self.recover().and_then(|()| self.check_data());
         let result = self.violation.take().map_or(result, Err);
         result
@@ -195,8 +196,11 @@ impl Home {
             self.run_seconds(1);
             let runs_once = |agent| crate::harness::runs_everywhere(&self.world, agent);
             let all_run = self.agents.iter().chain([&self.web]).all(runs_once);
-            stable_seconds =
-                if all_run && starts == self.world.starts.len() { stable_seconds + 1 } else { 0 };
+            stable_seconds = if all_run && starts == self.world.starts.len() {
+                stable_seconds + 1
+            } else {
+                0
+            };
             starts = self.world.starts.len();
             if stable_seconds >= 12 && self.agents.iter().all(|agent| self.is_safe(agent)) {
                 return Ok(());
@@ -204,8 +208,10 @@ impl Home {
         }
         let describe = |agent| {
             let waiting = self.world.agent(0, agent).map(|view| view.waiting);
-            let status =
-                self.node(0).data_status(agent).map(|data| (data.risk, data.wait.is_some()));
+            let status = self
+                .node(0)
+                .data_status(agent)
+                .map(|data| (data.risk, data.wait.is_some()));
             format!("{agent} on {:?}: {waiting:?} {status:?}", self.world.instances(agent))
         };
         let states: Vec<String> = self.agents.iter().chain([&self.web]).map(describe).collect();
@@ -215,7 +221,9 @@ impl Home {
     /// Returns `true` if the agent's folder has a current snapshot, and that snapshot has a second
     /// copy.
     fn is_safe(&self, agent: &Name) -> bool {
-        self.node(0).data_status(agent).is_some_and(|status| status.risk.is_none())
+        self.node(0)
+            .data_status(agent)
+            .is_some_and(|status| status.risk.is_none())
     }
 
     /// Checks each acknowledged write that the agent's folder lacks: a conflict must list the
@@ -224,8 +232,10 @@ impl Home {
         for agent in self.agents.clone() {
             let folder = self.world.folder(self.holder_of(&agent), &agent);
             let conflicts = self.node(0).data_status(&agent).unwrap_or_default().conflicts;
-            let conflict_writes: Vec<Vec<usize>> =
-                conflicts.iter().map(|conflict| self.world.writes_in(&conflict.snapshot)).collect();
+            let conflict_writes: Vec<Vec<usize>> = conflicts
+                .iter()
+                .map(|conflict| self.world.writes_in(&conflict.snapshot))
+                .collect();
             let folder_writes: BTreeSet<usize> = folder.iter().copied().collect();
             for (index, write) in self.world.writes().iter().enumerate() {
                 let is_known = folder_writes.contains(&index) || self.discarded.contains(&index);
@@ -245,7 +255,10 @@ impl Home {
                 }
             }
             self.discarded.extend(
-                conflict_writes.concat().into_iter().filter(|index| !folder_writes.contains(index)),
+                conflict_writes
+                    .concat()
+                    .into_iter()
+                    .filter(|index| !folder_writes.contains(index)),
             );
             for conflict in conflicts {
                 let name = agent.clone();
@@ -291,17 +304,24 @@ impl Home {
             runs_on(*machine) && !is_copied(*machine, *write)
         };
         let latest_write = || {
-            let (index, write) =
-                world.writes().iter().enumerate().rfind(|(_, write)| write.name == *agent)?;
+            let (index, write) = world
+                .writes()
+                .iter()
+                .enumerate()
+                .rfind(|(_, write)| write.name == *agent)?;
             Some((write.machine, index, now)).filter(is_at_risk)
         };
         let uncopied = self.uncopied[number].filter(is_at_risk).or_else(latest_write);
         if let Some((machine, write, _)) =
             uncopied.filter(|(_, _, since)| now - *since > REPORT_TIME)
-            && self.node(machine).data_status(agent).is_none_or(|status| status.risk.is_none())
+            && self
+                .node(machine)
+                .data_status(agent)
+                .is_none_or(|status| status.risk.is_none())
         {
             let text = format!("write {write} of {agent} on machine {machine}");
-            self.violation.get_or_insert(Violation::new("a risk is reported", text));
+            self.violation
+                .get_or_insert(Violation::new("a risk is reported", text));
         }
         self.uncopied[number] = uncopied;
     }
@@ -339,7 +359,10 @@ impl Home {
         let machine = self.pick_victim();
         if self.laptop == Some(machine) {
             let before = HandOverReason::Sleep;
-            drop(self.world.ask(machine, Command::HandOver { before, limit: SLEEP_DELAY }));
+            drop(
+                self.world
+                    .ask(machine, Command::HandOver { before, limit: SLEEP_DELAY }),
+            );
         }
         self.world.sleep(machine, self.rng.chance(500));
         self.run_while_absent(machine, 10, 90);
@@ -380,7 +403,8 @@ impl Home {
 
     /// Starts all computers a week later: `first` if given, then the others in random order.
     fn morning(&mut self, first: Option<usize>) {
-        self.machines().for_each(|machine| self.world.jump_clock(machine, 7 * 86_400_000));
+        self.machines()
+            .for_each(|machine| self.world.jump_clock(machine, 7 * 86_400_000));
         for machine in first.into_iter().chain(self.shuffled_machines()) {
             self.world.boot(machine);
             self.run_between(0, 80);
@@ -433,7 +457,10 @@ impl Home {
     fn leaves_and_joins(&mut self) {
         let machine = 1 + self.rng.index(self.machines().len() - 1);
         let node = self.world.id(machine);
-        drop(self.world.ask(0, Command::Drain { node, deadline: Duration::from_mins(1) }));
+        drop(
+            self.world
+                .ask(0, Command::Drain { node, deadline: Duration::from_mins(1) }),
+        );
         self.run_seconds(20);
         if self.node(machine).data_only_on(node).is_empty() {
             self.world.command(machine, Command::LeaveCluster);
@@ -512,7 +539,11 @@ impl Home {
     /// Picks the machine that a fault hits: mostly the holder of the first agent, otherwise a
     /// random one.
     fn pick_victim(&mut self) -> usize {
-        if self.rng.chance(600) { self.holder() } else { self.random_machine() }
+        if self.rng.chance(600) {
+            self.holder()
+        } else {
+            self.random_machine()
+        }
     }
 
     fn holder(&self) -> usize {
@@ -529,7 +560,9 @@ impl Home {
 
     fn shuffled_machines(&mut self) -> Vec<usize> {
         let mut remaining: Vec<usize> = self.machines().collect();
-        self.machines().map(|_| remaining.swap_remove(self.rng.index(remaining.len()))).collect()
+        self.machines()
+            .map(|_| remaining.swap_remove(self.rng.index(remaining.len())))
+            .collect()
     }
 
     fn machines(&self) -> std::ops::Range<usize> {
@@ -537,7 +570,11 @@ impl Home {
     }
 
     fn is_awake(&self, machine: usize) -> bool {
-        self.world.machine(machine).process.as_ref().is_some_and(|process| !process.frozen())
+        self.world
+            .machine(machine)
+            .process
+            .as_ref()
+            .is_some_and(|process| !process.frozen())
     }
 
     fn node(&self, machine: usize) -> &Node {

@@ -77,7 +77,10 @@ fn install_peers() -> Result<PathBuf, Failure> {
 
     let folder = places::target().join("litellm");
     cmd("python3").words("-m venv").arg(&folder).run()?;
-    cmd(&folder.join("bin/pip").to_string_lossy()).words("install --quiet").arg(LITELLM).run()?;
+    cmd(&folder.join("bin/pip").to_string_lossy())
+        .words("install --quiet")
+        .arg(LITELLM)
+        .run()?;
     Ok(folder)
 }
 

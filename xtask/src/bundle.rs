@@ -105,7 +105,11 @@ fn make_desktop(output: &Path) -> Result<(), Failure> {
 
 /// Builds and packs the command line and the app; returns the packages.
 pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
-    let release: &[&str] = if profile == Profile::Release { &["--release"] } else { &[] };
+    let release: &[&str] = if profile == Profile::Release {
+        &["--release"]
+    } else {
+        &[]
+    };
     // Build all programs in one call, with the features of the whole workspace. A build by the
     // bundler would compile the dependencies again.
     cargo()

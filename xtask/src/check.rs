@@ -113,12 +113,18 @@ pub(crate) fn split_filters(arguments: &[String]) -> (&[String], &[String]) {
 pub(crate) fn select(all: &[Stage], names: &[String], usage: &str) -> Result<Vec<Stage>, Failure> {
     let are_known = names.iter().all(|name| all.iter().any(|stage| stage.name == name));
     if !are_known {
-        let rows: Vec<String> =
-            all.iter().map(|stage| format!("  {:14}{}", stage.name, stage.description)).collect();
+        let rows: Vec<String> = all
+            .iter()
+            .map(|stage| format!("  {:14}{}", stage.name, stage.description))
+            .collect();
         return Err(Failure::Usage(format!("{usage}\n\n{}", rows.join("\n"))));
     }
 
-    Ok(all.iter().filter(|stage| names.iter().any(|name| name == stage.name)).copied().collect())
+    Ok(all
+        .iter()
+        .filter(|stage| names.iter().any(|name| name == stage.name))
+        .copied()
+        .collect())
 }
 
 /// A selection of stages and tests.
@@ -152,7 +158,9 @@ impl Check<'_> {
         let needed: Vec<&str> =
             self.stages.iter().flat_map(|stage| stage.packages.concat()).collect();
         let missing = packages::offer(&needed)?;
-        report.stage_times.push(("system packages".to_owned(), start.elapsed()));
+        report
+            .stage_times
+            .push(("system packages".to_owned(), start.elapsed()));
 
         for group in self.stages.chunk_by(|first, second| self.share_queue(first, second)) {
             let names = group.iter().map(|stage| stage.name).collect::<Vec<_>>().join(" ");
@@ -212,7 +220,9 @@ impl Check<'_> {
                 Outcome::Failed(_) => {
                     // The name `STAGE TEST` becomes the arguments `STAGE -- TEST`.
                     let selection = name.replacen(' ', " -- ", 1);
-                    report.failed_tests.push(format!("cargo xtask {} {selection}", self.task));
+                    report
+                        .failed_tests
+                        .push(format!("cargo xtask {} {selection}", self.task));
                 }
             }
         }
@@ -332,7 +342,9 @@ mod tests {
         ];
         let mut report = Report::default();
 
-        CHECK.run_group(&stages, &BTreeSet::from(["chromium"]), &mut report).unwrap();
+        CHECK
+            .run_group(&stages, &BTreeSet::from(["chromium"]), &mut report)
+            .unwrap();
 
         let verdict = report.verdict(false).unwrap();
         assert!(verdict.contains("(chromium not installed):\n  the stage panel"), "{verdict}");

@@ -45,7 +45,12 @@ pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
 
     let Some((subcommand, rest)) = cargo_arguments.split_first() else {
         let subcommand = if target.can_link() { "build" } else { "check" };
-        return target.cargo()?.arg(subcommand).words(PACKAGES).words("-p covey-node --bins").run();
+        return target
+            .cargo()?
+            .arg(subcommand)
+            .words(PACKAGES)
+            .words("-p covey-node --bins")
+            .run();
     };
 
     let needs_linker = !["check", "clippy", "tree"].contains(&subcommand.as_str());
@@ -102,7 +107,9 @@ impl Target {
     /// Like [`cargo`](Self::cargo), but puts the subcommand `name` before the options, because
     /// clippy sees only the options that follow its name.
     fn subcommand(self, name: &str) -> Result<Cmd, Failure> {
-        let call = self.with_c_compiler(cargo())?.env("CARGO_BUILD_TARGET", self.triple());
+        let call = self
+            .with_c_compiler(cargo())?
+            .env("CARGO_BUILD_TARGET", self.triple());
 
         // With a target, these flags do not reach build scripts and macros.
         let mut flags = Vec::new();

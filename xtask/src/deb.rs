@@ -63,7 +63,10 @@ pub(crate) fn check() -> Result<(), Failure> {
         return Err(Failure::Findings { check: "package", lines });
     }
 
-    cmd("env").arg(unpack_folder.join("usr/bin/covey")).arg("--version").run()
+    cmd("env")
+        .arg(unpack_folder.join("usr/bin/covey"))
+        .arg("--version")
+        .run()
 }
 
 /// Returns one line for each missing file, missing part of the desktop entry, and undeclared

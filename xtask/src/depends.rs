@@ -23,7 +23,9 @@ pub(crate) fn libraries(program: &Path) -> Result<Vec<(String, String)>, Failure
     let mut libraries = Vec::new();
     for line in cmd("ldd").arg(program).read()?.lines() {
         // `libfoo.so.1 => /lib/libfoo.so.1 (0x0000)`; the vDSO and the loader have no arrow.
-        let Some((name, rest)) = line.split_once(" => ") else { continue };
+        let Some((name, rest)) = line.split_once(" => ") else {
+            continue;
+        };
         let path = rest.split(" (").next().unwrap_or(rest);
         let package = owner(path).unwrap_or_else(|| format!("no package ({path})"));
         libraries.push((name.trim().to_owned(), package));
@@ -108,7 +110,11 @@ mod tests {
 
         let reached = transitive_dependencies("a", list);
 
-        assert!(["a", "b", "c", "d", "e", "x"].iter().all(|name| reached.contains(*name)));
+        assert!(
+            ["a", "b", "c", "d", "e", "x"]
+                .iter()
+                .all(|name| reached.contains(*name))
+        );
         assert!(!reached.contains("f"));
     }
 }

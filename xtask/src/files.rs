@@ -55,7 +55,11 @@ pub(crate) fn tracked() -> Result<Vec<String>, Failure> {
     }
 
     let list = git.words("ls-files --cached --others --exclude-standard").read()?;
-    Ok(list.lines().filter(|line| root.join(line).is_file()).map(str::to_owned).collect())
+    Ok(list
+        .lines()
+        .filter(|line| root.join(line).is_file())
+        .map(str::to_owned)
+        .collect())
 }
 
 /// Creates `folder`, without any earlier content, and returns it.

@@ -71,7 +71,11 @@ pub(crate) fn fuzz(arguments: &[String]) -> Result<(), Failure> {
         });
     }
 
-    if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "fuzz", lines }) }
+    if lines.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::Findings { check: "fuzz", lines })
+    }
 }
 
 /// Runs rustc if cargo started this program as its wrapper; `None` otherwise.
@@ -86,13 +90,20 @@ pub(crate) fn wrap_rustc(arguments: &[String]) -> Option<ExitCode> {
     }
 
     let has_succeeded = command.status().is_ok_and(|status| status.success());
-    Some(if has_succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Some(if has_succeeded {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    })
 }
 
 /// Returns `true` for the arguments of rustc that compile an instrumented crate. Build scripts,
 /// macros and their dependencies have no `--target`, and do not link libFuzzer.
 fn is_instrumented(arguments: &[String]) -> bool {
-    let Some(name) = arguments.iter().skip_while(|argument| *argument != "--crate-name").nth(1)
+    let Some(name) = arguments
+        .iter()
+        .skip_while(|argument| *argument != "--crate-name")
+        .nth(1)
     else {
         return false;
     };

@@ -101,7 +101,11 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
 
 /// Makes a debug build for `target`, and returns its folder.
 fn cross_build(target: Target) -> Result<PathBuf, Failure> {
-    target.cargo()?.words("build --bins -p covey-node").words(cross::PACKAGES).run()?;
+    target
+        .cargo()?
+        .words("build --bins -p covey-node")
+        .words(cross::PACKAGES)
+        .run()?;
     Ok(places::target().join(target.triple()).join("debug"))
 }
 
@@ -110,7 +114,11 @@ fn cross_build(target: Target) -> Result<PathBuf, Failure> {
 fn stage_windows(folder: &Path) -> Result<PathBuf, Failure> {
     let covey = cross_build(Target::Windows)?.join("covey.exe");
     let programs = files::empty_folder(folder.join("windows"))?;
-    cmd("x86_64-w64-mingw32-strip").arg(covey).arg("-o").arg(programs.join("covey.exe")).run()?;
+    cmd("x86_64-w64-mingw32-strip")
+        .arg(covey)
+        .arg("-o")
+        .arg(programs.join("covey.exe"))
+        .run()?;
 
     for name in ["covey-desktop.exe", "WebView2Loader.dll", "netsh.exe"] {
         cmd("x86_64-w64-mingw32-gcc")

@@ -22,7 +22,9 @@ const PRIVATE_NPM_PACKAGE: &str = "npm@11.19.1";
 
 /// Returns a command for `program` (`node`, `npm`) with a recent enough Node.js.
 pub(crate) fn js(program: &str) -> Result<Cmd, Failure> {
-    let Some(path) = extended_path()? else { return Ok(cmd(program)) };
+    let Some(path) = extended_path()? else {
+        return Ok(cmd(program));
+    };
 
     // On Unix, a program is looked up in the `PATH` of this process. Starting it through `env`
     // makes the look-up use the extended `PATH`.

@@ -142,7 +142,11 @@ pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
             }
 
             let Ok((load, result)) = receiver.recv() else { break };
-            let queue = if load == Load::Background { &mut background } else { &mut foreground };
+            let queue = if load == Load::Background {
+                &mut background
+            } else {
+                &mut foreground
+            };
             queue.release(load);
 
             if let TestResult { name, time, outcome: Outcome::Failed(output) } = &result {
@@ -168,7 +172,10 @@ impl Job {
     /// Makes the test's command line the last arguments of `program`, as `nice` expects.
     pub(crate) fn wrap(&mut self, program: &str, arguments: &[&str]) {
         let mut wrapper = Command::new(program);
-        wrapper.args(arguments).arg(self.command.get_program()).args(self.command.get_args());
+        wrapper
+            .args(arguments)
+            .arg(self.command.get_program())
+            .args(self.command.get_args());
 
         if let Some(folder) = self.command.get_current_dir() {
             wrapper.current_dir(folder);

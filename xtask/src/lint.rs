@@ -126,5 +126,9 @@ fn purity(_: Depth) -> Result<(), Failure> {
         }
     }
 
-    if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "purity", lines }) }
+    if lines.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::Findings { check: "purity", lines })
+    }
 }

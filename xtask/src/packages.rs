@@ -177,7 +177,9 @@ pub(crate) fn missing<'a>(packages: &[&'a str]) -> BTreeSet<&'a str> {
     }
 
     let query = cmd("dpkg-query").args(&["-W", "-f=${db:Status-Status} ${Package}\n"]);
-    let Some(list) = query.try_read() else { return BTreeSet::new() };
+    let Some(list) = query.try_read() else {
+        return BTreeSet::new();
+    };
 
     let mut missing = BTreeSet::from_iter(packages.iter().copied());
     for package in list.lines().filter_map(|line| line.strip_prefix("installed ")) {
@@ -241,5 +243,9 @@ pub(crate) fn from_conda_forge(name: &str, version: &str) -> Option<Cmd> {
         }
     }
 
-    if program.exists() { Some(cmd(&program.to_string_lossy())) } else { None }
+    if program.exists() {
+        Some(cmd(&program.to_string_lossy()))
+    } else {
+        None
+    }
 }

@@ -23,5 +23,8 @@ pub(crate) fn target() -> PathBuf {
 
 /// Path of a program of the development build.
 pub(crate) fn program(name: &str) -> PathBuf {
-    target().join("debug").join(name).with_extension(env::consts::EXE_EXTENSION)
+    target()
+        .join("debug")
+        .join(name)
+        .with_extension(env::consts::EXE_EXTENSION)
 }

@@ -36,7 +36,10 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
     } else {
         print_line("the app: a first build compiles everything, which takes 10 to 20 minutes");
         build.words("--bin covey-desktop").run()?;
-        cargo().words("run --quiet --bin covey-desktop --").args(options).run()
+        cargo()
+            .words("run --quiet --bin covey-desktop --")
+            .args(options)
+            .run()
     }
 }
 
@@ -60,11 +63,15 @@ fn is_panel_up_to_date() -> Result<bool, Failure> {
     if !dist.join("assets").exists() {
         return Ok(false);
     }
-    let Some(built_at) = files::modified_at(&dist.join("index.html")) else { return Ok(false) };
+    let Some(built_at) = files::modified_at(&dist.join("index.html")) else {
+        return Ok(false);
+    };
 
     let mut sources = files::below(&ui, "")?;
     sources.retain(|path| !path.starts_with(&dist));
-    Ok(sources.iter().all(|path| files::modified_at(path).is_some_and(|at| at < built_at)))
+    Ok(sources
+        .iter()
+        .all(|path| files::modified_at(path).is_some_and(|at| at < built_at)))
 }
 
 fn has_display() -> bool {

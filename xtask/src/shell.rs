@@ -79,7 +79,9 @@ pub(crate) fn cargo() -> Cmd {
 /// Returns `true` for the variables by which cargo describes the package of the program that it
 /// runs.
 fn is_package_variable(name: &str) -> bool {
-    ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|start| name.starts_with(start))
+    ["CARGO_PKG_", "CARGO_MANIFEST_"]
+        .iter()
+        .any(|start| name.starts_with(start))
 }
 
 /// Resolves the name of a program: Windows finds `npm.cmd` only by its full name.
@@ -102,7 +104,8 @@ impl Cmd {
 
     /// Adds one argument verbatim.
     pub(crate) fn arg(mut self, argument: impl AsRef<OsStr>) -> Self {
-        self.printed_words.push(argument.as_ref().to_string_lossy().into_owned());
+        self.printed_words
+            .push(argument.as_ref().to_string_lossy().into_owned());
         self.command.arg(argument);
         self
     }
@@ -117,7 +120,8 @@ impl Cmd {
 
     /// Sets an environment variable.
     pub(crate) fn env(mut self, name: &str, value: impl AsRef<OsStr>) -> Self {
-        self.printed_words.insert(0, format!("{name}={}", value.as_ref().to_string_lossy()));
+        self.printed_words
+            .insert(0, format!("{name}={}", value.as_ref().to_string_lossy()));
         self.command.env(name, value);
         self
     }
@@ -171,7 +175,11 @@ impl Cmd {
 
     fn execute(mut self) -> Result<(), Failure> {
         let status = self.command.status().map_err(|source| self.start_failure(source))?;
-        if status.success() { Ok(()) } else { Err(Failure::Program { command: self.line() }) }
+        if status.success() {
+            Ok(())
+        } else {
+            Err(Failure::Program { command: self.line() })
+        }
     }
 
     /// Runs the program silently and returns its standard output.
@@ -215,7 +223,10 @@ impl Cmd {
 
     /// Runs the program without input. Returns its status and the captured output.
     fn output(&mut self) -> Result<Output, Failure> {
-        self.command.stdin(Stdio::null()).output().map_err(|source| self.start_failure(source))
+        self.command
+            .stdin(Stdio::null())
+            .output()
+            .map_err(|source| self.start_failure(source))
     }
 
     /// Runs the program silently. Returns `true` on success.
@@ -230,7 +241,9 @@ impl Cmd {
 
 /// Quotes `word` for a POSIX shell, unless it is safe as it is.
 fn shell_quote(word: &str) -> String {
-    let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "-_=./:,@+%*".contains(c));
+    let is_plain = word
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || "-_=./:,@+%*".contains(c));
     if is_plain && !word.is_empty() {
         word.to_owned()
     } else {
@@ -251,7 +264,11 @@ pub(crate) fn io_failure(path: &Path, source: io::Error) -> Failure {
 /// Prints a line to the terminal.
 #[expect(clippy::print_stdout, reason = "an xtask prints to the terminal")]
 pub(crate) fn print_line(text: &str) {
-    if OUTPUT_TO_STDERR.load(Ordering::Relaxed) { print_error(text) } else { println!("{text}") }
+    if OUTPUT_TO_STDERR.load(Ordering::Relaxed) {
+        print_error(text)
+    } else {
+        println!("{text}")
+    }
 }
 
 /// Redirects all later output of tasks and their programs to standard error. Standard output is

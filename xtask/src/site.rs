@@ -22,10 +22,15 @@ pub(crate) fn site(arguments: &[String]) -> Result<(), Failure> {
     // The command-line reference is generated from the help of `covey`, so the program is needed.
     if std::env::var_os("COVEY_BIN").is_none() {
         packages::ensure(packages::COMPILER)?;
-        cargo().words("build --workspace --bin covey --bin covey-guard").run()?;
+        cargo()
+            .words("build --workspace --bin covey --bin covey-guard")
+            .run()?;
     }
 
-    javascript::js("node")?.arg("site/build.mjs").env("MDBOOK", mdbook).run()
+    javascript::js("node")?
+        .arg("site/build.mjs")
+        .env("MDBOOK", mdbook)
+        .run()
 }
 
 /// Builds the site, and tests it with a browser and a real node.

@@ -74,7 +74,9 @@ impl Emulators {
             .apply(Target::Windows.cargo()?)
             .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
         let runner = "CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER";
-        let arm64 = Target::LinuxArm64.cargo()?.env(runner, "tests/cluster/systems/arm64.sh");
+        let arm64 = Target::LinuxArm64
+            .cargo()?
+            .env(runner, "tests/cluster/systems/arm64.sh");
 
         Ok([
             Job::new("units_under_wine", all_tests_but(windows, WINE_EXCEPTIONS), Load::Exclusive),

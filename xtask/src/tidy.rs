@@ -45,7 +45,11 @@ pub(crate) fn tidy() -> Result<(), Failure> {
     lines.extend(labels::findings(&contents));
 
     print_line(&format!("  {} files read", contents.len()));
-    if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "tidy", lines }) }
+    if lines.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::Findings { check: "tidy", lines })
+    }
 }
 
 #[cfg(test)]

@@ -99,7 +99,9 @@ impl Prefix {
         self.wine().words("wineboot --init").run()?;
 
         for (key, name, text) in SETTINGS {
-            self.wine().args(&["reg", "add", key, "/f", "/v", name, "/d", text]).run()?;
+            self.wine()
+                .args(&["reg", "add", key, "/f", "/v", name, "/d", text])
+                .run()?;
         }
 
         for (name, code) in LIBRARIES {

@@ -268,7 +268,9 @@ impl ContentStore {
             return Ok(Some(MemberKind::Stored(EntryKind::Folder)));
         }
         if kind.is_symlink() {
-            let Some(target) = member.link_name_bytes() else { return Ok(None) };
+            let Some(target) = member.link_name_bytes() else {
+                return Ok(None);
+            };
             let link = EntryKind::Link { target: Bytes(target.into_owned()) };
             return Ok(Some(MemberKind::Stored(link)));
         }
@@ -320,8 +322,9 @@ fn attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Attributes> 
     }
 
     let mode = header.mode()? & 0o7777;
-    let modified =
-        i64::try_from(header.mtime()?).unwrap_or_default().saturating_mul(NANOS_PER_SECOND);
+    let modified = i64::try_from(header.mtime()?)
+        .unwrap_or_default()
+        .saturating_mul(NANOS_PER_SECOND);
     let extended = extended_attributes(member)?;
 
     Ok(Attributes { mode, modified: Some(modified), owner: None, extended })
@@ -329,7 +332,9 @@ fn attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Attributes> 
 
 /// Returns the extended attributes in the PAX records of an entry, in the order of their names.
 fn extended_attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Vec<(Bytes, Bytes)>> {
-    let Some(records) = member.pax_extensions()? else { return Ok(Vec::new()) };
+    let Some(records) = member.pax_extensions()? else {
+        return Ok(Vec::new());
+    };
 
     let mut extended = BTreeMap::new();
     for record in records {

@@ -108,8 +108,11 @@ impl<'a> TreeBuilder<'a> {
             depth += 1;
         }
 
-        let totals =
-            self.leaves.iter().map(|leaf| leaf.totals).fold(Totals::default(), Totals::add);
+        let totals = self
+            .leaves
+            .iter()
+            .map(|leaf| leaf.totals)
+            .fold(Totals::default(), Totals::add);
         let digest_halves = totals.digest.map(u128::to_le_bytes);
         let digest = ContentId(blake3::hash(digest_halves.as_flattened()).into());
         let root =
@@ -148,14 +151,19 @@ impl<'a> TreeBuilder<'a> {
         // The next scan needs these entries to skip unchanged files, but the stored leaf may have
         // been deleted by then. Keep a copy if the files would be expensive to read again.
         let is_large = totals.size >= LARGE_FILE_SIZE && self.class == Class::Data;
-        let entries = if is_large { Some(self.entries.as_slice().into()) } else { None };
+        let entries = if is_large {
+            Some(self.entries.as_slice().into())
+        } else {
+            None
+        };
 
         let page = Page::Leaf(mem::take(&mut self.entries));
         let has_references = !page.references().is_empty();
         let child = Child { id: self.store.put_page(&page, self.class)?, first, has_references };
 
         let stamps = mem::take(&mut self.stamps);
-        self.leaves.push(RecordedLeaf { child, totals, is_closed, stamps, entries });
+        self.leaves
+            .push(RecordedLeaf { child, totals, is_closed, stamps, entries });
         self.size = 0;
 
         Ok(())
@@ -221,7 +229,9 @@ fn has_too_many_repeats(parts: &[Part]) -> bool {
 /// Returns `true` if the last of these entries is a leaf boundary, so that the leaf would end there
 /// even if more entries followed.
 pub(crate) fn is_closed(entries: &[Entry]) -> bool {
-    entries.last().is_some_and(|last| ends_leaf(last, entries.iter().map(encoded_size).sum()))
+    entries
+        .last()
+        .is_some_and(|last| ends_leaf(last, entries.iter().map(encoded_size).sum()))
 }
 
 /// Returns `true` if a leaf that has grown to `leaf_size` bytes ends after its entry `last`.

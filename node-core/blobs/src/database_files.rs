@@ -80,7 +80,9 @@ impl ContentStore {
     /// Guesses from its size and name whether a file is a database. Reading the header would not
     /// do, because an encrypted database has none.
     fn may_be_database_file(&self, id: ContentId, path: &TreePath) -> Result<bool, ContentError> {
-        let Some(file) = self.plain_file(id, &path.to_path())? else { return Ok(false) };
+        let Some(file) = self.plain_file(id, &path.to_path())? else {
+            return Ok(false);
+        };
         Ok(file.size.is_multiple_of(PAGE_SIZE) || file.path.extension().is_some())
     }
 
@@ -98,7 +100,9 @@ impl ContentStore {
         }
 
         let has_manifest = self.list(id, folder)?.iter().any(|file| {
-            let Ok(name) = file.path.strip_prefix(folder) else { return false };
+            let Ok(name) = file.path.strip_prefix(folder) else {
+                return false;
+            };
             name.to_str().is_some_and(|name| name.starts_with("MANIFEST-"))
         });
         Ok(has_manifest)

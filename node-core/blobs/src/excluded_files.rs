@@ -198,7 +198,11 @@ impl UnlockedFolder {
             paths.push(place.path);
         }
 
-        if paths.is_empty() { Ok(()) } else { disk::sync_paths(self.handle.path(), &paths) }
+        if paths.is_empty() {
+            Ok(())
+        } else {
+            disk::sync_paths(self.handle.path(), &paths)
+        }
     }
 }
 

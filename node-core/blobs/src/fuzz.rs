@@ -55,7 +55,9 @@ fn check_tree(input: &[u8]) {
         ids.push(id);
     }
 
-    let Some(root) = ids.last().map(|id| ContentId(id.0)) else { return };
+    let Some(root) = ids.last().map(|id| ContentId(id.0)) else {
+        return;
+    };
     consume((store.missing(root), store.verify(root), store.diff(root, root)));
     consume(checked_listing(&store, root));
     consume(store.write_archive(root, io::sink()));
@@ -82,7 +84,9 @@ fn check_archive(input: &[u8]) {
 
     let folder = must(tempdir());
     let store = must(ContentStore::open(folder.path().to_owned(), QUOTA));
-    let Ok(root) = store.put_archive(archive.as_slice()) else { return };
+    let Ok(root) = store.put_archive(archive.as_slice()) else {
+        return;
+    };
     let files = checked_listing(&store, root);
     assert!(files.is_some(), "the tree of an accepted archive cannot be listed");
 
@@ -107,7 +111,10 @@ fn checked_listing(store: &ContentStore, root: ContentId) -> Option<Vec<ListedFi
 
     let mut folders = BTreeSet::from([Path::new("")]);
     for file in &files {
-        let is_plain = file.path.components().all(|name| matches!(name, Component::Normal(_)));
+        let is_plain = file
+            .path
+            .components()
+            .all(|name| matches!(name, Component::Normal(_)));
         let is_inside = file.path.parent().is_some_and(|parent| folders.contains(parent));
         assert!(is_plain && is_inside, "O4: {} leaves the tree", file.path.display());
 

@@ -299,7 +299,9 @@ impl PlaceWriter<'_> {
     fn write_hard_link(&self, path: &TreePath, source: &TreePath) -> Result<(), ContentError> {
         // This visit only checks that the target contains `source`. Otherwise a crafted snapshot
         // could link to an excluded file, and so leak that file into the next snapshot.
-        self.update.store.visit(self.update.target, source, OnDamage::Fail, |_| Ok(()))?;
+        self.update
+            .store
+            .visit(self.update.target, source, OnDamage::Fail, |_| Ok(()))?;
 
         self.change(path, EntryChange::CreateHardLink(source.clone()))?;
         Ok(())
@@ -323,7 +325,9 @@ impl PlaceWriter<'_> {
             self.change(path, EntryChange::Remove(SavedState::of(old)))?;
         }
 
-        let file = self.change(path, EntryChange::CreateFile)?.ok_or_else(|| path.to_error())?;
+        let file = self
+            .change(path, EntryChange::CreateFile)?
+            .ok_or_else(|| path.to_error())?;
         self.write_content(&file, None, content).map_err(with_path)
     }
 
@@ -377,7 +381,9 @@ impl PlaceWriter<'_> {
         });
         if !is_same_program {
             attributes.mode &= !Attributes::SET_ID_BITS;
-            attributes.extended.retain(|(name, _)| name.0 != Attributes::CAPABILITY);
+            attributes
+                .extended
+                .retain(|(name, _)| name.0 != Attributes::CAPABILITY);
         }
 
         attributes
@@ -395,8 +401,14 @@ impl PlaceWriter<'_> {
     /// Returns the path to which `entry` should be hard-linked; `None` if it becomes a file of its
     /// own. The source must be a writable path of this place, and sort first so that it exists.
     fn link_source<'e>(&self, entry: &'e Entry) -> Option<&'e TreePath> {
-        let EntryKind::File { same_as: Some(source), .. } = &entry.kind else { return None };
-        if *source < entry.path && self.place.may_write(source) { Some(source) } else { None }
+        let EntryKind::File { same_as: Some(source), .. } = &entry.kind else {
+            return None;
+        };
+        if *source < entry.path && self.place.may_write(source) {
+            Some(source)
+        } else {
+            None
+        }
     }
 
     /// Calls `visitor` with the old and the new entry at each writable path where the trees differ.
@@ -406,7 +418,11 @@ impl PlaceWriter<'_> {
     ) -> Result<(), ContentError> {
         let PlaceUpdate { store, present, target, .. } = *self.update;
         store.visit_differences([present, target], &self.place.key, |path, old, new| {
-            if self.place.may_write(path) { visitor(path, old, new) } else { Ok(()) }
+            if self.place.may_write(path) {
+                visitor(path, old, new)
+            } else {
+                Ok(())
+            }
         })
     }
 

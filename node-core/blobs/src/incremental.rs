@@ -137,7 +137,9 @@ fn compare(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> 
 
     for chunk in chunks {
         let length = usize::try_from(chunk.length).map_err(io::Error::other)?;
-        let Some(bytes) = buffer.get_mut(..length) else { continue };
+        let Some(bytes) = buffer.get_mut(..length) else {
+            continue;
+        };
         match disk::read_at(file, bytes, chunk.offset) {
             // The file has shrunk, so none of the later chunks can match.
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => break,

@@ -167,7 +167,11 @@ impl Index {
 
     /// Returns the objects of kept trees that are here.
     pub(crate) fn kept(&self) -> Vec<ObjectId> {
-        self.objects.iter().filter(|(_, object)| object.references > 0).map(|(id, _)| *id).collect()
+        self.objects
+            .iter()
+            .filter(|(_, object)| object.references > 0)
+            .map(|(id, _)| *id)
+            .collect()
     }
 
     /// Adds an object that was written.
@@ -295,7 +299,9 @@ impl Index {
         if !self.has(id) {
             return Vec::new();
         }
-        let Some(page) = self.pages.get_mut(id) else { return Vec::new() };
+        let Some(page) = self.pages.get_mut(id) else {
+            return Vec::new();
+        };
         if page.children.is_some() {
             return Vec::new();
         }
@@ -397,7 +403,11 @@ impl Index {
     /// Returns `None` if the page is not kept, or could not be read yet.
     pub(crate) fn unchecked_references(&self, id: &ObjectId) -> Option<Vec<Reference>> {
         let children = self.pages.get(id)?.children.as_ref()?;
-        Some(if self.absent.is_empty() { Vec::new() } else { children.to_vec() })
+        Some(if self.absent.is_empty() {
+            Vec::new()
+        } else {
+            children.to_vec()
+        })
     }
 
     /// Returns the kept `trees` that lack an object.
@@ -426,7 +436,11 @@ impl Index {
             pending.extend(parents.remove(&id).unwrap_or_default());
         }
 
-        trees.iter().copied().filter(|id| damaged.contains(&ObjectId::from(*id))).collect()
+        trees
+            .iter()
+            .copied()
+            .filter(|id| damaged.contains(&ObjectId::from(*id)))
+            .collect()
     }
 
     /// Returns the objects of data folders that are not kept.
@@ -436,7 +450,10 @@ impl Index {
 
     /// Returns the size of an object that is not kept, and has had no use since `before`.
     pub(crate) fn unused_size(&self, id: &ObjectId, before: u64) -> Option<u64> {
-        self.objects.get(id).filter(|object| object.is_unused(before)).map(|object| object.size)
+        self.objects
+            .get(id)
+            .filter(|object| object.is_unused(before))
+            .map(|object| object.size)
     }
 
     /// Returns the objects that are not kept, and have had no use since `before`: garbage first,
@@ -446,8 +463,11 @@ impl Index {
             return Vec::new();
         }
 
-        let mut candidates: Vec<_> =
-            self.objects.iter().filter(|(_, object)| object.is_unused(before)).collect();
+        let mut candidates: Vec<_> = self
+            .objects
+            .iter()
+            .filter(|(_, object)| object.is_unused(before))
+            .collect();
         candidates
             .sort_unstable_by_key(|&(id, object)| (!object.is_garbage(), object.last_use, id));
 

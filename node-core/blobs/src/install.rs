@@ -112,8 +112,10 @@ impl Installation {
 
         for entry in entries {
             // A skipped folder is directly followed by its contents, which are skipped with it.
-            let is_in_skipped_folder =
-                plan.skipped.last().is_some_and(|skipped| skipped.contains(&entry.path));
+            let is_in_skipped_folder = plan
+                .skipped
+                .last()
+                .is_some_and(|skipped| skipped.contains(&entry.path));
             if !is_in_skipped_folder {
                 plan.plan_entry(entry)?;
             }
@@ -135,7 +137,10 @@ impl Installation {
     /// another version than for the previous start.
     #[must_use]
     pub fn conflict(&self) -> Option<PathBuf> {
-        self.skipped.iter().find(|path| self.is_conflict(path)).map(TreePath::to_path)
+        self.skipped
+            .iter()
+            .find(|path| self.is_conflict(path))
+            .map(TreePath::to_path)
     }
 
     /// Moves the sent files into the folder.
@@ -172,9 +177,9 @@ impl Installation {
     fn find_obsolete(&mut self, sent_entries: &[DiskEntry]) -> io::Result<()> {
         for (path, file) in &self.old_manifest {
             let is_still_sent = match sent_entries.binary_search_by(|entry| entry.path.cmp(path)) {
-                Ok(index) => {
-                    sent_entries.get(index).is_some_and(|entry| entry.stat.kind != StatKind::Folder)
-                }
+                Ok(index) => sent_entries
+                    .get(index)
+                    .is_some_and(|entry| entry.stat.kind != StatKind::Folder),
                 Err(_) => false,
             };
             if file.is_data || is_still_sent {
@@ -213,7 +218,11 @@ impl Installation {
             }
         }
 
-        if paths.is_empty() { Ok(()) } else { disk::sync_paths(self.sent.path(), &paths) }
+        if paths.is_empty() {
+            Ok(())
+        } else {
+            disk::sync_paths(self.sent.path(), &paths)
+        }
     }
 
     /// Creates the new folders, and moves the files and links into the data folder.
@@ -414,7 +423,9 @@ impl ContentStore {
                 FileChange::Added(_) | FileChange::Changed { .. } => (after, &new_manifest),
                 FileChange::Removed(_) => (before, &old_manifest),
             };
-            let Some(SentFile { current, .. }) = manifest.get(&path) else { return Ok(false) };
+            let Some(SentFile { current, .. }) = manifest.get(&path) else {
+                return Ok(false);
+            };
             if file.kind == FileKind::File
                 && !current.contains(&file_hash(self.open_stored_file(tree, &path)?)?)
             {
@@ -437,7 +448,10 @@ impl ContentStore {
         path: &TreePath,
     ) -> Result<FileReader<'_>, ContentError> {
         let entries = self.entries_at(tree, path)?;
-        let content = entries.get(path).and_then(Entry::content).ok_or_else(|| path.to_error())?;
+        let content = entries
+            .get(path)
+            .and_then(Entry::content)
+            .ok_or_else(|| path.to_error())?;
         self.file(content)
     }
 }

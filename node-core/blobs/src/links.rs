@@ -79,7 +79,9 @@ impl LinkSearch {
 /// Returns `true` if `entry` is a link to possible data outside of `folder`, whose canonical path
 /// is `real_folder`.
 fn is_outward_link(entry: &Entry, folder: &Path, real_folder: &Path) -> bool {
-    let EntryKind::Link { target } = &entry.kind else { return false };
+    let EntryKind::Link { target } = &entry.kind else {
+        return false;
+    };
 
     let parent = folder.join(entry.path.parent().to_path());
     let destination = normalize(&parent.join(system_name(&target.0)));

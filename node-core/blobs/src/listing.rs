@@ -178,7 +178,11 @@ impl ContentStore {
             // A restore does not keep the modes of links and of the root, so these get `None` and
             // are not compared. We recognize them by their missing modification time.
             let has_time = entry.attributes.modified.is_some();
-            if has_time { Some(entry.attributes.mode & 0o777) } else { None }
+            if has_time {
+                Some(entry.attributes.mode & 0o777)
+            } else {
+                None
+            }
         })?;
 
         for (path, new_mode) in &modes.new {
@@ -229,7 +233,10 @@ impl ContentStore {
     /// See [`diff`](Self::diff).
     pub fn last_modified(&self, id: ContentId) -> Result<Option<Wall>, ContentError> {
         let entries = self.entries_at(id, &TreePath::default())?;
-        Ok(entries.values().filter_map(|entry| FileInfo::from_entry(entry).modified).max())
+        Ok(entries
+            .values()
+            .filter_map(|entry| FileInfo::from_entry(entry).modified)
+            .max())
     }
 
     /// Applies `describe` to the entries of all leaves that two trees do not share.

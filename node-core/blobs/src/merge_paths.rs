@@ -95,14 +95,17 @@ impl ContentStore {
             }
             folder = folder.parent();
         }
-        let Some(outermost) = missing_folders.last() else { return Ok(()) };
+        let Some(outermost) = missing_folders.last() else {
+            return Ok(());
+        };
 
         // The folders take their attributes from `source`. If that part of `source` is damaged,
         // they get default attributes.
         let mut source_entries = self.entries_at(source, outermost).unwrap_or_default();
         for folder in missing_folders {
-            let entry =
-                source_entries.remove(&folder).unwrap_or_else(|| Entry::folder(folder.clone()));
+            let entry = source_entries
+                .remove(&folder)
+                .unwrap_or_else(|| Entry::folder(folder.clone()));
             entries.insert(folder, entry);
         }
 

@@ -52,7 +52,11 @@ impl OpenEntry {
         }
 
         let is_folder = kind == StatKind::Folder;
-        let source = if is_folder { Source::Folder } else { Source::File(disk::open_file(place)?) };
+        let source = if is_folder {
+            Source::Folder
+        } else {
+            Source::File(disk::open_file(place)?)
+        };
         let extended = disk::extended_attributes(&place.pinned_path())?;
 
         Ok(Self { extended, source })

@@ -125,8 +125,10 @@ impl OutsidePlace {
     #[must_use]
     pub fn protects(&self, path: &[u8]) -> bool {
         let path = TreePath::from_bytes(path);
-        let has_writable_part =
-            self.writable.iter().any(|scope| scope.contains(&path) || path.contains(scope));
+        let has_writable_part = self
+            .writable
+            .iter()
+            .any(|scope| scope.contains(&path) || path.contains(scope));
 
         self.key.contains(&path) && !has_writable_part
     }

@@ -61,7 +61,10 @@ impl ContentStore {
         // Releases the previous list after a success, and undoes the `retain` above after a
         // failure.
         let released_trees = match result {
-            Ok(()) => index.owners.insert(owner.to_owned(), trees.to_vec()).unwrap_or_default(),
+            Ok(()) => index
+                .owners
+                .insert(owner.to_owned(), trees.to_vec())
+                .unwrap_or_default(),
             Err(_) => trees.to_vec(),
         };
         index.release(&released_trees);
@@ -78,7 +81,9 @@ impl ContentStore {
     /// Returns the owners with a readable list of at least one tree. Does not load the index.
     #[must_use]
     pub fn owners_on_disk(&self) -> Vec<String> {
-        let Ok(files) = fs::read_dir(self.0.folder.join(OWNERS_FOLDER)) else { return Vec::new() };
+        let Ok(files) = fs::read_dir(self.0.folder.join(OWNERS_FOLDER)) else {
+            return Vec::new();
+        };
 
         let mut owners = Vec::new();
         for file in files.flatten() {
@@ -186,8 +191,11 @@ impl ContentStore {
             // its objects have their policy, so we skip that read; `Unknown` changes nothing.
             let root_id = ObjectId::from(*tree);
             let is_new = index.unchecked_references(&root_id).is_none();
-            let class =
-                if is_new && self.is_data_root(&root_id) { Class::Data } else { Class::Unknown };
+            let class = if is_new && self.is_data_root(&root_id) {
+                Class::Data
+            } else {
+                Class::Unknown
+            };
 
             let root = vec![Reference::root(*tree)];
             unsynced.extend(index.retain(root, class, |id| self.references(id)));
@@ -229,8 +237,10 @@ impl ContentStore {
 
         // The name of a file is durable only once its folder is synced too.
         let mut paths: Vec<PathBuf> = objects.iter().map(|id| self.path(id)).collect();
-        let shards: BTreeSet<PathBuf> =
-            paths.iter().filter_map(|path| Some(path.parent()?.to_owned())).collect();
+        let shards: BTreeSet<PathBuf> = paths
+            .iter()
+            .filter_map(|path| Some(path.parent()?.to_owned()))
+            .collect();
         paths.extend(shards);
         let result = disk::sync_paths(&self.0.folder, &paths);
 
@@ -263,6 +273,9 @@ impl ContentStore {
     /// Returns the path of an owner's list. The file name is a hash, because the names of owners
     /// contain characters that file names do not allow.
     fn owner_path(&self, owner: &str) -> PathBuf {
-        self.0.folder.join(OWNERS_FOLDER).join(hash(owner.as_bytes()).to_string())
+        self.0
+            .folder
+            .join(OWNERS_FOLDER)
+            .join(hash(owner.as_bytes()).to_string())
     }
 }

@@ -73,8 +73,10 @@ impl ContentStore {
         ownership: &FileOwnership,
     ) -> Result<StoredFolder, ContentError> {
         let _guard = self.guard();
-        let mut owners =
-            ownership.entries.iter().flat_map(|run| iter::repeat_n(run.owner, run.count));
+        let mut owners = ownership
+            .entries
+            .iter()
+            .flat_map(|run| iter::repeat_n(run.owner, run.count));
 
         let mut tree = TreeBuilder::new(self, Class::Data);
         self.visit(id, &TreePath::default(), OnDamage::Fail, |mut entry| {
@@ -87,7 +89,9 @@ impl ContentStore {
         }
 
         let root = self.root(id)?;
-        let folder = root.folder.map(|folder| Attributes { owner: ownership.folder, ..folder });
+        let folder = root
+            .folder
+            .map(|folder| Attributes { owner: ownership.folder, ..folder });
         let (stored, _leaves) = tree.finish(root.agent, folder)?;
         Ok(stored)
     }

@@ -177,7 +177,11 @@ impl Reference {
 impl Child {
     /// Returns the reference to the page.
     pub(crate) fn reference(&self) -> Reference {
-        let kind = if self.has_references { ReferenceKind::Inner } else { ReferenceKind::Leaf };
+        let kind = if self.has_references {
+            ReferenceKind::Inner
+        } else {
+            ReferenceKind::Leaf
+        };
         Reference { id: self.id, kind }
     }
 }
@@ -252,11 +256,20 @@ impl FileContent {
 impl PartList {
     /// Returns the total length of all parts, in bytes.
     pub(crate) fn size(&self) -> u64 {
-        self.parts.iter().fold(0, |size, part| size.saturating_add(part.length))
+        self.parts
+            .iter()
+            .fold(0, |size, part| size.saturating_add(part.length))
     }
 
     fn references(&self) -> Vec<Reference> {
-        let kind = if self.depth == 0 { ReferenceKind::Chunk } else { ReferenceKind::Inner };
-        self.parts.iter().map(|part| Reference { id: part.id, kind }).collect()
+        let kind = if self.depth == 0 {
+            ReferenceKind::Chunk
+        } else {
+            ReferenceKind::Inner
+        };
+        self.parts
+            .iter()
+            .map(|part| Reference { id: part.id, kind })
+            .collect()
     }
 }

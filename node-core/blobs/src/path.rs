@@ -217,7 +217,12 @@ fn is_valid_on_windows(name: &[u8]) -> bool {
     let would_be_trimmed = name.ends_with(['.', ' ']);
 
     // The name of a device is reserved with any extension, as in `nul.txt` or `COM1.log`.
-    let stem = name.split('.').next().unwrap_or_default().trim_end().to_ascii_lowercase();
+    let stem = name
+        .split('.')
+        .next()
+        .unwrap_or_default()
+        .trim_end()
+        .to_ascii_lowercase();
     let port = stem.strip_suffix(|last: char| last.is_ascii_digit());
     let is_device = matches!(stem.as_str(), "con" | "prn" | "aux" | "nul")
         || matches!(port, Some("com" | "lpt"));

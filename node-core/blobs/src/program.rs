@@ -168,8 +168,9 @@ impl ContentStore {
 
         for entry in additions {
             // A file that replaces a folder also replaces everything in that folder.
-            let was_folder =
-                entries.get(&entry.path).is_some_and(|old| old.kind == EntryKind::Folder);
+            let was_folder = entries
+                .get(&entry.path)
+                .is_some_and(|old| old.kind == EntryKind::Folder);
             if was_folder && entry.kind != EntryKind::Folder {
                 entries.retain(|path, _| !entry.path.contains(path));
             }
@@ -213,7 +214,9 @@ mod tests {
             executable,
         };
 
-        let id = store.add_files(None, &[file("a", "old", false), file("run", "", true)]).unwrap();
+        let id = store
+            .add_files(None, &[file("a", "old", false), file("run", "", true)])
+            .unwrap();
         let id = store.add_path(id, &site, "").unwrap();
         let id = store.add_path(id, &site, "site").unwrap();
         let large_id = store.add_path(id, &large, "large").unwrap();

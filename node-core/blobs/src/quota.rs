@@ -129,7 +129,10 @@ impl ContentStore {
         let index = self.index()?;
         let cache = index.unkept_size();
 
-        let in_quota = self.quota_in(space).saturating_add(cache).saturating_sub(index.size());
+        let in_quota = self
+            .quota_in(space)
+            .saturating_add(cache)
+            .saturating_sub(index.size());
         let on_volume = space.free.saturating_add(cache).saturating_sub(space.reserve());
         Ok(in_quota.min(on_volume))
     }

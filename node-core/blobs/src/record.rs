@@ -69,7 +69,9 @@ impl FolderRecord {
     /// Returns `true` if the file is unchanged since the record was made.
     pub(crate) fn is_current(&self, file: &DiskEntry) -> bool {
         file.stamp.is_some()
-            && self.leaf_of(&file.path).is_some_and(|leaf| leaf.stamps.contains(&file.stamp))
+            && self
+                .leaf_of(&file.path)
+                .is_some_and(|leaf| leaf.stamps.contains(&file.stamp))
     }
 
     /// Returns the leaf whose range of paths includes `path`.

@@ -50,7 +50,9 @@ impl<'a> RecordReader<'a> {
     /// Returns the recorded entry at the path of `file`; `None` if there is none, or if its leaf
     /// was deleted from the store.
     pub(crate) fn entry(&mut self, file: &DiskEntry) -> Result<Option<EarlierEntry>, ContentError> {
-        let Some(leaf) = self.record.leaf_of(&file.path) else { return Ok(None) };
+        let Some(leaf) = self.record.leaf_of(&file.path) else {
+            return Ok(None);
+        };
         if self.leaf != Some(leaf.child.id) {
             self.entries = match &leaf.entries {
                 Some(entries) => Arc::clone(entries),
@@ -62,7 +64,9 @@ impl<'a> RecordReader<'a> {
         let Ok(index) = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)) else {
             return Ok(None);
         };
-        let Some(entry) = self.entries.get(index) else { return Ok(None) };
+        let Some(entry) = self.entries.get(index) else {
+            return Ok(None);
+        };
 
         let is_current = file.stamp.is_some() && leaf.stamps.get(index) == Some(&file.stamp);
         Ok(Some(EarlierEntry { entry: entry.clone(), is_current }))
@@ -103,8 +107,11 @@ impl ContentStore {
     pub(crate) fn remember(&self, mut record: FolderRecord) {
         // To limit memory, drop the cached entries except for the leaves with the most file data,
         // which would take longest to read again.
-        let mut cached_leaves: Vec<_> =
-            record.leaves.iter_mut().filter(|leaf| leaf.entries.is_some()).collect();
+        let mut cached_leaves: Vec<_> = record
+            .leaves
+            .iter_mut()
+            .filter(|leaf| leaf.entries.is_some())
+            .collect();
         cached_leaves.sort_by_key(|leaf| Reverse(leaf.totals.size));
         for leaf in cached_leaves.into_iter().skip(MAX_CACHED_LEAVES) {
             leaf.entries = None;

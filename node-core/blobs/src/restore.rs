@@ -94,7 +94,8 @@ impl ContentStore {
             // `visit` has checked that the path leads through no symbolic link, so the entry cannot
             // end up outside the folder (invariant O4 in the crate docs).
             let path = folder.join(entry.path.to_path());
-            self.write_entry(&entry, &handle, &mut written_entries).map_err(|error| error.at(&path))
+            self.write_entry(&entry, &handle, &mut written_entries)
+                .map_err(|error| error.at(&path))
         });
         if result.is_err() {
             remove_written(&handle, &written_entries);
@@ -185,7 +186,11 @@ fn remove_written(folder: &FolderHandle, written_entries: &BTreeMap<TreePath, Wr
 fn make_folder(place: &Place) -> io::Result<()> {
     match place.create_folder() {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-            if place.stat()?.kind == StatKind::Folder { Ok(()) } else { Err(error) }
+            if place.stat()?.kind == StatKind::Folder {
+                Ok(())
+            } else {
+                Err(error)
+            }
         }
         result => result,
     }

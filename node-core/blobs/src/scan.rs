@@ -103,7 +103,9 @@ impl ContentStore {
         let _guard = self.guard();
         let (agent, last_snapshot) = (None, None);
         let exclude = &[];
-        Ok(Scan::new(self, path, agent, exclude, last_snapshot)?.finish()?.content)
+        Ok(Scan::new(self, path, agent, exclude, last_snapshot)?
+            .finish()?
+            .content)
     }
 
     /// Does the same as [`put_tree`](Self::put_tree), with the rights of `proxy` if there is one.
@@ -438,7 +440,11 @@ impl Scan {
     }
 
     fn class(&self) -> Class {
-        if self.data.is_some() { Class::Data } else { Class::Cached }
+        if self.data.is_some() {
+            Class::Data
+        } else {
+            Class::Cached
+        }
     }
 
     /// Stores a file, and returns its entry; `None` if the file has vanished. `previous` is its
@@ -462,7 +468,9 @@ impl Scan {
             None => self.open(file)?,
         };
 
-        let Some(OpenEntry { extended, source }) = open_entry else { return Ok(None) };
+        let Some(OpenEntry { extended, source }) = open_entry else {
+            return Ok(None);
+        };
 
         let kind = self
             .store_source(file, source, previous, linked_contents)
@@ -482,7 +490,11 @@ impl Scan {
         linked_contents: &mut BTreeMap<FileId, FileContent>,
     ) -> Result<EntryKind, ContentError> {
         let class = self.class();
-        let link_id = if file.stat.has_hard_links() { file.stat.id() } else { None };
+        let link_id = if file.stat.has_hard_links() {
+            file.stat.id()
+        } else {
+            None
+        };
         let linked_content = link_id.and_then(|id| linked_contents.get(&id));
 
         let content = match (source, linked_content) {
@@ -557,7 +569,9 @@ impl Scan {
 
         let mut captured_files = BTreeMap::new();
         for file in changed_files {
-            let Some(mut open_entry) = self.open(file)? else { return Ok(None) };
+            let Some(mut open_entry) = self.open(file)? else {
+                return Ok(None);
+            };
             if let Source::File(source) = &mut open_entry.source {
                 open_entry.source = if file.stat.size <= ContentStore::MAX_OBJECT_LEN as u64 {
                     let mut bytes = Vec::new();
@@ -573,8 +587,12 @@ impl Scan {
         }
 
         // All other files will be taken from the previous tree, which must therefore be complete.
-        let leaves =
-            self.previous_record.leaves.iter().map(|leaf| leaf.child.reference()).collect();
+        let leaves = self
+            .previous_record
+            .leaves
+            .iter()
+            .map(|leaf| leaf.child.reference())
+            .collect();
         if !self.store.has_all(leaves, Class::Data)? {
             return Ok(None);
         }
@@ -585,7 +603,11 @@ impl Scan {
 
 /// Returns the attributes of an entry; the owner is included only if `has_owner` is set.
 fn attributes(stat: &Stat, extended: Vec<(Bytes, Bytes)>, has_owner: bool) -> Attributes {
-    let owner = if has_owner { stat.inode.map(|inode| inode.owner) } else { None };
+    let owner = if has_owner {
+        stat.inode.map(|inode| inode.owner)
+    } else {
+        None
+    };
     if stat.kind == StatKind::Link {
         return Attributes { mode: 0o777, modified: None, owner, extended };
     }

@@ -41,8 +41,10 @@ impl FolderStamps {
     /// I/O errors.
     pub fn read(folder: &Path) -> Result<Self, ContentError> {
         let entries = walk::walk(&FolderHandle::open(folder)?, &[])?;
-        let stamps =
-            entries.into_iter().map(|entry| (entry.path, FileStamp::of(&entry.stat))).collect();
+        let stamps = entries
+            .into_iter()
+            .map(|entry| (entry.path, FileStamp::of(&entry.stat)))
+            .collect();
         Ok(Self(stamps))
     }
 

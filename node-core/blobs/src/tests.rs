@@ -39,7 +39,10 @@ fn reopen(folder: &TempDir, quota: u64) -> ContentStore {
 /// Returns pseudo-random bytes, which differ for each `seed`.
 fn bytes(seed: u32, length: usize) -> Vec<u8> {
     let mut bytes = vec![0; length];
-    blake3::Hasher::new().update(&seed.to_le_bytes()).finalize_xof().fill(&mut bytes);
+    blake3::Hasher::new()
+        .update(&seed.to_le_bytes())
+        .finalize_xof()
+        .fill(&mut bytes);
     bytes
 }
 
@@ -62,7 +65,12 @@ fn chunks(store: &ContentStore, id: ContentId, path: &str) -> Vec<ObjectId> {
         FileChunk::Object(id) => id,
         FileChunk::Inline(_) => panic!("{path} is inline"),
     };
-    store.file_chunks(id, path.as_ref()).unwrap().into_iter().map(object_id).collect()
+    store
+        .file_chunks(id, path.as_ref())
+        .unwrap()
+        .into_iter()
+        .map(object_id)
+        .collect()
 }
 
 /// Copies the missing objects of a tree as a download does. Returns their number and their bytes.
@@ -94,7 +102,10 @@ fn write(folder: &TempDir, name: &str, content: impl AsRef<[u8]>) {
 }
 
 fn set_modified(path: &Path, seconds: u64) {
-    File::open(path).unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(seconds)).unwrap();
+    File::open(path)
+        .unwrap()
+        .set_modified(UNIX_EPOCH + Duration::from_secs(seconds))
+        .unwrap();
 }
 
 /// Returns the result of `work`, and the bytes that this thread has read and written for it.

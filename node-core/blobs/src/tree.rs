@@ -75,7 +75,9 @@ impl ContentStore {
     /// Returns the agent's name if `object` is the root page of an agent's data folder.
     #[must_use]
     pub fn agent_of(object: &[u8]) -> Option<Name> {
-        let Page::Root(root) = Page::decode(object)? else { return None };
+        let Page::Root(root) = Page::decode(object)? else {
+            return None;
+        };
         root.agent
     }
 
@@ -184,7 +186,11 @@ impl ContentStore {
 
     /// Returns the root of a tree; fails if any object of the tree is missing here.
     pub(crate) fn complete_root(&self, id: ContentId) -> Result<Root, ContentError> {
-        if self.missing(id)?.is_empty() { self.root(id) } else { Err(ContentError::Missing(id)) }
+        if self.missing(id)?.is_empty() {
+            self.root(id)
+        } else {
+            Err(ContentError::Missing(id))
+        }
     }
 
     /// Returns [`ContentError::Missing`] if the tree now lacks an object, which is then the likely
@@ -197,7 +203,9 @@ impl ContentStore {
     /// Returns the root of a tree.
     pub(crate) fn root(&self, id: ContentId) -> Result<Root, ContentError> {
         let page = self.page(&id.into())?.ok_or(ContentError::Missing(id))?;
-        let Page::Root(root) = page else { return Err(ContentError::Corrupt(id.into())) };
+        let Page::Root(root) = page else {
+            return Err(ContentError::Corrupt(id.into()));
+        };
         Ok(root)
     }
 
@@ -238,7 +246,9 @@ impl ContentStore {
 
     /// Returns the entries of a leaf; `None` if it is missing here.
     pub(crate) fn entries(&self, leaf: &Child) -> Result<Option<Vec<Entry>>, ContentError> {
-        let Some(Page::Leaf(entries)) = self.page(&leaf.id)? else { return Ok(None) };
+        let Some(Page::Leaf(entries)) = self.page(&leaf.id)? else {
+            return Ok(None);
+        };
         Ok(Some(entries))
     }
 
@@ -293,8 +303,11 @@ impl ContentStore {
 
                 // `check` rejects an entry unless it has seen the parent folder. If we have skipped
                 // that folder's entry, we make up a placeholder for it.
-                let parents =
-                    if has_gaps { check.missing_folders(&stored_entry.path) } else { vec![] };
+                let parents = if has_gaps {
+                    check.missing_folders(&stored_entry.path)
+                } else {
+                    vec![]
+                };
 
                 for entry in parents.into_iter().map(Entry::folder).chain([stored_entry]) {
                     check.admit(&entry.path, entry.kind == EntryKind::Folder)?;

@@ -92,7 +92,8 @@ impl ContentStore {
     pub fn update_folder(&self, id: ContentId, folder: &Path) -> Result<(), ContentError> {
         let _guard = self.guard();
         let root = self.complete_root(id)?;
-        self.update(id, &root, folder).map_err(|error| self.attribute_to_damage(id, error))
+        self.update(id, &root, folder)
+            .map_err(|error| self.attribute_to_damage(id, error))
     }
 
     fn update(&self, tree: ContentId, root: &Root, folder: &Path) -> Result<(), ContentError> {
@@ -104,7 +105,10 @@ impl ContentStore {
 
         // Only a record from an earlier update will do. A scan's record does not show that all
         // files are synced.
-        let record = self.record(stat.id()).filter(|record| record.is_written).unwrap_or_default();
+        let record = self
+            .record(stat.id())
+            .filter(|record| record.is_written)
+            .unwrap_or_default();
         let disk_entries = walk::walk(folder, &[])?;
         let mode = root.folder.as_ref().map_or(stat.mode, |attributes| attributes.mode);
 
@@ -190,7 +194,9 @@ impl ContentStore {
         {
             chunks_on_disk = matching_chunks(&file, &chunks).ok();
         }
-        let Some(chunks_on_disk) = chunks_on_disk else { return Ok(false) };
+        let Some(chunks_on_disk) = chunks_on_disk else {
+            return Ok(false);
+        };
 
         let chunks_on_disk = BTreeSet::from_iter(chunks_on_disk);
         chunks.retain(|chunk| !chunks_on_disk.contains(chunk));
@@ -203,7 +209,9 @@ impl ContentStore {
         if stat.has_hard_links() {
             return Ok(false);
         }
-        let Ok(file) = place.open_for_writing() else { return Ok(false) };
+        let Ok(file) = place.open_for_writing() else {
+            return Ok(false);
+        };
 
         self.write_chunks(&chunks, &file, Some(&place.path))?;
         file.set_len(list.size())?;
@@ -256,7 +264,8 @@ impl Update<'_> {
 
             if entry.kind == EntryKind::Folder {
                 let Attributes { mode, modified, .. } = entry.attributes;
-                self.folders.insert(entry.path.clone(), PendingAttributes { mode, modified });
+                self.folders
+                    .insert(entry.path.clone(), PendingAttributes { mode, modified });
             }
             if old_entry.as_ref() != Some(entry) {
                 self.write_entry(entry, file, old_entry.as_ref())
@@ -271,7 +280,8 @@ impl Update<'_> {
 
         let totals = Totals::from_entries(&entries);
         let is_closed = builder::is_closed(&entries);
-        self.leaves.push(RecordedLeaf { child, totals, is_closed, stamps, entries: None });
+        self.leaves
+            .push(RecordedLeaf { child, totals, is_closed, stamps, entries: None });
         Ok(())
     }
 
@@ -395,8 +405,11 @@ impl Update<'_> {
         match file {
             Some(file) if file.stat.kind == StatKind::Folder => {
                 // The files in the folder are deleted with it, so they are no longer compared.
-                let inner_count =
-                    self.disk_entries.iter().take_while(|inner| path.contains(&inner.path)).count();
+                let inner_count = self
+                    .disk_entries
+                    .iter()
+                    .take_while(|inner| path.contains(&inner.path))
+                    .count();
                 self.disk_entries = self.disk_entries.get(inner_count..).unwrap_or_default();
 
                 let place = self.folder.place(path)?;
@@ -435,8 +448,10 @@ impl Update<'_> {
             {
                 // Some file systems store times in whole seconds. There, a write right after ours
                 // could leave the stamp unchanged, so we record none for a recently changed file.
-                let has_subsecond_time =
-                    file.stat.inode.is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
+                let has_subsecond_time = file
+                    .stat
+                    .inode
+                    .is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
                 let is_reliable = has_subsecond_time || file.is_older_than(started);
                 *stamp = if is_reliable { file.stamp } else { None };
             }

@@ -92,14 +92,20 @@ impl DiskEntry {
 
     /// Returns the size of a regular file in bytes; 0 for other entries.
     pub(crate) fn file_size(&self) -> u64 {
-        if self.stat.kind == StatKind::File { self.stat.size } else { 0 }
+        if self.stat.kind == StatKind::File {
+            self.stat.size
+        } else {
+            0
+        }
     }
 
     /// Returns `true` if the file last changed well before `started`. Only then can its stamp be
     /// trusted, because two writes in quick succession may get the same file time.
     pub(crate) fn is_older_than(&self, started: Wall) -> bool {
         let Some(inode) = self.stat.inode else { return false };
-        let Ok(changed_ms) = u64::try_from(inode.changed / 1_000_000) else { return false };
+        let Ok(changed_ms) = u64::try_from(inode.changed / 1_000_000) else {
+            return false;
+        };
 
         changed_ms + TIME_MARGIN_MS < started.0
     }
@@ -124,7 +130,11 @@ impl Walk<'_> {
                 continue;
             }
 
-            let subfolder = if stat.kind == StatKind::Folder { Some(path.clone()) } else { None };
+            let subfolder = if stat.kind == StatKind::Folder {
+                Some(path.clone())
+            } else {
+                None
+            };
             let tree_path = self.in_tree(path);
 
             // The walk of a place does not enter other file systems.

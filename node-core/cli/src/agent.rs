@@ -153,7 +153,9 @@ async fn check_names(client: &Client, names: &[Name]) -> CliResult<()> {
 
         // `covey stop wiki db` probably means the service `db` of the stack `wiki`.
         let is_service_of_first = instances(client, first).await?.iter().any(|agent| {
-            let Runtime::Project(project) = &agent.runtime else { return false };
+            let Runtime::Project(project) = &agent.runtime else {
+                return false;
+            };
             project.services.contains_key(name.as_str())
         });
         let advice = if is_service_of_first {
@@ -276,8 +278,10 @@ async fn list(client: &Client, out: &Out, scope: ListScope, quiet: bool) -> CliR
 
 /// Prints the names that commands such as `covey stop` take: replicas share one name.
 fn print_names(out: &Out, agents: &[AgentView]) {
-    let names: BTreeSet<&Name> =
-        agents.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id)).collect();
+    let names: BTreeSet<&Name> = agents
+        .iter()
+        .map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id))
+        .collect();
 
     if out.json {
         out.result(&names, String::new);
@@ -304,7 +308,9 @@ fn needs_attention(agent: &AgentView, problems: &[ProblemView]) -> bool {
     }
 
     problems.iter().any(|problem| {
-        let Subject::Agent(name) = &problem.subject else { return false };
+        let Subject::Agent(name) = &problem.subject else {
+            return false;
+        };
         let concerns_agent = *name == agent.id || agent.replica_of.as_ref() == Some(name);
         concerns_agent && problem.severity != ProblemSeverity::Notice
     })
@@ -313,7 +319,11 @@ fn needs_attention(agent: &AgentView, problems: &[ProblemView]) -> bool {
 /// Shows an agent. The exit code reports whether the agent, or every replica, runs.
 pub(super) async fn status(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = show::run(client, out, name).await?;
-    if agents.iter().all(is_running) { Ok(()) } else { Err(CliError::UNHEALTHY) }
+    if agents.iter().all(is_running) {
+        Ok(())
+    } else {
+        Err(CliError::UNHEALTHY)
+    }
 }
 
 /// Prints the addresses at which this computer reaches the agent, one per line.
@@ -327,11 +337,13 @@ async fn url(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
 /// Returns the address that a browser opens.
 pub(super) async fn web_address(client: &Client, name: &Name) -> CliResult<String> {
     let mut addresses = addresses(client, name).await?.into_iter();
-    addresses.find(|address| address.starts_with("http://")).ok_or_else(|| {
-        CliError::Failed(format!(
-            "{name} has no port for HTTP; `covey url {name}` prints the others"
-        ))
-    })
+    addresses
+        .find(|address| address.starts_with("http://"))
+        .ok_or_else(|| {
+            CliError::Failed(format!(
+                "{name} has no port for HTTP; `covey url {name}` prints the others"
+            ))
+        })
 }
 
 /// Returns the addresses of an agent, at least one.
@@ -469,7 +481,9 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
             replace: Some(args.replace),
             wait_for_quorum_ms: Some(text::millis(args.wait_for_quorum)),
         };
-        client.request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum).await?;
+        client
+            .request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum)
+            .await?;
     }
 
     let warn_of_lan = || {
@@ -511,8 +525,12 @@ async fn prepare_spec(client: &Client, out: &Out, args: &StartArgs) -> CliResult
     }
 
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
-    spec::container::describe_volumes(&spec).iter().for_each(|line| out.note(line));
-    spec::ports::describe_bindings(&spec).iter().for_each(|line| out.note(line));
+    spec::container::describe_volumes(&spec)
+        .iter()
+        .for_each(|line| out.note(line));
+    spec::ports::describe_bindings(&spec)
+        .iter()
+        .for_each(|line| out.note(line));
 
     spec::folders::send(client, out, &mut spec, &args.file).await?;
     spec::store_large_files(client, &mut spec).await?;
@@ -648,8 +666,11 @@ fn print_placement(out: &Out, reply: &PlacementView) {
 
 fn candidate_row(candidate: &CandidateView) -> Vec<String> {
     let hosts = if candidate.hosts { "here" } else { "-" };
-    let excluded =
-        if candidate.excluded.is_empty() { "-".to_owned() } else { candidate.excluded.join("; ") };
+    let excluded = if candidate.excluded.is_empty() {
+        "-".to_owned()
+    } else {
+        candidate.excluded.join("; ")
+    };
 
     vec![
         candidate.name.clone(),

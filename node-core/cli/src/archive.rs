@@ -138,7 +138,11 @@ fn archive_text(archive: &Archive) -> String {
 }
 
 fn join_or_none(names: &[String]) -> String {
-    if names.is_empty() { "none".to_owned() } else { names.join(", ") }
+    if names.is_empty() {
+        "none".to_owned()
+    } else {
+        names.join(", ")
+    }
 }
 
 /// Returns a table row for each archived item. `group` holds the items that Raft replicated.

@@ -158,7 +158,10 @@ impl NodeSelector {
         if self.stated_folder().is_some() {
             return None;
         }
-        Some(self.stated_profile().unwrap_or_else(|| StartOptions::DEFAULT_PROFILE.to_owned()))
+        Some(
+            self.stated_profile()
+                .unwrap_or_else(|| StartOptions::DEFAULT_PROFILE.to_owned()),
+        )
     }
 
     /// Returns `true` if commands go to the node of the headless package.

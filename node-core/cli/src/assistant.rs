@@ -83,7 +83,11 @@ async fn calls(client: &Client, out: &Out, name: Option<Name>, limit: u32) -> Cl
     let mut events = Vec::<EventView>::new();
     loop {
         let page = client.request(&query).await?;
-        events.extend(page.events.into_iter().filter(|event| is_call_by(event, name.as_ref())));
+        events.extend(
+            page.events
+                .into_iter()
+                .filter(|event| is_call_by(event, name.as_ref())),
+        );
 
         query.before = page.next;
         if query.before.is_none() || events.len() >= max_len {
@@ -95,7 +99,11 @@ async fn calls(client: &Client, out: &Out, name: Option<Name>, limit: u32) -> Cl
     let names = node::names_for(client, out).await?;
     out.result(&events, || {
         let lines: Vec<_> = events.iter().map(|call| event::line(call, &names)).collect();
-        if lines.is_empty() { "No calls.".to_owned() } else { lines.join("\n") }
+        if lines.is_empty() {
+            "No calls.".to_owned()
+        } else {
+            lines.join("\n")
+        }
     });
     Ok(())
 }

@@ -37,26 +37,36 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliRes
         AuctionVerb::Create(args) => create(client, out, args).await,
         AuctionVerb::Bid { auction, amount, agent } => {
             let request = BidInAuction { auction, amount, agent, key: None };
-            client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
+            client
+                .show(out, &request, |bid| format_bid_outcome(bid.outcome))
+                .await
         }
         AuctionVerb::Accept { auction, max: max_price, agent } => {
             let request = AcceptPrice { auction, max_price, agent, key: None };
-            client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
+            client
+                .show(out, &request, |bid| format_bid_outcome(bid.outcome))
+                .await
         }
         AuctionVerb::Seal { auction, amount, by_hand } => {
             seal(client, out, auction, amount, by_hand).await
         }
         AuctionVerb::Reveal { auction, amount, nonce } => {
             let request = RevealBid { auction, amount, nonce, key: None };
-            client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
+            client
+                .show(out, &request, |bid| format_bid_outcome(bid.outcome))
+                .await
         }
         AuctionVerb::Close { auction } => {
             let request = CloseAuction { auction };
-            client.show(out, &request, |view| format!("auction {auction} is {}", view.phase)).await
+            client
+                .show(out, &request, |view| format!("auction {auction} is {}", view.phase))
+                .await
         }
         AuctionVerb::Cancel { auction, reason } => {
             let request = CancelAuction { auction, reason };
-            client.show(out, &request, |view| format!("auction {auction} is {}", view.phase)).await
+            client
+                .show(out, &request, |view| format!("auction {auction} is {}", view.phase))
+                .await
         }
         AuctionVerb::Ls => {
             let auctions = client.request(&ListAuctions { limit: None, stale: false }).await?;
@@ -66,7 +76,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliRes
         }
         AuctionVerb::Show { auction } => show(client, out, auction).await,
         AuctionVerb::Kinds => {
-            client.show(out, &ListAuctionKinds {}, |kinds| tables::kinds(kinds)).await
+            client
+                .show(out, &ListAuctionKinds {}, |kinds| tables::kinds(kinds))
+                .await
         }
     }
 }
@@ -89,7 +101,9 @@ async fn create(client: &Client, out: &Out, args: CreateArgs) -> CliResult<()> {
         solicit,
         key: None,
     };
-    client.show(out, &request, |response| response.auction.to_string()).await
+    client
+        .show(out, &request, |response| response.auction.to_string())
+        .await
 }
 
 /// Commits to a sealed bid. With `by_hand`, the node gets only the commitment, and the user reveals
@@ -130,7 +144,9 @@ async fn seal(
     };
 
     let request = CommitBid { auction, commitment: hex(&bid_hash), opening, key: None };
-    client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
+    client
+        .show(out, &request, |bid| format_bid_outcome(bid.outcome))
+        .await
 }
 
 async fn show(client: &Client, out: &Out, auction: u64) -> CliResult<()> {

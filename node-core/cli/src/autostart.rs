@@ -177,7 +177,11 @@ async fn report(out: &Out, starts_at: Option<Trigger>, data_folder: PathBuf) -> 
         format!("service  {service}\nCovey    {node}\ndata     {}", status.data_folder.display())
     });
 
-    if starts_at.is_some() && status.running { Ok(()) } else { Err(CliError::UNHEALTHY) }
+    if starts_at.is_some() && status.running {
+        Ok(())
+    } else {
+        Err(CliError::UNHEALTHY)
+    }
 }
 
 impl Service {

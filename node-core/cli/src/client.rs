@@ -91,7 +91,9 @@ impl Client {
     /// holds the lock of the folder.
     pub(super) fn find(data: &Path) -> CliResult<Self> {
         let folder = data.display().to_string();
-        let Some(holder) = Holder::find(data) else { return Err(stopped_node_error(folder)) };
+        let Some(holder) = Holder::find(data) else {
+            return Err(stopped_node_error(folder));
+        };
 
         match Endpoint::find(data) {
             Ok(Some(endpoint)) => {
@@ -207,8 +209,9 @@ impl Client {
 
     /// Downloads the archive at `path` below `/api`, and unpacks it into `folder`; see [`unpack`].
     pub(super) async fn fetch_files(&self, path: &str, folder: &Path) -> CliResult<()> {
-        let (response, _connection) =
-            self.send(Method::GET, path, "application/x-tar", Body::empty()).await?;
+        let (response, _connection) = self
+            .send(Method::GET, path, "application/x-tar", Body::empty())
+            .await?;
         let body = response.into_body().into_data_stream().map_err(io::Error::other);
         let files = SyncIoBridge::new(StreamReader::new(body));
 
@@ -246,8 +249,10 @@ impl Client {
             .body(body)
             .map_err(CliError::malformed)?;
 
-        let response =
-            sender.send_request(request).await.map_err(|error| self.lost_response_error(&error))?;
+        let response = sender
+            .send_request(request)
+            .await
+            .map_err(|error| self.lost_response_error(&error))?;
         if response.status() == StatusCode::OK {
             return Ok((response, sender));
         }
@@ -263,7 +268,10 @@ impl Client {
         let request = serde_json::json!({
             "subscribe": { "id": 1, "topic": topic.name(), "params": topic.params() }
         });
-        socket.send(Message::text(request.to_string())).await.map_err(|_| CliError::Lost)?;
+        socket
+            .send(Message::text(request.to_string()))
+            .await
+            .map_err(|_| CliError::Lost)?;
 
         Ok(Feed { socket, frames: VecDeque::new() })
     }
@@ -273,10 +281,14 @@ impl Client {
         // The first connection serves only to verify the node's identity.
         let (authority, _connection) = self.connect().await?;
 
-        let stream = TcpStream::connect(authority).await.map_err(|_| self.no_node_error())?;
+        let stream = TcpStream::connect(authority)
+            .await
+            .map_err(|_| self.no_node_error())?;
         // Disable Nagle's algorithm, which delays short messages until the previous one is
         // acknowledged.
-        stream.set_nodelay(true).map_err(|source| CliError::Io { what: "connect", source })?;
+        stream
+            .set_nodelay(true)
+            .map_err(|source| CliError::Io { what: "connect", source })?;
 
         // The node expects the access token in the list of subprotocols.
         let address = format!("ws://{authority}/api/{path}");
@@ -286,20 +298,31 @@ impl Client {
             .map_err(CliError::malformed)?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, protocols);
 
-        let (socket, _response) =
-            tokio_tungstenite::client_async(request, stream).await.map_err(handshake_error)?;
+        let (socket, _response) = tokio_tungstenite::client_async(request, stream)
+            .await
+            .map_err(handshake_error)?;
         Ok(socket)
     }
 
     /// Returns the address of an agent at this node's port.
     pub(super) fn url_of(&self, agent: &Name) -> CliResult<String> {
-        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse(None))?;
+        let port = self
+            .endpoint
+            .url
+            .rsplit(':')
+            .next()
+            .ok_or(CliError::MalformedResponse(None))?;
         Ok(format!("http://{agent}.localhost:{port}"))
     }
 
     /// Returns the address at which AI assistants reach the node's MCP server over HTTP.
     pub(super) fn mcp_url(&self) -> CliResult<String> {
-        let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse(None))?;
+        let port = self
+            .endpoint
+            .url
+            .rsplit(':')
+            .next()
+            .ok_or(CliError::MalformedResponse(None))?;
         Ok(format!("http://localhost:{port}/mcp"))
     }
 
@@ -318,7 +341,8 @@ impl Client {
         let random = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
         let code = hex(&random);
 
-        self.post(&format!("login/{code}"), &Value::Null, RESPONSE_TIMEOUT).await?;
+        self.post(&format!("login/{code}"), &Value::Null, RESPONSE_TIMEOUT)
+            .await?;
         Ok(format!("{}/login/{code}", self.endpoint.url))
     }
 
@@ -327,8 +351,11 @@ impl Client {
     /// The node's identity is verified first: another program may have taken over the port, and
     /// must not receive the token.
     async fn connect(&self) -> CliResult<(&str, Sender)> {
-        let authority =
-            self.endpoint.url.strip_prefix("http://").ok_or(CliError::MalformedResponse(None))?;
+        let authority = self
+            .endpoint
+            .url
+            .strip_prefix("http://")
+            .ok_or(CliError::MalformedResponse(None))?;
 
         match timeout(PROOF_TIMEOUT, self.verify_identity(authority)).await {
             Ok(Some(sender)) => Ok((authority, sender)),
@@ -360,9 +387,15 @@ impl Client {
         }
 
         let path = format!("/api/proof/{}", hex(&nonce));
-        let request = hyper::Request::get(path).header(HOST, authority).body(Body::empty()).ok()?;
+        let request = hyper::Request::get(path)
+            .header(HOST, authority)
+            .body(Body::empty())
+            .ok()?;
         let response = sender.send_request(request).await.ok()?;
-        let body = Limited::new(response.into_body(), MAX_PROOF_LEN).collect().await.ok()?;
+        let body = Limited::new(response.into_body(), MAX_PROOF_LEN)
+            .collect()
+            .await
+            .ok()?;
         sender.ready().await.ok()?;
 
         if body.to_bytes() != token.proof(&nonce, port) {
@@ -389,7 +422,11 @@ impl Client {
         }
 
         // A cancelled request was never sent.
-        if error.is_canceled() { self.no_node_error() } else { CliError::Lost }
+        if error.is_canceled() {
+            self.no_node_error()
+        } else {
+            CliError::Lost
+        }
     }
 }
 
@@ -428,7 +465,11 @@ fn handshake_error(error: tungstenite::Error) -> CliError {
         tungstenite::Error::Io(_)
             | tungstenite::Error::Protocol(ProtocolError::HandshakeIncomplete)
     );
-    if is_lost { CliError::Lost } else { CliError::malformed(error) }
+    if is_lost {
+        CliError::Lost
+    } else {
+        CliError::malformed(error)
+    }
 }
 
 /// Reads the whole body of a response.
@@ -544,8 +585,9 @@ fn unpack(files: impl io::Read, folder: &Path) -> io::Result<()> {
             folder.symlink_file(&target, &path)?;
         } else {
             let mut options = OpenOptions::new();
-            let mut file =
-                folder.open_with(&path, options.write(true).create_new(true))?.into_std();
+            let mut file = folder
+                .open_with(&path, options.write(true).create_new(true))?
+                .into_std();
             io::copy(&mut entry, &mut file)?;
 
             let modified = UNIX_EPOCH.checked_add(Duration::from_secs(entry.header().mtime()?));
@@ -620,7 +662,9 @@ mod tests {
         header.set_mode(0o600);
         header.set_size(0);
         header.set_entry_type(EntryType::Symlink);
-        archive.append_link(&mut header.clone(), "out", outside.path()).unwrap();
+        archive
+            .append_link(&mut header.clone(), "out", outside.path())
+            .unwrap();
         header.set_entry_type(EntryType::Regular);
         archive.append_data(&mut header, "out/a", io::empty()).unwrap();
 

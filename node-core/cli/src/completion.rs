@@ -54,12 +54,16 @@ pub(super) fn answer_shell() -> bool {
         CompleteEnv::with_factory(|| with_name_candidates(Covey::command())).var(REQUEST_VARIABLE);
 
     // An error counts as answered, because a message would garble the line that the user is typing.
-    completion.try_complete(env::args_os(), env::current_dir().ok().as_deref()).unwrap_or(true)
+    completion
+        .try_complete(env::args_os(), env::current_dir().ok().as_deref())
+        .unwrap_or(true)
 }
 
 /// Attaches the names of agents and computers to the arguments of `command`, at every depth.
 fn with_name_candidates(command: Command) -> Command {
-    command.mut_args(attach_candidates).mut_subcommands(with_name_candidates)
+    command
+        .mut_args(attach_candidates)
+        .mut_subcommands(with_name_candidates)
 }
 
 fn attach_candidates(argument: Arg) -> Arg {
@@ -121,7 +125,9 @@ fn option_value(option: &str) -> Option<OsString> {
     // Bash splits `--data=DIR` into three words.
     let mut words = env::args_os().filter(|word| word != "=");
     while let Some(word) = words.next() {
-        let Some(rest) = word.to_str().and_then(|word| word.strip_prefix(option)) else { continue };
+        let Some(rest) = word.to_str().and_then(|word| word.strip_prefix(option)) else {
+            continue;
+        };
 
         if rest.is_empty() {
             return words.next();

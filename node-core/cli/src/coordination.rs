@@ -130,7 +130,9 @@ async fn break_barrier(client: &Client, out: &Out, barrier: Name) -> CliResult<(
     };
 
     let confirmation = format!("broke the barrier for {} waiting parties", view.arrived.len());
-    client.change(out, &BreakBarrier { generation: view.generation, barrier }, &confirmation).await
+    client
+        .change(out, &BreakBarrier { generation: view.generation, barrier }, &confirmation)
+        .await
 }
 
 /// Waits until all parties have arrived, and fails if the barrier breaks.
@@ -144,7 +146,9 @@ async fn wait_at_barrier(
 ) -> CliResult<()> {
     let wait_ms = text::millis(wait);
     let request = WaitAtBarrier { barrier: name.clone(), session, parties, wait_ms, key: None };
-    let response = client.request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT)).await?;
+    let response = client
+        .request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT))
+        .await?;
 
     // With `--json`, the response is printed for a broken barrier too.
     if out.json {
@@ -174,12 +178,15 @@ async fn wait_at_barrier(
 async fn counter(client: &Client, out: &Out, verb: CounterVerb) -> CliResult<()> {
     match verb {
         CounterVerb::Add { counter, by, scope, fence, key } => {
-            let new_state =
-                client.request(&AddToCounter { counter, by, scope, fence, key }).await?;
+            let new_state = client
+                .request(&AddToCounter { counter, by, scope, fence, key })
+                .await?;
             out.result(&new_state, || new_state.value.clone());
         }
         CounterVerb::Rm { counter } => {
-            client.change(out, &RemoveCounter { counter }, "counter removed").await?;
+            client
+                .change(out, &RemoveCounter { counter }, "counter removed")
+                .await?;
         }
         CounterVerb::Get { counter, scope, stale } => {
             let response = client.request(&ReadCounter { counter, scope, stale }).await?;
@@ -193,21 +200,28 @@ async fn counter(client: &Client, out: &Out, verb: CounterVerb) -> CliResult<()>
 async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<()> {
     match verb {
         DecisionVerb::Propose { question, value } => {
-            let proposal_result =
-                client.request(&ProposeDecision { question, value, key: None }).await?;
-            let answer = proposal_result.decision.as_ref().map(|decision| decision.value.clone());
+            let proposal_result = client
+                .request(&ProposeDecision { question, value, key: None })
+                .await?;
+            let answer = proposal_result
+                .decision
+                .as_ref()
+                .map(|decision| decision.value.clone());
             out.result(&proposal_result, || answer.unwrap_or_default());
         }
         DecisionVerb::Get { question, stale } => {
-            let response =
-                client.request(&ReadDecision { question: question.clone(), stale }).await?;
+            let response = client
+                .request(&ReadDecision { question: question.clone(), stale })
+                .await?;
             let answer = response.found.as_ref().map(|decision| decision.value.clone());
             print_or_fail(out, &response, answer, || {
                 CliError::Failed(format!("{question} is not decided"))
             })?;
         }
         DecisionVerb::Reopen { question } => {
-            client.change(out, &ReopenDecision { question }, "question reopened").await?;
+            client
+                .change(out, &ReopenDecision { question }, "question reopened")
+                .await?;
         }
     }
     Ok(())

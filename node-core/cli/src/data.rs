@@ -205,7 +205,9 @@ async fn show<R: CommandRequest>(
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
-    client.show(out, &ListData {}, |histories| tables::agents(histories, &names)).await?;
+    client
+        .show(out, &ListData {}, |histories| tables::agents(histories, &names))
+        .await?;
     let all_agents = None;
     unprotected::print(client, out, all_agents).await
 }
@@ -219,7 +221,9 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     for node in &history.silent {
         out.note(&format!("no answer from {}: snapshots may be missing", names.of(*node)));
     }
-    tables::remarks(&history, &names).iter().for_each(|remark| out.note(remark));
+    tables::remarks(&history, &names)
+        .iter()
+        .for_each(|remark| out.note(remark));
     unprotected::print(client, out, Some(&history.name)).await?;
 
     let request = ListLeftovers { agent: Some(history.name), ..ListLeftovers::default() };
@@ -231,8 +235,15 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResult<()> {
     let result = client.request_within(request, MAX_TIMEOUT).await?;
     out.result(&result, || {
-        let subject = request.path.clone().unwrap_or_else(|| files_and_size(&result.snapshot));
-        let intact = if result.left_out.total == 0 { "" } else { "the intact part of " };
+        let subject = request
+            .path
+            .clone()
+            .unwrap_or_else(|| files_and_size(&result.snapshot));
+        let intact = if result.left_out.total == 0 {
+            ""
+        } else {
+            "the intact part of "
+        };
         let source = snapshot_label(&result.snapshot);
         format!(
             "wrote {intact}{subject} from {source} to {}{}",
@@ -245,7 +256,11 @@ async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResu
         return Ok(());
     }
 
-    result.left_out.paths.iter().for_each(|path| out.note(&format!("left out: {path}")));
+    result
+        .left_out
+        .paths
+        .iter()
+        .for_each(|path| out.note(&format!("left out: {path}")));
     Err(CliError::Failed(format!(
         "{} left out: damaged, or on no reachable computer; another snapshot may have them",
         tables::count_with_noun(result.left_out.total, "path")
@@ -256,7 +271,9 @@ async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResu
 async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
     let request = AcceptDataLoss { name: name.clone() };
-    client.show(out, &request, |wait| tables::accepted_loss(&name, wait, &names)).await
+    client
+        .show(out, &request, |wait| tables::accepted_loss(&name, wait, &names))
+        .await
 }
 
 /// Exports the named agents, or all that have data. A failure of one does not stop the others.
@@ -308,8 +325,11 @@ async fn exported_names(
     requested_names: Vec<Name>,
 ) -> CliResult<Vec<Name>> {
     if requested_names.is_empty() {
-        let names: Vec<Name> =
-            histories.iter().filter(|data| data.has_agent).map(|data| data.name.clone()).collect();
+        let names: Vec<Name> = histories
+            .iter()
+            .filter(|data| data.has_agent)
+            .map(|data| data.name.clone())
+            .collect();
         if names.is_empty() {
             return Err(CliError::Failed("no agent keeps data: nothing was exported".to_owned()));
         }
@@ -363,5 +383,8 @@ async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
 
 /// Returns the snapshot from which the agent would continue. A conflict can have a later time.
 fn newest(history: &DataHistory) -> Option<&SnapshotView> {
-    history.snapshots.iter().find(|snapshot| snapshot.standing == SnapshotStanding::Newest)
+    history
+        .snapshots
+        .iter()
+        .find(|snapshot| snapshot.standing == SnapshotStanding::Newest)
 }

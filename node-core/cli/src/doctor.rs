@@ -17,7 +17,10 @@ pub(super) async fn doctor(client: &Client, out: &Out) -> CliResult<()> {
     let report = client.request(&RunDoctor {}).await?;
     out.result(&report, || text(&report));
 
-    let has_failed = report.checks.iter().any(|check| matches!(check.verdict, Verdict::Fail));
+    let has_failed = report
+        .checks
+        .iter()
+        .any(|check| matches!(check.verdict, Verdict::Fail));
     if has_failed { Err(CliError::UNHEALTHY) } else { Ok(()) }
 }
 

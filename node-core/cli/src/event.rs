@@ -49,7 +49,11 @@ async fn query(client: &Client, out: &Out, args: QueryArgs) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
     out.result(&page, || {
         let lines: Vec<_> = page.events.iter().map(|event| line(event, &names)).collect();
-        if lines.is_empty() { "No matching events.".to_owned() } else { lines.join("\n") }
+        if lines.is_empty() {
+            "No matching events.".to_owned()
+        } else {
+            lines.join("\n")
+        }
     });
 
     if !out.json
@@ -164,7 +168,11 @@ async fn check(client: &Client, out: &Out) -> CliResult<()> {
 pub(super) fn line(event: &EventView, names: &NodeNameTable) -> String {
     // For a change to the cluster state, the origin is the Raft group and not a node. The actor,
     // the node that requested the change, is more useful there.
-    let node = if event.payload.is_cluster_change() { event.actor } else { Some(event.origin) };
+    let node = if event.payload.is_cluster_change() {
+        event.actor
+    } else {
+        Some(event.origin)
+    };
     let source = match node {
         Some(node) => names.of(node),
         None => "cluster".to_owned(),

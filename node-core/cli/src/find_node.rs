@@ -21,8 +21,11 @@ pub(super) fn node(text: &str, nodes: &[(NodeId, &str)]) -> CliResult<NodeId> {
     let mut matches: Vec<_> = nodes.iter().copied().filter(|(_, name)| *name == text).collect();
     if matches.is_empty() && text.len() >= MIN_DIGITS {
         let prefix = text.to_ascii_lowercase();
-        matches =
-            nodes.iter().copied().filter(|(id, _)| id.to_string().starts_with(&prefix)).collect();
+        matches = nodes
+            .iter()
+            .copied()
+            .filter(|(id, _)| id.to_string().starts_with(&prefix))
+            .collect();
     }
 
     match matches.as_slice() {

@@ -108,7 +108,10 @@ pub(super) fn full_command() -> Command {
 /// list.
 pub(super) fn print(path: &[String], all: bool) -> CliResult<()> {
     let root = if all { full_command() } else { command() };
-    let words = ["covey"].into_iter().chain(path.iter().map(String::as_str)).chain(["--help"]);
+    let words = ["covey"]
+        .into_iter()
+        .chain(path.iter().map(String::as_str))
+        .chain(["--help"]);
 
     // `covey help data` is parsed as `covey data --help`. Clap returns the help as an "error",
     // which differs from a real error in that it is meant for standard output.

@@ -33,7 +33,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<HttpsVerb>) -> 
     match verb {
         None => client.show(out, &GetHttps {}, describe).await,
         Some(HttpsVerb::On { domains, replace }) => {
-            client.show(out, &CreateAuthority { domains, replace }, describe).await
+            client
+                .show(out, &CreateAuthority { domains, replace }, describe)
+                .await
         }
         Some(HttpsVerb::Off { yes }) => {
             let question = "All devices will have to install a new certificate. Remove this one?";
@@ -65,9 +67,15 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<HttpsVerb>) -> 
 pub(super) async fn run_device(client: &Client, out: &Out, verb: DeviceVerb) -> CliResult<()> {
     match verb {
         DeviceVerb::Pair { name, role } => {
-            client.show(out, &PairDevice { name, role: role.into() }, describe_link).await
+            client
+                .show(out, &PairDevice { name, role: role.into() }, describe_link)
+                .await
         }
-        DeviceVerb::Ls => client.show(out, &ListDevices {}, |devices| device_table(devices)).await,
+        DeviceVerb::Ls => {
+            client
+                .show(out, &ListDevices {}, |devices| device_table(devices))
+                .await
+        }
         DeviceVerb::Revoke { name } => {
             let text = format!("revoked {name}");
             client.change(out, &RevokeDevice { name }, &text).await

@@ -82,8 +82,11 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     }
     check_applicable(&comparison, args)?;
 
-    let remove =
-        if args.permissions.prune { comparison.names(ImportAction::Remove) } else { Vec::new() };
+    let remove = if args.permissions.prune {
+        comparison.names(ImportAction::Remove)
+    } else {
+        Vec::new()
+    };
     let step_count = remove.len()
         + comparison.names(ImportAction::Add).len()
         + comparison.names(ImportAction::Change).len()
@@ -119,7 +122,11 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
 /// Fails if the plan is empty, or cannot be applied with these arguments.
 fn check_applicable(comparison: &ImportComparison, args: &ImportArgs) -> CliResult<()> {
     if comparison.steps.is_empty() {
-        let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
+        let reason = if args.running {
+            running::NO_SERVER_MESSAGE
+        } else {
+            NO_SERVICE_MESSAGE
+        };
         return Err(CliError::Failed(reason.to_owned()));
     }
 
@@ -181,8 +188,11 @@ async fn apply(
 
     for outcome in &outcomes {
         if let Some(error) = &outcome.error {
-            let rest =
-                if outcomes.len() < step_count { " The later steps were not taken." } else { "" };
+            let rest = if outcomes.len() < step_count {
+                " The later steps were not taken."
+            } else {
+                ""
+            };
             return Err(CliError::Failed(format!("{}: {error}{rest}", outcome.name)));
         }
     }
@@ -196,10 +206,14 @@ fn plan_from_files(
 ) -> Result<ImportPlan, String> {
     let file = match args.files.first() {
         Some(file) => file.clone(),
-        None => DEFAULT_FILES.into_iter().map(PathBuf::from).find(|path| path.exists()).ok_or(
-            "this folder has no compose file; give its path, as in `covey apply \
+        None => DEFAULT_FILES
+            .into_iter()
+            .map(PathBuf::from)
+            .find(|path| path.exists())
+            .ok_or(
+                "this folder has no compose file; give its path, as in `covey apply \
                  wiki/compose.yaml`",
-        )?,
+            )?,
     };
     let overrides = args
         .files

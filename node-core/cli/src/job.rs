@@ -53,7 +53,11 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
     let patterns = patterns_in_current_folder(&fetch)?;
 
     let send = files::send(client, send).await?;
-    let stdin = if no_input { None } else { files::send_input(client, out).await? };
+    let stdin = if no_input {
+        None
+    } else {
+        files::send_input(client, out).await?
+    };
     // This records the time, so that downloads don't overwrite files that the user edits from now
     // on.
     let downloads = Downloads::begin();
@@ -63,7 +67,11 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
 
     if detach {
         let response = client.request(&jobs).await?;
-        let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse(None))?;
+        let number = response
+            .tasks
+            .first()
+            .copied()
+            .ok_or(CliError::MalformedResponse(None))?;
         out.result(&serde_json::json!({ "job": number }), || number.to_string());
         return Ok(());
     }
@@ -176,7 +184,11 @@ async fn finish(
         out.note(&format!("covey: the job ran on {name}; `--on` and `--needs` choose another one"));
     }
 
-    if status == 0 { Ok(()) } else { Err(CliError::Exit(status)) }
+    if status == 0 {
+        Ok(())
+    } else {
+        Err(CliError::Exit(status))
+    }
 }
 
 /// Describes a job that ended without a result.
@@ -274,7 +286,9 @@ async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
         }
 
         let request = WaitForTasks { tasks: vec![job], wait_ms: text::millis(task::MAX_WAIT) };
-        client.request_within(&request, task::MAX_WAIT + RESPONSE_TIMEOUT).await?;
+        client
+            .request_within(&request, task::MAX_WAIT + RESPONSE_TIMEOUT)
+            .await?;
     }
 }
 
@@ -322,7 +336,10 @@ fn job_table(jobs: &[JobView], names: &NodeNameTable) -> String {
 
 fn job_row(job: &JobView, names: &NodeNameTable) -> Vec<String> {
     let exit_status = job.result.as_ref().map(|result| result.exit.status());
-    let duration = job.result.as_ref().map(|result| Duration::from_millis(result.took_ms));
+    let duration = job
+        .result
+        .as_ref()
+        .map(|result| Duration::from_millis(result.took_ms));
 
     let words = job.spec.command.iter().map(String::as_str);
     let mut command = shlex::try_join(words).unwrap_or_default();

@@ -115,7 +115,10 @@ fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     }
 
     // The arguments did not parse, so `--json` has to be found by hand.
-    let json = arguments.iter().take_while(|word| *word != "--").any(|word| word == "--json");
+    let json = arguments
+        .iter()
+        .take_while(|word| *word != "--")
+        .any(|word| word == "--json");
     let error = CliError::Usage(error.to_string().trim_start_matches("error: ").to_owned());
     Out::new(json).json_error(&error);
     error.exit_code()

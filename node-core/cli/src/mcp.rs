@@ -251,7 +251,11 @@ fn tool_table(tools: &[ToolView]) -> String {
 
     let mut rows = Vec::new();
     for tool in tools {
-        let text = tool.description.as_deref().or(tool.title.as_deref()).unwrap_or_default();
+        let text = tool
+            .description
+            .as_deref()
+            .or(tool.title.as_deref())
+            .unwrap_or_default();
         let line = text.lines().next().unwrap_or_default();
         let mark = if tool.needs_approval { "(needs approval) " } else { "" };
         rows.push(vec![tool.agent.to_string(), tool.name.clone(), format!("{mark}{line}")]);

@@ -62,7 +62,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             let subject = subject(client, node.as_deref(), agent).await?;
             let (span_s, step_s) = window_seconds(&window);
             let metrics = if metrics.is_empty() { None } else { Some(metrics) };
-            let response = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
+            let response = client
+                .request(&GetMetrics { subject, metrics, span_s, step_s })
+                .await?;
 
             note_unanswered(out, &response.silent);
             out.result(&response, || {
@@ -80,7 +82,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             let load = client.request(&request).await?;
 
             for computer in &load.computers {
-                let Some(until) = computer.copy_until.map(text::format_time) else { continue };
+                let Some(until) = computer.copy_until.map(text::format_time) else {
+                    continue;
+                };
                 out.note(&format!(
                     "{} is offline: showing its history until {until}",
                     computer.name
@@ -90,8 +94,11 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
         }
         MetricVerb::Export { format, agents, metrics, window } => {
             let (span_s, step_s) = window_seconds(&window);
-            let subject_kind =
-                Some(if agents { MetricSubject::Agent } else { MetricSubject::Node });
+            let subject_kind = Some(if agents {
+                MetricSubject::Agent
+            } else {
+                MetricSubject::Node
+            });
             let metrics = if metrics.is_empty() { None } else { Some(metrics) };
             let format = export_format(format, out.json);
 
@@ -185,7 +192,9 @@ fn peak_of(series: &SeriesView) -> Option<f32> {
 }
 
 fn describe_peak(series: &SeriesView) -> String {
-    let Some(peak) = series.summary.and_then(|summary| summary.peak) else { return "-".to_owned() };
+    let Some(peak) = series.summary.and_then(|summary| summary.peak) else {
+        return "-".to_owned();
+    };
 
     let value = format_value(series.metric, Some(peak.value));
     let scope = if peak.is_of_one_replica { " (one replica)" } else { "" };
@@ -199,7 +208,11 @@ fn summary_table(all_series: &[SeriesView]) -> String {
         let Some(summary) = series.summary else { continue };
 
         // The total of a rate in bytes per second is a number of bytes.
-        let unit = if series.metric.unit() == MetricUnit::BytesPerSecond { " B" } else { "" };
+        let unit = if series.metric.unit() == MetricUnit::BytesPerSecond {
+            " B"
+        } else {
+            ""
+        };
         rows.push(vec![
             series.metric.name().to_owned(),
             format_value(series.metric, Some(summary.mean)),
@@ -241,7 +254,9 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
 /// Formats the table of nodes if `metrics` are node metrics, and the table of agents otherwise.
 /// `rows` contains both kinds. The table is sorted by the first metric, in descending order.
 fn top_table(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> String {
-    let Some(&sort_metric) = metrics.first() else { return String::new() };
+    let Some(&sort_metric) = metrics.first() else {
+        return String::new();
+    };
     let subject_kind = sort_metric.subject_kind();
 
     // Rows without a value go last.
@@ -276,17 +291,27 @@ fn top_table(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> 
 }
 
 fn kind_of(row: &MetricsNow) -> MetricSubject {
-    if row.subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent }
+    if row.subject.node().is_some() {
+        MetricSubject::Node
+    } else {
+        MetricSubject::Agent
+    }
 }
 
 fn value_of(row: &MetricsNow, metric: Metric) -> Option<f32> {
-    row.values.iter().find(|sample| sample.metric == metric).map(|sample| sample.value)
+    row.values
+        .iter()
+        .find(|sample| sample.metric == metric)
+        .map(|sample| sample.value)
 }
 
 /// Formats the mean values, with a row for each step of time and a column for each metric.
 fn series_table(response: &MetricsRead) -> String {
-    let titles: Vec<String> =
-        response.series.iter().map(|series| format!(">{}", series.metric.name())).collect();
+    let titles: Vec<String> = response
+        .series
+        .iter()
+        .map(|series| format!(">{}", series.metric.name()))
+        .collect();
     let mut header = vec!["TIME"];
     header.extend(titles.iter().map(String::as_str));
 

@@ -56,7 +56,11 @@ fn catalog_text(
             .to_owned();
     }
 
-    let rows: Vec<_> = catalog.models.iter().map(|row| model_cells(row, reserved, names)).collect();
+    let rows: Vec<_> = catalog
+        .models
+        .iter()
+        .map(|row| model_cells(row, reserved, names))
+        .collect();
     let head =
         ["MODEL", "STATE", "AGENT", "COMPUTER", ">IN FLIGHT", ">TOKENS/s", ">CONTEXT", "NOTES"];
     let models = table(&head, &rows);
@@ -113,8 +117,10 @@ fn reservation_note(
     let computer = ReservationTarget::Computer(row.node?);
 
     // A reservation of the whole computer takes precedence over a reservation of the model.
-    let active: Vec<_> =
-        reserved.iter().filter(|view| view.phase == ReservationPhase::Active).collect();
+    let active: Vec<_> = reserved
+        .iter()
+        .filter(|view| view.phase == ReservationPhase::Active)
+        .collect();
     let view = active
         .iter()
         .find(|view| view.terms.target == computer)

@@ -51,7 +51,9 @@ pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> Cli
     for to in receivers {
         let result = match (&file, to) {
             (Some(path), Some(to)) => {
-                client.request_within(&CopyModelFile { path: path.clone(), to }, MAX_TIMEOUT).await
+                client
+                    .request_within(&CopyModelFile { path: path.clone(), to }, MAX_TIMEOUT)
+                    .await
             }
             (Some(_), None) => Err(CliError::Usage(
                 "choose the computer that gets the file, with --to NODE".to_owned(),
@@ -87,13 +89,19 @@ pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> Cli
     out.result(&copies, || copy_table(&copies, &names));
 
     let has_failed = copies.iter().any(|copy| copy.state == ModelCopyState::Failed);
-    if has_failed || last_error.is_some() { Err(CliError::Exit(1)) } else { Ok(()) }
+    if has_failed || last_error.is_some() {
+        Err(CliError::Exit(1))
+    } else {
+        Ok(())
+    }
 }
 
 /// Lists the copies of all computers.
 pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
-    client.show(out, &ListModelCopies {}, |list| copy_table(&list.copies, &names)).await
+    client
+        .show(out, &ListModelCopies {}, |list| copy_table(&list.copies, &names))
+        .await
 }
 
 /// Cancels the copy of `model` to the member `to`, or to this node.
@@ -145,8 +153,10 @@ async fn follow(
                 continue;
             }
 
-            let listed =
-                list.copies.iter().find(|row| row.to == copy.to && row.model == copy.model);
+            let listed = list
+                .copies
+                .iter()
+                .find(|row| row.to == copy.to && row.model == copy.model);
             if let Some(row) = listed {
                 *copy = row.clone();
             } else if list.nodes.contains(&copy.to) {
@@ -206,7 +216,10 @@ fn copy_table(copies: &[ModelCopyView], names: &NodeNameTable) -> String {
 }
 
 fn percent(copy: &ModelCopyView) -> u64 {
-    copy.done_bytes.saturating_mul(100).checked_div(copy.total_bytes).unwrap_or_default()
+    copy.done_bytes
+        .saturating_mul(100)
+        .checked_div(copy.total_bytes)
+        .unwrap_or_default()
 }
 
 fn state_label(state: ModelCopyState) -> &'static str {

@@ -58,7 +58,9 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
 
     let to = find_node::member(client, &node).await?;
     let position = newest_position(client).await?;
-    client.request(&MoveAgent { name: name.clone(), to: Some(to), force }).await?;
+    client
+        .request(&MoveAgent { name: name.clone(), to: Some(to), force })
+        .await?;
     if wait.is_zero() {
         out.done(&format!("moving {name} to {node}"));
         return Ok(());
@@ -154,7 +156,9 @@ async fn poll_until(
                     progress.failed_hand_overs.insert(name.clone(), reason.clone());
                 }
                 EventKind::AgentExited { name, reason, next: AgentPhase::Failed } => {
-                    progress.failed_exits.insert((name.clone(), event.origin), reason.to_string());
+                    progress
+                        .failed_exits
+                        .insert((name.clone(), event.origin), reason.to_string());
                 }
                 _ => {}
             }

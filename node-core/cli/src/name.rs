@@ -54,14 +54,18 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
         NameVerb::Wait { name, timeout } => {
             let timeout_ms = text::millis(timeout);
             let limit = timeout.saturating_add(RESPONSE_TIMEOUT);
-            let holder = client.request_within(&WaitForName { name, timeout_ms }, limit).await?;
+            let holder = client
+                .request_within(&WaitForName { name, timeout_ms }, limit)
+                .await?;
             let node_names = node::names(client).await?;
             out.result(&holder, || format!("{}  {}", node_names.of(holder.node), holder.node));
             Ok(())
         }
         NameVerb::Set { name, meta, expect } => {
             let request = SetName { name, expected: expect, metadata: metadata(&meta) };
-            client.show(out, &request, |revision| format!("revision {}", revision.revision)).await
+            client
+                .show(out, &request, |revision| format!("revision {}", revision.revision))
+                .await
         }
         NameVerb::Group { verb } => group::run(client, out, verb).await,
         NameVerb::Namespace { verb } => group::namespaces(client, out, verb).await,
@@ -159,7 +163,11 @@ async fn search(client: &Client, out: &Out, query: NameQuery) -> CliResult<()> {
     let node_names = node::names_for(client, out).await?;
     out.result(&page, || {
         let lines: Vec<_> = page.names.iter().map(|view| line(view, &node_names)).collect();
-        if lines.is_empty() { "No matching names.".to_owned() } else { lines.join("\n") }
+        if lines.is_empty() {
+            "No matching names.".to_owned()
+        } else {
+            lines.join("\n")
+        }
     });
     if out.json {
         return Ok(());

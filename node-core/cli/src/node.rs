@@ -245,10 +245,18 @@ fn node_row(node: &NodeView, now: Wall) -> Vec<String> {
     // The ask is the node's price for one second of an agent's work.
     let price = node.ask.map(|ask| thousandths(u64::from(ask.get())));
     let round_trip = node.link.map(|link| Duration::from_micros(link.rtt_us.into()));
-    let labels: Vec<_> = node.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    let labels: Vec<_> = node
+        .labels
+        .iter()
+        .map(|(key, value)| format!("{key}={value}"))
+        .collect();
 
     vec![
-        if node.this { format!("{} (this)", node.name) } else { node.name.clone() },
+        if node.this {
+            format!("{} (this)", node.name)
+        } else {
+            node.name.clone()
+        },
         node.id.short(),
         text::node_state(node.state).to_owned(),
         text::ago(now, node.since),
@@ -264,8 +272,16 @@ fn node_row(node: &NodeView, now: Wall) -> Vec<String> {
         text::or_dash(round_trip.map(text::span)),
         text::programs(node.programs).to_owned(),
         format!("{}/{}", node.os, node.arch),
-        if node.version.is_empty() { "-".to_owned() } else { node.version.clone() },
-        if labels.is_empty() { "-".to_owned() } else { labels.join(",") },
+        if node.version.is_empty() {
+            "-".to_owned()
+        } else {
+            node.version.clone()
+        },
+        if labels.is_empty() {
+            "-".to_owned()
+        } else {
+            labels.join(",")
+        },
     ]
 }
 
@@ -294,7 +310,11 @@ pub(super) async fn names(client: &Client) -> CliResult<NodeNameTable> {
 
 /// Fetches the names of all members, except with `--json`, whose output contains ids instead.
 pub(super) async fn names_for(client: &Client, out: &Out) -> CliResult<NodeNameTable> {
-    if out.json { Ok(NodeNameTable::default()) } else { names(client).await }
+    if out.json {
+        Ok(NodeNameTable::default())
+    } else {
+        names(client).await
+    }
 }
 
 async fn rename(client: &Client, out: &Out, name: String) -> CliResult<()> {
@@ -303,7 +323,9 @@ async fn rename(client: &Client, out: &Out, name: String) -> CliResult<()> {
 }
 
 async fn set_labels(client: &Client, out: &Out, labels: Vec<(String, String)>) -> CliResult<()> {
-    client.change(out, &LabelNode { labels: labels.into_iter().collect() }, "labels set").await
+    client
+        .change(out, &LabelNode { labels: labels.into_iter().collect() }, "labels set")
+        .await
 }
 
 async fn set_program_policy(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult<()> {
@@ -328,7 +350,11 @@ async fn set_portable(client: &Client, out: &Out, choice: PortableChoice) -> Cli
 
 /// Marks or unmarks the current network as a home network, outside of which a laptop is "away".
 async fn set_home(client: &Client, out: &Out, request: SetHome) -> CliResult<()> {
-    let text = if request.home { "this network is a home" } else { "this network is no home" };
+    let text = if request.home {
+        "this network is a home"
+    } else {
+        "this network is no home"
+    };
     client.change(out, &request, text).await
 }
 
@@ -336,7 +362,9 @@ async fn revoke(client: &Client, out: &Out, member: &str, force: bool) -> CliRes
     let node = find_node::member(client, member).await?;
 
     // This can take long, because a running node hands its agents over first.
-    client.request_within(&RevokeMember { node, force, lost: false }, client::MAX_TIMEOUT).await?;
+    client
+        .request_within(&RevokeMember { node, force, lost: false }, client::MAX_TIMEOUT)
+        .await?;
     out.done(&format!("removed {member} ({}) from the cluster", node.short()));
     Ok(())
 }

@@ -65,8 +65,11 @@ impl Out {
     /// terminal, control characters are escaped.
     pub(super) fn text(&self, text: &str) {
         let mut stdout = io::stdout().lock();
-        let text =
-            if stdout.is_terminal() { Cow::Owned(escape(text)) } else { Cow::Borrowed(text) };
+        let text = if stdout.is_terminal() {
+            Cow::Owned(escape(text))
+        } else {
+            Cow::Borrowed(text)
+        };
 
         if writeln!(stdout, "{text}").and_then(|()| stdout.flush()).is_err() {
             self.closed.store(true, Ordering::Relaxed);
@@ -191,7 +194,9 @@ impl TerminalFilter {
 
     /// Returns the number of bytes at the end of `pending` that begin an unfinished character.
     fn incomplete_len(&self) -> usize {
-        let Some(last_chunk) = self.pending.utf8_chunks().last() else { return 0 };
+        let Some(last_chunk) = self.pending.utf8_chunks().last() else {
+            return 0;
+        };
 
         let tail = last_chunk.invalid();
         match str::from_utf8(tail) {
@@ -229,7 +234,10 @@ pub(super) fn failure(error: &CliError) -> String {
 
 /// Formats a table with aligned columns; columns whose title starts with `>` are right-aligned.
 pub(super) fn table(head: &[&str], rows: &[Vec<String>]) -> String {
-    let titles = head.iter().map(|title| title.trim_start_matches('>').to_owned()).collect();
+    let titles = head
+        .iter()
+        .map(|title| title.trim_start_matches('>').to_owned())
+        .collect();
     let mut grid: Vec<Vec<String>> = vec![titles];
     for row in rows {
         grid.push(row.iter().map(|cell| clean(cell)).collect());
@@ -244,8 +252,11 @@ pub(super) fn table(head: &[&str], rows: &[Vec<String>]) -> String {
 
     let mut lines = Vec::new();
     for row in &grid {
-        let cells: Vec<_> =
-            row.iter().zip(&columns).map(|(cell, column)| column.pad(cell)).collect();
+        let cells: Vec<_> = row
+            .iter()
+            .zip(&columns)
+            .map(|(cell, column)| column.pad(cell))
+            .collect();
         lines.push(cells.join("  ").trim_end().to_owned());
     }
 
@@ -262,7 +273,11 @@ struct TableColumn {
 impl TableColumn {
     fn pad(&self, cell: &str) -> String {
         let space = " ".repeat(self.width.saturating_sub(cell.width()));
-        if self.is_right_aligned { format!("{space}{cell}") } else { format!("{cell}{space}") }
+        if self.is_right_aligned {
+            format!("{space}{cell}")
+        } else {
+            format!("{cell}{space}")
+        }
     }
 }
 
@@ -274,7 +289,15 @@ pub(super) fn clean_lines(text: &str) -> String {
 /// Replaces control characters and newlines with U+FFFD. Text from another machine could otherwise
 /// send commands to the user's terminal, or forge a line of output.
 pub(super) fn clean(text: &str) -> String {
-    text.chars().map(|c| if ansi::is_control(c) || c == '\n' { '\u{fffd}' } else { c }).collect()
+    text.chars()
+        .map(|c| {
+            if ansi::is_control(c) || c == '\n' {
+                '\u{fffd}'
+            } else {
+                c
+            }
+        })
+        .collect()
 }
 
 /// Replaces control characters with JSON escapes such as `\u001b`, which keeps the meaning of a

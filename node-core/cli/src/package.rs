@@ -43,7 +43,11 @@ pub(super) fn data_folder() -> CliResult<PathBuf> {
 /// Returns the command that starts the node of the data folder `folder`.
 pub(super) fn start_command(folder: &Path) -> &'static str {
     let is_package_folder = folder == Path::new(HOME).join(DATA_FOLDER);
-    if is_package_folder { "sudo systemctl start covey" } else { "covey node" }
+    if is_package_folder {
+        "sudo systemctl start covey"
+    } else {
+        "covey node"
+    }
 }
 
 /// Returns the error for a command that would start a second node beside the package's, or write to

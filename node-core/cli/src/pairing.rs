@@ -144,8 +144,11 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<
     }
 
     let pairing = client.request(&GetPairing {}).await?;
-    let nearby: Vec<_> =
-        pairing.nearby.iter().map(|node| (node.node, node.name.as_str())).collect();
+    let nearby: Vec<_> = pairing
+        .nearby
+        .iter()
+        .map(|node| (node.node, node.name.as_str()))
+        .collect();
     let node = find_node::node(&args.node, &nearby)?;
     send_join_request(client, out, node, args.wait).await
 }
@@ -329,7 +332,9 @@ pub(super) async fn leave(client: &Client, out: &Out, force: bool) -> CliResult<
     warn_of_lost_state(client, out).await?;
 
     // This can take long, because the node first hands its agents over to other members.
-    client.request_within(&LeaveCluster { force }, crate::client::MAX_TIMEOUT).await?;
+    client
+        .request_within(&LeaveCluster { force }, crate::client::MAX_TIMEOUT)
+        .await?;
     out.done("left the cluster");
     Ok(())
 }
@@ -365,14 +370,19 @@ pub(super) async fn accept(
     // Otherwise we are the host.
     let request = find_request(text, &pairing.requests)?;
     let role = role_or_default(client, role).await?;
-    client.request(&Accept { node: request.node, role: Some(role) }).await?;
+    client
+        .request(&Accept { node: request.node, role: Some(role) })
+        .await?;
     out.done(&format!("accepted {} as {}", request.name, text::role(role)));
     if request.progress != RequestProgress::Confirmed {
         out.note(&format!("{} joins once the code is confirmed there", request.name));
     }
 
     let nodes = client.request(&ListNodes {}).await?;
-    if nodes.iter().any(|node| node.this && node.programs == ProgramPolicy::Cluster) {
+    if nodes
+        .iter()
+        .any(|node| node.this && node.programs == ProgramPolicy::Cluster)
+    {
         out.note(
             "this computer accepts agents from other computers; to change this: \
              covey node allow --programs own",
@@ -396,7 +406,9 @@ async fn role_or_default(client: &Client, role: Option<Role>) -> CliResult<Role>
 pub(super) async fn refuse(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let request = resolve_request(client, text).await?;
     let confirmation = format!("declined {}", request.name);
-    client.change(out, &Refuse { node: request.node }, &confirmation).await
+    client
+        .change(out, &Refuse { node: request.node }, &confirmation)
+        .await
 }
 
 /// Fetches the pending join requests, and returns the one that `text` names.
@@ -424,8 +436,10 @@ pub(super) fn find_request<'a>(
         ));
     }
 
-    let node_names: Vec<_> =
-        requests.iter().map(|request| (request.node, request.name.as_str())).collect();
+    let node_names: Vec<_> = requests
+        .iter()
+        .map(|request| (request.node, request.name.as_str()))
+        .collect();
     let node = find_node::node(text, &node_names)?;
     requests.iter().find(|request| request.node == node).ok_or_else(|| {
         CliError::Failed(format!("there is no join request from computer {}", node.short()))
@@ -467,7 +481,11 @@ pub(super) async fn uninvite(
     id: Option<String>,
     all: bool,
 ) -> CliResult<()> {
-    let text = if all { "all invites and join keys revoked" } else { "invite revoked" };
+    let text = if all {
+        "all invites and join keys revoked"
+    } else {
+        "invite revoked"
+    };
     client.change(out, &RevokeInvite { id, all }, text).await
 }
 
@@ -484,13 +502,18 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
     if args.wait {
         return Err(CliError::Usage("leave out --wait: an invite link needs no approval".into()));
     }
-    let link = target.parse::<InviteLink>().map_err(|error| CliError::Usage(error.to_string()))?;
+    let link = target
+        .parse::<InviteLink>()
+        .map_err(|error| CliError::Usage(error.to_string()))?;
     if client.request(&GetStatus {}).await?.cluster == link.key.cluster {
         return print_existing_membership(client, out).await;
     }
 
     warn_of_lost_state(client, out).await?;
-    let host = client.request_within(&Join { link: target }, CODE_TIMEOUT * 2).await?.node;
+    let host = client
+        .request_within(&Join { link: target }, CODE_TIMEOUT * 2)
+        .await?
+        .node;
     wait_until_joined(client, out, host, CODE_TIMEOUT).await
 }
 

@@ -33,10 +33,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<ProblemVerb>) -
         }
         Some(ProblemVerb::Restore { words }) => {
             let ProblemKey { rule, subject } = find(client, &words).await?;
-            client.change(out, &RestoreProblem { rule, subject }, "problem restored").await?;
+            client
+                .change(out, &RestoreProblem { rule, subject }, "problem restored")
+                .await?;
         }
         Some(ProblemVerb::Rules) => {
-            client.show(out, &ListAlertRules {}, |rules| rules_text(rules)).await?;
+            client
+                .show(out, &ListAlertRules {}, |rules| rules_text(rules))
+                .await?;
         }
         Some(ProblemVerb::Test) => {
             let outcomes = client.request(&TestAlertTargets {}).await?;
@@ -64,8 +68,10 @@ async fn find(client: &Client, words: &str) -> CliResult<ProblemKey> {
         problems.retain(|problem| problem.text == words);
     }
 
-    let matches: BTreeMap<ProblemKey, String> =
-        problems.into_iter().filter_map(|problem| Some((problem.key()?, problem.text))).collect();
+    let matches: BTreeMap<ProblemKey, String> = problems
+        .into_iter()
+        .filter_map(|problem| Some((problem.key()?, problem.text)))
+        .collect();
     if matches.len() > 1 {
         let sentences = matches.into_values().collect::<Vec<_>>().join("\n  ");
         return Err(CliError::Failed(format!(
@@ -113,7 +119,10 @@ fn rules_text(rules: &[AlertRuleRow]) -> String {
             text::span(Duration::from_millis(rule.raise_after_ms)),
             text::or_dash(rule.clear),
             text::span(Duration::from_millis(rule.clear_after_ms)),
-            rule.definition.clone().or_else(|| rule.setting.clone()).unwrap_or_default(),
+            rule.definition
+                .clone()
+                .or_else(|| rule.setting.clone())
+                .unwrap_or_default(),
         ]);
     }
 

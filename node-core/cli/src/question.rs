@@ -86,7 +86,9 @@ async fn answer(client: &Client, out: &Out, question: u64, text: &str) -> CliRes
     };
     let answer = parse(&view.form, text)?;
 
-    client.request_within(&AnswerQuestion { question, answer }, ANSWER_TIMEOUT).await?;
+    client
+        .request_within(&AnswerQuestion { question, answer }, ANSWER_TIMEOUT)
+        .await?;
     out.done(&format!("answered question {question}"));
     Ok(())
 }
@@ -97,7 +99,10 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
 
     let mut paragraphs = vec![question_table(&questions, &names)];
-    for question in questions.iter().filter(|question| question.state == QuestionState::Open) {
+    for question in questions
+        .iter()
+        .filter(|question| question.state == QuestionState::Open)
+    {
         let mut texts: Vec<String> =
             question.link.iter().chain(&question.details).cloned().collect();
 
@@ -122,7 +127,10 @@ fn question_table(questions: &[QuestionView], names: &NodeNameTable) -> String {
         return "No questions yet. Ask one: covey question ask --help".to_owned();
     }
 
-    let rows: Vec<_> = questions.iter().map(|question| question_row(question, names)).collect();
+    let rows: Vec<_> = questions
+        .iter()
+        .map(|question| question_row(question, names))
+        .collect();
     let head = [">NUMBER", "STATE", "ASKED BY", "DEADLINE", "QUESTION", "ANSWER", "BY"];
     table(&head, &rows)
 }

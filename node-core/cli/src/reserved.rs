@@ -12,7 +12,10 @@ use crate::{client::Client, text::NodeNameTable};
 /// Returns the active and upcoming reservations. They are only extra information for the callers,
 /// so a possibly outdated local copy will do, and a failed request yields an empty list.
 pub(crate) async fn current(client: &Client) -> Vec<ReservationView> {
-    let views = client.request(&ListReservations { stale: true }).await.unwrap_or_default();
+    let views = client
+        .request(&ListReservations { stale: true })
+        .await
+        .unwrap_or_default();
     views.into_iter().filter(|view| view.phase.is_current()).collect()
 }
 

@@ -110,8 +110,9 @@ fn local_program(command: &[String], sent: &[PathBuf]) -> Option<PathBuf> {
         return None;
     }
 
-    let is_sent =
-        sent.iter().any(|path| program.starts_with(path.strip_prefix(".").unwrap_or(path)));
+    let is_sent = sent
+        .iter()
+        .any(|path| program.starts_with(path.strip_prefix(".").unwrap_or(path)));
     if is_sent { None } else { Some(program.to_owned()) }
 }
 
@@ -197,7 +198,10 @@ fn schedule_details(schedule: &ScheduleView) -> String {
 }
 
 fn state_label(run: &ScheduledRun) -> &'static str {
-    let is_cancelled = run.reason.as_ref().is_some_and(|reason| reason.as_str() == "cancelled");
+    let is_cancelled = run
+        .reason
+        .as_ref()
+        .is_some_and(|reason| reason.as_str() == "cancelled");
     match run.state {
         RunState::Waiting => "waiting",
         RunState::Queued => "queued",

@@ -25,7 +25,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResu
         SecretVerb::Set { name, readers } => {
             let audience = find_node::audience(client, &readers).await?;
             let value = read_value(out, &format!("the value of {name}")).await?;
-            client.request(&SetSecret { name: name.clone(), value, audience }).await?;
+            client
+                .request(&SetSecret { name: name.clone(), value, audience })
+                .await?;
             out.done(&format!("set {name}; agents get the value at their next start"));
         }
         SecretVerb::Share { name, readers, operators } => {
@@ -141,8 +143,12 @@ fn hide_input() -> io::Result<impl FnOnce() -> io::Result<()>> {
     use winsafe::{HSTD, co};
 
     // The handle is leaked, because dropping its guard would close standard input.
-    let console = HSTD::GetStdHandle(co::STD_HANDLE::INPUT).map_err(io::Error::other)?.leak();
+    let console = HSTD::GetStdHandle(co::STD_HANDLE::INPUT)
+        .map_err(io::Error::other)?
+        .leak();
     let mode = console.GetConsoleMode().map_err(io::Error::other)?;
-    console.SetConsoleMode(mode & !co::CONSOLE::ENABLE_ECHO_INPUT).map_err(io::Error::other)?;
+    console
+        .SetConsoleMode(mode & !co::CONSOLE::ENABLE_ECHO_INPUT)
+        .map_err(io::Error::other)?;
     Ok(move || console.SetConsoleMode(mode).map_err(io::Error::other))
 }

@@ -63,7 +63,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
         }
         SessionVerb::Say { session, agent, word } => {
             let agent = Some(agent);
-            client.request(&AnswerInSession { session, round: None, agent, answer: word }).await?;
+            client
+                .request(&AnswerInSession { session, round: None, agent, answer: word })
+                .await?;
             out.done("message sent");
         }
         SessionVerb::Cancel { session, reason } => {
@@ -71,7 +73,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
             out.done(&format!("cancelled session {session}"));
         }
         SessionVerb::Assess { session, agent, accuracy, efficiency } => {
-            client.request(&AssessParticipant { session, agent, accuracy, efficiency }).await?;
+            client
+                .request(&AssessParticipant { session, agent, accuracy, efficiency })
+                .await?;
             out.done("assessment recorded");
         }
         SessionVerb::Protocols => {
@@ -215,7 +219,11 @@ fn responses_text(view: &SessionView, heading: &str, names: &NodeNameTable) -> S
 
 /// Formats a row for each participant. `heading` is the title of the column with their names.
 fn response_table(view: &SessionView, heading: &str, names: &NodeNameTable) -> String {
-    let missing = if view.end.is_some() { "not waited for" } else { "no answer yet" };
+    let missing = if view.end.is_some() {
+        "not waited for"
+    } else {
+        "no answer yet"
+    };
 
     let mut rows = Vec::new();
     for participant in &view.participants {
@@ -305,7 +313,11 @@ fn session_details(view: &SessionView, names: &NodeNameTable) -> String {
         participants.push(vec![participant.label(), node, participant.remark.clone()]);
     }
 
-    let journal: Vec<_> = view.journal.iter().map(|note| journal_row(view, note, names)).collect();
+    let journal: Vec<_> = view
+        .journal
+        .iter()
+        .map(|note| journal_row(view, note, names))
+        .collect();
 
     let parts = [
         summary,
@@ -368,7 +380,11 @@ fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
 
 /// Returns the label under which the participant `name` is shown.
 fn label_of(view: &SessionView, name: &str) -> String {
-    match view.participants.iter().find(|participant| participant.agent.as_str() == name) {
+    match view
+        .participants
+        .iter()
+        .find(|participant| participant.agent.as_str() == name)
+    {
         Some(participant) => participant.label(),
         None => name.to_owned(),
     }

@@ -47,10 +47,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
         SettingVerb::History => history(client, out).await,
         SettingVerb::Diff { from, to } => diff(client, out, DiffSettings { from, to }).await,
         SettingVerb::Rollback { to, if_at: IfArgs { expect: expected, queue } } => {
-            client.show(out, &RollBackSettings { to, expected, queue }, outcome_text).await
+            client
+                .show(out, &RollBackSettings { to, expected, queue }, outcome_text)
+                .await
         }
         SettingVerb::Reset { if_at: IfArgs { expect: expected, queue } } => {
-            client.show(out, &ResetSettings { expected, queue }, outcome_text).await
+            client
+                .show(out, &ResetSettings { expected, queue }, outcome_text)
+                .await
         }
         SettingVerb::Watch { after } => watch(client, out, after).await,
         SettingVerb::Withdraw { id } => {
@@ -124,8 +128,10 @@ fn setting_details(setting: &SettingView, names: &NodeNameTable) -> String {
     let headline =
         format!("{}\n{} (default {})", setting.value, setting.description, setting.default);
 
-    let other_node_layers =
-        setting.nodes.iter().filter(|layer_view| !setting.layers.contains(layer_view));
+    let other_node_layers = setting
+        .nodes
+        .iter()
+        .filter(|layer_view| !setting.layers.contains(layer_view));
     let mut rows = Vec::new();
     for layer_view in setting.layers.iter().chain(other_node_layers) {
         rows.push(vec![
@@ -154,8 +160,10 @@ async fn change(
 
     // `--here` overrides the value in the running node only, without involving the cluster.
     if here {
-        let changes =
-            changes.into_iter().map(|(key, value)| SettingOverride { key, value }).collect();
+        let changes = changes
+            .into_iter()
+            .map(|(key, value)| SettingOverride { key, value })
+            .collect();
         client.request(&OverrideSettings { changes }).await?;
         out.done("set on this computer until it stops");
         return Ok(());
@@ -165,9 +173,13 @@ async fn change(
         Some(node_name) => SettingTarget::Node(find_node::member(client, &node_name).await?),
         None => SettingTarget::Cluster,
     };
-    let changes =
-        changes.into_iter().map(|(key, value)| SettingChange { key, target, value }).collect();
-    client.show(out, &ChangeSettings { changes, expected, queue, key: None }, outcome_text).await
+    let changes = changes
+        .into_iter()
+        .map(|(key, value)| SettingChange { key, target, value })
+        .collect();
+    client
+        .show(out, &ChangeSettings { changes, expected, queue, key: None }, outcome_text)
+        .await
 }
 
 async fn history(client: &Client, out: &Out) -> CliResult<()> {
@@ -176,7 +188,11 @@ async fn history(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
     out.result(&versions, || {
         let lines: Vec<_> = versions.iter().map(|entry| version_text(entry, &names)).collect();
-        if lines.is_empty() { "No changes yet.".to_owned() } else { lines.join("\n") }
+        if lines.is_empty() {
+            "No changes yet.".to_owned()
+        } else {
+            lines.join("\n")
+        }
     });
     Ok(())
 }
@@ -186,7 +202,11 @@ async fn diff(client: &Client, out: &Out, request: DiffSettings) -> CliResult<()
     let names = node::names_for(client, out).await?;
     out.result(&edits, || {
         let lines: Vec<_> = edits.iter().map(|entry| edit_text(entry, &names)).collect();
-        if lines.is_empty() { "No differences.".to_owned() } else { lines.join("\n") }
+        if lines.is_empty() {
+            "No differences.".to_owned()
+        } else {
+            lines.join("\n")
+        }
     });
     Ok(())
 }

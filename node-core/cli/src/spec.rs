@@ -100,7 +100,9 @@ fn add_data(spec: &mut AgentSpec, args: &StartArgs) -> CliResult<()> {
     let has_volumes = args.image.is_some() && !container::data_volumes(spec).is_empty();
     if !args.data.keep_data && !has_volumes {
         // Without a data folder, an option such as `--exclude` would be silently ignored.
-        let Some(option) = args.data.stated_option() else { return Ok(()) };
+        let Some(option) = args.data.stated_option() else {
+            return Ok(());
+        };
         let text = format!("`--{option}` needs `--keep-data`, or a named volume (`--volume`)");
         return Err(CliError::Usage(text));
     }
@@ -118,7 +120,9 @@ fn add_data(spec: &mut AgentSpec, args: &StartArgs) -> CliResult<()> {
 /// instead. The specification then refers to the upload by its id, in `program.tree`.
 pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> CliResult<()> {
     let is_large = matches!(spec.check(), Err(SpecError::TooBig { .. }));
-    let Runtime::Program(program) = &mut spec.runtime else { return Ok(()) };
+    let Runtime::Program(program) = &mut spec.runtime else {
+        return Ok(());
+    };
     if !is_large || program.tree.is_some() {
         return Ok(());
     }
@@ -291,7 +295,9 @@ fn value_start(argument: &str) -> usize {
 /// Lists the files that are sent with an agent, and warns of databases and of scripts with CRLF
 /// line ends among them.
 pub(super) fn describe_files(spec: &AgentSpec) -> Vec<String> {
-    let Runtime::Program(Program { files, folder, .. }) = &spec.runtime else { return Vec::new() };
+    let Runtime::Program(Program { files, folder, .. }) = &spec.runtime else {
+        return Vec::new();
+    };
     if spec.data.is_some()
         && let Some(folder) = folder
     {
@@ -437,7 +443,9 @@ mod tests {
 
         assert_eq!(program.command, words);
         let spec = AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program));
-        let [file_list, script, database] = &*describe_files(&spec) else { panic!("{spec:?}") };
+        let [file_list, script, database] = &*describe_files(&spec) else {
+            panic!("{spec:?}")
+        };
         assert_eq!(file_list, "files of a: run.sh, Caddyfile, rules, todo");
         assert!(script.contains("run.sh has the line ends of Windows"), "{script}");
         assert!(database.contains("todo looks like a database"), "{database}");

@@ -32,9 +32,12 @@ pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
         return;
     }
 
-    let unknown_word =
-        error.get(ContextKind::InvalidSubcommand).or_else(|| error.get(ContextKind::InvalidArg));
-    let Some(ContextValue::String(unknown_word)) = unknown_word else { return };
+    let unknown_word = error
+        .get(ContextKind::InvalidSubcommand)
+        .or_else(|| error.get(ContextKind::InvalidArg));
+    let Some(ContextValue::String(unknown_word)) = unknown_word else {
+        return;
+    };
 
     // Follow the subcommands up to the unknown word. `path` collects their names.
     let root = Covey::command();
@@ -129,7 +132,10 @@ fn listed_tip(path: &str, unknown_word: &str) -> Option<String> {
 /// Finds the noun, a command with subcommands, that `word` names in the singular or the plural.
 fn find_noun<'a>(root: &'a Command, word: &str) -> Option<&'a Command> {
     let names = [word, word.strip_suffix('s').unwrap_or(word)];
-    names.iter().filter_map(|name| root.find_subcommand(name)).find(|noun| noun.has_subcommands())
+    names
+        .iter()
+        .filter_map(|name| root.find_subcommand(name))
+        .find(|noun| noun.has_subcommands())
 }
 
 /// Suggests `covey job ls` for `covey ls jobs` and `covey get jobs`.
@@ -144,7 +150,11 @@ fn noun_first_tip(root: &Command, noun: &str, verb: &str) -> Option<String> {
 fn other_level_tip(root: &Command, path: &str, word: &str) -> Option<String> {
     if let Some(noun) = find_noun(root, word) {
         let name = noun.get_name();
-        let verb = if noun.find_subcommand("ls").is_some() { "ls" } else { "--help" };
+        let verb = if noun.find_subcommand("ls").is_some() {
+            "ls"
+        } else {
+            "--help"
+        };
         return Some(format!("the command is `covey {name}`, as in `covey {name} {verb}`"));
     }
 

@@ -82,13 +82,20 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
 
     let count = usize::try_from(times).unwrap_or(usize::MAX);
     let tasks = std::iter::repeat_n(request, count).collect();
-    let response = client.request(&SubmitTasks { tasks, session, traceparent: None }).await?;
+    let response = client
+        .request(&SubmitTasks { tasks, session, traceparent: None })
+        .await?;
     if should_wait {
         return wait(client, out, response.tasks, MAX_WAIT).await;
     }
 
     out.result(&response, || {
-        response.tasks.iter().map(u64::to_string).collect::<Vec<_>>().join(" ")
+        response
+            .tasks
+            .iter()
+            .map(u64::to_string)
+            .collect::<Vec<_>>()
+            .join(" ")
     });
     Ok(())
 }
@@ -125,7 +132,10 @@ fn check_done(phases: &[TaskPhase], evicted_count: usize) -> CliResult<()> {
     }
 
     let text = format!("{done_count} of {total} tasks are done");
-    if phases.iter().any(|phase| matches!(phase, TaskPhase::Queued | TaskPhase::Running)) {
+    if phases
+        .iter()
+        .any(|phase| matches!(phase, TaskPhase::Queued | TaskPhase::Running))
+    {
         Err(CliError::TimedOut(text))
     } else {
         Err(CliError::Failed(text))
@@ -201,12 +211,16 @@ pub(super) async fn balancer(
                 Some(queue) => queue.to_string(),
                 None => "all queues".to_owned(),
             };
-            client.request(&SetBalancer { queue, strategy: Some(strategy) }).await?;
+            client
+                .request(&SetBalancer { queue, strategy: Some(strategy) })
+                .await?;
             out.done(&format!("strategy of {queue_name}: {strategy}"));
         }
         Some(BalancerVerb::Unset { queue }) => {
             let request = SetBalancer { queue: Some(queue), strategy: None };
-            client.change(out, &request, "the queue uses the default strategy").await?;
+            client
+                .change(out, &request, "the queue uses the default strategy")
+                .await?;
         }
     }
 
@@ -267,7 +281,10 @@ fn preview_table(previews: &[PreviewView]) -> String {
     let header: Vec<&str> = header.iter().map(String::as_str).collect();
 
     // Every preview lists the same agents in the same order.
-    let shares = previews.first().map(|preview| preview.shares.as_slice()).unwrap_or_default();
+    let shares = previews
+        .first()
+        .map(|preview| preview.shares.as_slice())
+        .unwrap_or_default();
     let mut rows = Vec::new();
     for (index, share) in shares.iter().enumerate() {
         let mut row = vec![share.agent.to_string(), share.in_flight.to_string()];

@@ -304,7 +304,9 @@ fn remote_names_cannot_inject_terminal_escapes() {
 
 #[test]
 fn error_marker_stays_on_its_own_line() {
-    let toml_error = toml::from_str::<toml::Table>("lobby_port = \u{1b}").unwrap_err().to_string();
+    let toml_error = toml::from_str::<toml::Table>("lobby_port = \u{1b}")
+        .unwrap_err()
+        .to_string();
 
     let text = clean_lines(&toml_error);
 
@@ -386,7 +388,9 @@ fn files_of_a_specification_are_relative_to_it() {
     let args = start(&["--spec", &path, "--cap", "y", "--restart", "temporary"]);
     let spec = spec::from_args(&args).unwrap();
 
-    let Runtime::Program(Program { files, .. }) = spec.runtime else { panic!("no program") };
+    let Runtime::Program(Program { files, .. }) = spec.runtime else {
+        panic!("no program")
+    };
     assert_eq!((files[0].path.as_str(), &*files[0].contents), ("a.py", &b"print(1)"[..]));
     assert_eq!(spec.capabilities, ["x", "y"]);
     assert_eq!(spec.restart.policy, RestartPolicy::Temporary);
@@ -426,7 +430,9 @@ fn file_is_sent_under_the_given_name() {
     let args = start(&["--file", &path, "--file", &format!("{path}=lib/b.py"), "--", "python3"]);
     let spec = spec::from_args(&args).unwrap();
 
-    let Runtime::Program(Program { files, .. }) = spec.runtime else { panic!("no program") };
+    let Runtime::Program(Program { files, .. }) = spec.runtime else {
+        panic!("no program")
+    };
     assert_eq!(files.iter().map(|file| &*file.path).collect::<Vec<_>>(), ["a.py", "lib/b.py"]);
 }
 
@@ -481,7 +487,9 @@ fn mcp_server_gets_a_minute_to_start_and_may_be_remote() {
 fn files_with_relative_paths_in_a_command_are_sent_along() {
     let command_and_files = |arguments: &[&str]| {
         let spec = spec::from_args(&start(arguments)).unwrap();
-        let Runtime::Program(program) = spec.runtime else { panic!("no program") };
+        let Runtime::Program(program) = spec.runtime else {
+            panic!("no program")
+        };
         let Program { command, files, .. } = program;
         (command, files.into_iter().map(|file| file.path).collect::<Vec<_>>())
     };
@@ -503,7 +511,9 @@ fn files_with_relative_paths_in_a_command_are_sent_along() {
 fn missing_relative_program_is_refused_with_a_hint_at_the_file_option() {
     let error = spec::from_args(&start(&["--", "./no-such.py"])).unwrap_err();
 
-    let CliError::Usage(text) = &error else { panic!("{error}") };
+    let CliError::Usage(text) = &error else {
+        panic!("{error}")
+    };
     assert!(text.starts_with("there is no file ./no-such.py; `--file` sends"), "{text}");
 }
 
@@ -560,7 +570,9 @@ async fn stale_control_file_leaks_no_token() {
     let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let token = covey_node::control::Token::new([7; 32]).reveal();
     let url = format!("http://{}", server.local_addr().unwrap());
-    let _control_file = Endpoint { url, token: token.clone(), pid: 1 }.write_to(&folder.0).unwrap();
+    let _control_file = Endpoint { url, token: token.clone(), pid: 1 }
+        .write_to(&folder.0)
+        .unwrap();
     let exit_code = |error: CliError| (error.exit_code(), error.to_string());
 
     // No process holds the folder.
@@ -576,7 +588,10 @@ async fn stale_control_file_leaks_no_token() {
         let (mut stream, _) = server.accept().await.unwrap();
         let mut request = vec![0; 4_096];
         let length = stream.read(&mut request).await.unwrap();
-        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok").await.unwrap();
+        stream
+            .write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+            .await
+            .unwrap();
         let mut rest = Vec::new();
         stream.read_to_end(&mut rest).await.unwrap();
         String::from_utf8([&request[..length], &rest].concat()).unwrap()
@@ -599,7 +614,9 @@ fn start(arguments: &[&str]) -> StartArgs {
 fn start_args(arguments: &[&str]) -> StartArgs {
     let line = ["covey", "start"].into_iter().chain(arguments.iter().copied());
     let verb = Covey::try_parse_from(line).unwrap().verb;
-    let Verb::Everyday(EverydayVerb::Start(args)) = verb else { panic!("{verb:?}") };
+    let Verb::Everyday(EverydayVerb::Start(args)) = verb else {
+        panic!("{verb:?}")
+    };
     *args
 }
 

@@ -174,7 +174,11 @@ pub(super) fn parse_cpus(text: &str) -> Result<u32, String> {
 
 /// Joins an agent's name and the label of its state: "wiki is starting", "wiki has failed".
 pub(super) fn describe_state(name: &Name, state: &str) -> String {
-    let verb = if matches!(state, "failed" | "finished") { "has" } else { "is" };
+    let verb = if matches!(state, "failed" | "finished") {
+        "has"
+    } else {
+        "is"
+    };
     format!("{name} {verb} {state}")
 }
 

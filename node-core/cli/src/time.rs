@@ -33,7 +33,9 @@ fn parse_at(text: &str, now: Wall, zone: &impl TimeZone) -> Option<Wall> {
         parse_without_zone(utc)?.and_utc().timestamp_millis()
     } else {
         // When the clocks go back, a local time occurs twice. Take the first.
-        zone.from_local_datetime(&parse_without_zone(text)?).earliest()?.timestamp_millis()
+        zone.from_local_datetime(&parse_without_zone(text)?)
+            .earliest()?
+            .timestamp_millis()
     };
     u64::try_from(ms).ok().map(Wall)
 }
@@ -42,10 +44,16 @@ fn parse_at(text: &str, now: Wall, zone: &impl TimeZone) -> Option<Wall> {
 fn parse_age_ms(age: &str) -> Option<u64> {
     // Split off the first number with its unit, and recurse: for `1h30m`, `rest` is `30m`.
     let is_digit = |c: char| c.is_ascii_digit();
-    let rest = age.trim_start_matches(is_digit).trim_start_matches(char::is_alphabetic);
+    let rest = age
+        .trim_start_matches(is_digit)
+        .trim_start_matches(char::is_alphabetic);
     let first_ms = text::millis(text::parse_span(age.strip_suffix(rest)?).ok()?);
 
-    if rest.is_empty() { Some(first_ms) } else { first_ms.checked_add(parse_age_ms(rest)?) }
+    if rest.is_empty() {
+        Some(first_ms)
+    } else {
+        first_ms.checked_add(parse_age_ms(rest)?)
+    }
 }
 
 /// Parses a date and a time. Missing parts of the time are zero.
@@ -53,7 +61,9 @@ fn parse_without_zone(text: &str) -> Option<NaiveDateTime> {
     let text = text.replacen(' ', "T", 1);
 
     // The parser needs a complete time, so try the text as it is, with seconds, and with midnight.
-    ["", ":00", "T00:00:00"].iter().find_map(|ending| format!("{text}{ending}").parse().ok())
+    ["", ":00", "T00:00:00"]
+        .iter()
+        .find_map(|ending| format!("{text}{ending}").parse().ok())
 }
 
 #[cfg(test)]

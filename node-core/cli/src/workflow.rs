@@ -35,10 +35,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
             out.done(&format!("started {}", workflow.name));
         }
         WorkflowVerb::Ls => {
-            client.show(out, &ListWorkflows {}, |workflows| workflow_table(workflows)).await?;
+            client
+                .show(out, &ListWorkflows {}, |workflows| workflow_table(workflows))
+                .await?;
         }
         WorkflowVerb::Show { name } => {
-            client.show(out, &GetWorkflow { name, wait_ms: None }, details).await?;
+            client
+                .show(out, &GetWorkflow { name, wait_ms: None }, details)
+                .await?;
         }
         WorkflowVerb::Cancel { name } => {
             client.request(&CancelWorkflow { name: name.clone() }).await?;
@@ -88,7 +92,11 @@ fn workflow_table(workflows: &[WorkflowRow]) -> String {
 }
 
 fn workflow_cells(row: &WorkflowRow) -> Vec<String> {
-    let state = if row.is_queued { "queued" } else { phase_label(row.state) };
+    let state = if row.is_queued {
+        "queued"
+    } else {
+        phase_label(row.state)
+    };
     vec![
         row.name.to_string(),
         state.to_owned(),

@@ -53,7 +53,9 @@ impl Node {
             .spawn()
             .unwrap();
         let mut panel = String::new();
-        BufReader::new(process.stdout.take().unwrap()).read_line(&mut panel).unwrap();
+        BufReader::new(process.stdout.take().unwrap())
+            .read_line(&mut panel)
+            .unwrap();
         assert!(panel.starts_with("panel: "), "{panel}");
         assert!(!panel.contains("token"), "a pipe may lead to a journal: {panel}");
         process
@@ -570,7 +572,10 @@ fn node_without_the_guard_binary_guards_agents_itself() {
     node.run_ok(&["start", "parent", "--", "sh", "-c", script]);
     eventually("it runs", || node.run_ok(&["logs", "parent"]).contains("child="));
     let log = node.run_ok(&["logs", "parent"]);
-    let child = log.split_whitespace().find_map(|word| word.strip_prefix("child=")).unwrap();
+    let child = log
+        .split_whitespace()
+        .find_map(|word| word.strip_prefix("child="))
+        .unwrap();
     let child_runs = || fs::read_link(format!("/proc/{child}/exe")).is_ok();
     assert_eq!(guard_of(&node), lone_executable);
     assert!(child_runs(), "{log}");
@@ -584,9 +589,14 @@ fn node_without_the_guard_binary_guards_agents_itself() {
 #[cfg(target_os = "linux")]
 fn guard_of(node: &Node) -> std::path::PathBuf {
     let parent = node.process.id().to_string();
-    let pgrep_output = Command::new("pgrep").args(["-P", &parent, "-f", "__guard watch"]).output();
-    let guard: u32 =
-        String::from_utf8(pgrep_output.unwrap().stdout).unwrap().trim().parse().unwrap();
+    let pgrep_output = Command::new("pgrep")
+        .args(["-P", &parent, "-f", "__guard watch"])
+        .output();
+    let guard: u32 = String::from_utf8(pgrep_output.unwrap().stdout)
+        .unwrap()
+        .trim()
+        .parse()
+        .unwrap();
     fs::read_link(format!("/proc/{guard}/exe")).unwrap()
 }
 
@@ -632,10 +642,19 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     let open = || {
         let mut command = covey(&node.folder);
         command.env_remove("SUDO_USER");
-        command.arg("open").env("PATH", folder.path()).env("DISPLAY", ":0").output().unwrap()
+        command
+            .arg("open")
+            .env("PATH", folder.path())
+            .env("DISPLAY", ":0")
+            .output()
+            .unwrap()
     };
 
-    let under_sudo = covey(&node.folder).arg("open").env("SUDO_USER", "ada").output().unwrap();
+    let under_sudo = covey(&node.folder)
+        .arg("open")
+        .env("SUDO_USER", "ada")
+        .output()
+        .unwrap();
     assert!(String::from_utf8_lossy(&under_sudo.stderr).contains("under `sudo`"));
     let with_browser = open();
     let address = || fs::read_to_string(&address_file).unwrap_or_default();
@@ -658,7 +677,10 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     let note = String::from_utf8(without_browser.stderr).unwrap();
     assert!(note.starts_with("no browser was opened"), "{note}");
     assert!(note.contains("an address that signs you in"), "{note}");
-    let json = covey(&node.folder).args(["--json", "open"]).env("PATH", folder.path()).output();
+    let json = covey(&node.folder)
+        .args(["--json", "open"])
+        .env("PATH", folder.path())
+        .output();
     let json = String::from_utf8(json.unwrap().stdout).unwrap();
     assert!(json.contains(panel) && !json.contains(token), "{json}");
 }
@@ -848,7 +870,10 @@ fn bash_zsh_and_fish_complete_the_names_of_agents_and_computers() {
 fn completion_without_a_node_is_silent() {
     let empty_folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(COVEY);
-    command.args(["--", "covey", "--data"]).arg(empty_folder.path()).args(["logs", "gr"]);
+    command
+        .args(["--", "covey", "--data"])
+        .arg(empty_folder.path())
+        .args(["logs", "gr"]);
 
     let output = command.env("COVEY_COMPLETE", "fish").output().unwrap();
 
@@ -860,7 +885,14 @@ fn completion_without_a_node_is_silent() {
 fn manual_has_a_page_for_each_command() {
     let folder = tempfile::tempdir().unwrap();
 
-    assert!(covey(&folder).arg("manual").arg(folder.path()).status().unwrap().success());
+    assert!(
+        covey(&folder)
+            .arg("manual")
+            .arg(folder.path())
+            .status()
+            .unwrap()
+            .success()
+    );
 
     let page = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
     assert!(page("covey.1").contains("Exit codes:"));

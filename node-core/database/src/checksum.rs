@@ -15,7 +15,11 @@ pub(super) fn seal(row: &[&[u8]], mut value: Vec<u8>) -> Vec<u8> {
 /// Verifies and removes the checksum; `None` if the value is damaged.
 pub(super) fn unseal<'a>(row: &[&[u8]], sealed: &'a [u8]) -> Option<&'a [u8]> {
     let (value, sum) = sealed.split_last_chunk::<CHECKSUM_LEN>()?;
-    if *sum == checksum(row, value) { Some(value) } else { None }
+    if *sum == checksum(row, value) {
+        Some(value)
+    } else {
+        None
+    }
 }
 
 fn checksum(row: &[&[u8]], value: &[u8]) -> [u8; CHECKSUM_LEN] {

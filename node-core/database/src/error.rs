@@ -125,8 +125,11 @@ impl From<BadRow> for EventReadError {
 
 /// Returns `true` if SQLite found the file damaged.
 pub(super) fn is_damage(error: &sql::Error) -> bool {
-    let Some(code) = error.as_database_error().and_then(|error| error.code()) else { return false };
+    let Some(code) = error.as_database_error().and_then(|error| error.code()) else {
+        return false;
+    };
 
     // SQLite reports extended result codes, whose lowest byte is the primary code.
-    code.parse::<u32>().is_ok_and(|code| matches!(code & 0xff, CORRUPT | NOT_A_DATABASE))
+    code.parse::<u32>()
+        .is_ok_and(|code| matches!(code & 0xff, CORRUPT | NOT_A_DATABASE))
 }

@@ -103,7 +103,10 @@ pub(super) async fn end(pool: &SqlitePool) -> Result<FollowPosition, EventReadEr
 /// Returns the position before the oldest events.
 pub(super) async fn start(pool: &SqlitePool) -> Result<FollowPosition, EventReadError> {
     let ranges = stored_ranges(pool).await?;
-    Ok(ranges.into_iter().map(|range| (range.node, range.first.saturating_sub(1))).collect())
+    Ok(ranges
+        .into_iter()
+        .map(|range| (range.node, range.first.saturating_sub(1)))
+        .collect())
 }
 
 /// Returns at most `limit` events after `position`.
@@ -186,7 +189,9 @@ struct StoredRange {
 /// Returns the range of stored events of each node.
 async fn stored_ranges(pool: &SqlitePool) -> Result<Vec<StoredRange>, EventReadError> {
     let rows: Vec<(i64, Vec<u8>, i64, i64)> =
-        sql::query_as("SELECT id, node, first, last FROM node").fetch_all(pool).await?;
+        sql::query_as("SELECT id, node, first, last FROM node")
+            .fetch_all(pool)
+            .await?;
 
     let mut ranges = Vec::new();
     for (id, node, first, last) in rows {

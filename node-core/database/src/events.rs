@@ -49,10 +49,12 @@ pub(super) struct Ids {
 impl Ids {
     /// Reads the ids of a database.
     pub(super) async fn load(connection: &mut SqliteConnection) -> Result<Self, sql::Error> {
-        let nodes: Vec<(i64, Vec<u8>)> =
-            sql::query_as("SELECT id, node FROM node").fetch_all(&mut *connection).await?;
-        let kinds: Vec<(i64, String)> =
-            sql::query_as("SELECT id, name FROM kind").fetch_all(connection).await?;
+        let nodes: Vec<(i64, Vec<u8>)> = sql::query_as("SELECT id, node FROM node")
+            .fetch_all(&mut *connection)
+            .await?;
+        let kinds: Vec<(i64, String)> = sql::query_as("SELECT id, name FROM kind")
+            .fetch_all(connection)
+            .await?;
 
         let mut ids = Self::default();
         for (id, key) in nodes {
@@ -219,7 +221,9 @@ pub(super) fn event_of(row: &SqliteRow) -> Result<Arc<EventRecord>, BadRow> {
 /// if a column has the wrong type.
 pub(super) fn has_valid_checksum(row: &SqliteRow) -> Option<bool> {
     let stored_sum: Option<i64> = row.try_get(position::CHECKSUM).ok()?;
-    let Some(stored_sum) = stored_sum else { return Some(true) };
+    let Some(stored_sum) = stored_sum else {
+        return Some(true);
+    };
 
     let origin = row.try_get(position::ORIGIN).ok()?;
     let actor = row.try_get(position::ACTOR).ok()?;
@@ -267,7 +271,9 @@ pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
     }
 
     // The JSON starts with `{"kind":"NAME"`, so the name can be cut out without parsing the rest.
-    json.strip_prefix(r#"{"kind":""#).and_then(|rest| rest.split('"').next()).unwrap_or_default()
+    json.strip_prefix(r#"{"kind":""#)
+        .and_then(|rest| rest.split('"').next())
+        .unwrap_or_default()
 }
 
 /// Returns the value of the agent column: the agent or name that a payload is about, or

@@ -78,7 +78,9 @@ async fn find_corrupt_event(pool: &SqlitePool) -> Result<Option<String>, sql::Er
         let mut sql = QueryBuilder::<Sqlite>::new(format!(
             "SELECT {COLUMNS}, e.id AS id FROM {JOINS} WHERE e.id > "
         ));
-        sql.push_bind(last_id).push(" ORDER BY e.id LIMIT ").push_bind(CHUNK_SIZE);
+        sql.push_bind(last_id)
+            .push(" ORDER BY e.id LIMIT ")
+            .push_bind(CHUNK_SIZE);
         let rows = sql.build().fetch_all(pool).await?;
 
         if let Some(row) = rows.iter().find(|row| has_valid_checksum(row) != Some(true)) {

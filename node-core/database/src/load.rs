@@ -92,7 +92,9 @@ async fn load_tables(connection: &mut SqliteConnection) -> Result<StoredState, L
 pub(super) async fn incarnation(
     connection: &mut SqliteConnection,
 ) -> Result<Option<Incarnation>, LoadError> {
-    let Some(sealed) = read_single(rows::INCARNATION, connection).await? else { return Ok(None) };
+    let Some(sealed) = read_single(rows::INCARNATION, connection).await? else {
+        return Ok(None);
+    };
 
     let value = unseal(&[rows::INCARNATION.as_bytes()], &sealed).ok_or(BadRow("single"))?;
     let bytes: [u8; 8] = value.try_into().map_err(|_length| BadRow("single"))?;
@@ -104,7 +106,9 @@ async fn load_single<T: DeserializeOwned>(
     name: &'static str,
     connection: &mut SqliteConnection,
 ) -> Result<Option<T>, LoadError> {
-    let Some(sealed) = read_single(name, connection).await? else { return Ok(None) };
+    let Some(sealed) = read_single(name, connection).await? else {
+        return Ok(None);
+    };
 
     Ok(Some(decode_sealed(&[name.as_bytes()], &sealed, "single")?))
 }
@@ -123,7 +127,9 @@ async fn read_single(
 /// Reads the values that are replicated to all members: one write for each key and writing node.
 async fn load_shared(connection: &mut SqliteConnection) -> Result<Vec<SharedWrite>, LoadError> {
     let rows: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> =
-        sql::query_as("SELECT key, stamp, value FROM shared").fetch_all(connection).await?;
+        sql::query_as("SELECT key, stamp, value FROM shared")
+            .fetch_all(connection)
+            .await?;
 
     let mut writes = Vec::new();
     for (key, stamp, sealed) in rows {
@@ -216,7 +222,9 @@ async fn load_addresses(
     connection: &mut SqliteConnection,
 ) -> Result<Vec<StoredAddresses>, LoadError> {
     let rows: Vec<(Vec<u8>, String, String)> =
-        sql::query_as("SELECT node, lobby, fabric FROM address").fetch_all(connection).await?;
+        sql::query_as("SELECT node, lobby, fabric FROM address")
+            .fetch_all(connection)
+            .await?;
 
     let mut addresses = Vec::new();
     for (node, lobby, fabric) in rows {

@@ -367,7 +367,11 @@ pub(super) async fn check_existing(
     }
 
     let sql_error = |source| StoreError::from_sql(path, source);
-    let mut connection = base_options(path).read_only(true).connect().await.map_err(sql_error)?;
+    let mut connection = base_options(path)
+        .read_only(true)
+        .connect()
+        .await
+        .map_err(sql_error)?;
     let format_version = schema::format(&mut connection).await.map_err(sql_error)?;
     schema::check(path, format_version)?;
 

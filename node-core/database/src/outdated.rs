@@ -39,7 +39,11 @@ pub fn outdated_format(path: &Path) -> Option<i64> {
     let format = format.max(format_in_log(path).unwrap_or(0));
 
     // Format 0 is an empty database, not an outdated one.
-    if (1..OLDEST_FORMAT).contains(&format) { Some(format) } else { None }
+    if (1..OLDEST_FORMAT).contains(&format) {
+        Some(format)
+    } else {
+        None
+    }
 }
 
 /// Returns the highest format in the write-ahead log of the database at `path`.

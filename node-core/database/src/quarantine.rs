@@ -216,8 +216,9 @@ async fn check_for_damage(path: &Path, own_id: NodeId) -> Result<(), StoreError>
     recovery_file.verify_and_adopt(path, &stored_state)?;
     drop(connection);
 
-    let check =
-        statistics::check(&pool).await.map_err(|error| damaged_page(path, error.to_string()))?;
+    let check = statistics::check(&pool)
+        .await
+        .map_err(|error| damaged_page(path, error.to_string()))?;
     pool.close().await;
 
     match check.faults.into_iter().next() {

@@ -132,7 +132,9 @@ pub(super) async fn load(
     let mut sql = QueryBuilder::<Sqlite>::new(format!(
         "SELECT {COLUMNS} FROM {JOINS} WHERE e.origin = (SELECT id FROM node WHERE node = "
     ));
-    sql.push_bind(origin.0.to_vec()).push(") AND e.seq >= ").push_bind(column(first));
+    sql.push_bind(origin.0.to_vec())
+        .push(") AND e.seq >= ")
+        .push_bind(column(first));
     sql.push(" ORDER BY e.seq LIMIT ").push_bind(i64::from(limit));
     let query = sql.build();
 
@@ -339,7 +341,9 @@ fn push_filters(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery) {
         sql.push(" AND e.agent IN (").push_bind(agent.as_str().to_owned());
         sql.push(", ").push_bind(SEVERAL_AGENTS).push(")");
         sql.push(" AND (e.agent <> ").push_bind(SEVERAL_AGENTS);
-        sql.push(" OR instr(e.fact, ").push_bind(format!("\"{agent}\"")).push(") > 0)");
+        sql.push(" OR instr(e.fact, ")
+            .push_bind(format!("\"{agent}\""))
+            .push(") > 0)");
     }
 
     if let Some(correlation) = &query.correlation {
@@ -354,9 +358,13 @@ fn push_filters(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery) {
 
     if let Some(text) = &query.text {
         // Escapes the text as in the stored JSON, and strips the surrounding quotes.
-        let json = serde_json::Value::from(text.as_str()).to_string().to_ascii_lowercase();
+        let json = serde_json::Value::from(text.as_str())
+            .to_string()
+            .to_ascii_lowercase();
         let escaped_text = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
-        sql.push(" AND instr(lower(e.fact), ").push_bind(escaped_text.to_owned()).push(") > 0");
+        sql.push(" AND instr(lower(e.fact), ")
+            .push_bind(escaped_text.to_owned())
+            .push(") > 0");
     }
 
     if let Some(since) = query.since {

@@ -346,7 +346,8 @@ impl RecoveryFileWriter {
             return Ok(());
         }
 
-        self.save(RecoveryFile { durable_seq: self.last_event, ..self.content.clone() }).await
+        self.save(RecoveryFile { durable_seq: self.last_event, ..self.content.clone() })
+            .await
     }
 
     /// Returns the size of the next reservation: twice the last size if that was used up within

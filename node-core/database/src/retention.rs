@@ -217,7 +217,9 @@ async fn find_surplus_events(
 
     // Converts the surplus in bytes to a number of events, by their average size.
     let removal_count = surplus * u128::try_from(count).unwrap_or(0) / u128::from(size);
-    let removal_count = i64::try_from(removal_count).unwrap_or(CHUNK_SIZE).clamp(1, CHUNK_SIZE);
+    let removal_count = i64::try_from(removal_count)
+        .unwrap_or(CHUNK_SIZE)
+        .clamp(1, CHUNK_SIZE);
 
     let rows: Vec<(i64, Vec<u8>, i64)> = sql::query_as(
         "SELECT n.id, n.node, max(e.seq) FROM ( \
@@ -231,5 +233,8 @@ async fn find_surplus_events(
     .fetch_all(connection)
     .await?;
 
-    Ok(rows.into_iter().map(|(origin, node, last)| Removal { origin, node, last }).collect())
+    Ok(rows
+        .into_iter()
+        .map(|(origin, node, last)| Removal { origin, node, last })
+        .collect())
 }

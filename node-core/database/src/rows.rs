@@ -122,7 +122,11 @@ impl RecordBatch {
 
     /// Greatest event number of `node` in the batch.
     pub(super) fn last_of(&self, node: NodeId) -> Option<u64> {
-        self.events.iter().filter(|event| event.origin == node).map(|event| event.seq).max()
+        self.events
+            .iter()
+            .filter(|event| event.origin == node)
+            .map(|event| event.seq)
+            .max()
     }
 
     pub(super) fn event_count(&self) -> usize {
@@ -330,7 +334,9 @@ async fn insert_events(
     connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
     if let Some(&EventRow { origin, actor, .. }) = rows.first()
-        && rows.iter().all(|row| row.is_plain() && row.origin == origin && row.actor == actor)
+        && rows
+            .iter()
+            .all(|row| row.is_plain() && row.origin == origin && row.actor == actor)
     {
         return insert_plain(rows, origin, actor, connection).await;
     }
@@ -433,7 +439,9 @@ pub(super) async fn write_addresses(
         let mut insert =
             QueryBuilder::<Sqlite>::new("INSERT OR REPLACE INTO address (node, lobby, fabric) ");
         insert.push_values(rows, |mut row, (node, lobby, fabric)| {
-            row.push_bind(node.0.to_vec()).push_bind(lobby.join("\n")).push_bind(fabric.join("\n"));
+            row.push_bind(node.0.to_vec())
+                .push_bind(lobby.join("\n"))
+                .push_bind(fabric.join("\n"));
         });
         execute(insert, rows.len(), connection).await?;
     }
@@ -446,7 +454,11 @@ async fn execute(
     rows: usize,
     connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
-    insert.build().persistent(is_cacheable(rows)).execute(connection).await?;
+    insert
+        .build()
+        .persistent(is_cacheable(rows))
+        .execute(connection)
+        .await?;
     Ok(())
 }
 

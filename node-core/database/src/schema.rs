@@ -64,8 +64,10 @@ pub(super) async fn apply_migrations(
 
     // Each step is paired with the format it leads to. Creating the tables is the first step.
     let all_steps = once(&TABLES).chain(steps);
-    let missing_steps: Vec<_> =
-        (OLDEST_FORMAT..).zip(all_steps).filter(|(format, _)| *format > current_format).collect();
+    let missing_steps: Vec<_> = (OLDEST_FORMAT..)
+        .zip(all_steps)
+        .filter(|(format, _)| *format > current_format)
+        .collect();
 
     if current_format > 0 && !missing_steps.is_empty() {
         tracing::info!(from = current_format, "migrating the database to a later format");
@@ -100,7 +102,10 @@ async fn write_backup(
     }
 
     let backup_path = backup_path.to_string_lossy().into_owned();
-    sql::query("VACUUM INTO ?").bind(backup_path).execute(connection).await?;
+    sql::query("VACUUM INTO ?")
+        .bind(backup_path)
+        .execute(connection)
+        .await?;
     Ok(())
 }
 

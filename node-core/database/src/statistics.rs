@@ -125,7 +125,9 @@ pub(super) async fn check(pool: &SqlitePool) -> Result<EventCheck, EventReadErro
 /// no event lies outside this range.
 async fn check_contiguity(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), EventReadError> {
     let nodes: Vec<(i64, Vec<u8>, i64, i64)> =
-        sql::query_as("SELECT id, node, first, last FROM node").fetch_all(pool).await?;
+        sql::query_as("SELECT id, node, first, last FROM node")
+            .fetch_all(pool)
+            .await?;
 
     for (id, node, first, last) in nodes {
         let (count, min_seq, max_seq): (i64, Option<i64>, Option<i64>) =

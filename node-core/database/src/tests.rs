@@ -47,7 +47,9 @@ async fn appended_records_survive_reopening() {
     let addresses = vec![(B, vec!["/ip4/10.0.0.2/tcp/1".to_owned()], vec![])];
     store.save_addresses(addresses.clone()).await;
     store.append(1, vec![revoked(A, 5), event(A, 1, 10, started())]).await;
-    store.append(2, vec![event(A, 2, 20, started()), event(B, 1, 15, started())]).await;
+    store
+        .append(2, vec![event(A, 2, 20, started()), event(B, 1, 15, started())])
+        .await;
     assert_eq!(store.notifications(2).await, [appended(1), appended(2)]);
     store.close().await;
 
@@ -123,7 +125,9 @@ async fn write_of_each_writer_is_kept_with_its_signature_until_forgotten() {
     let records = vec![StoreRecord::Shared(signed_write.clone()), revoked(A, 3)];
     store.append(1, records).await;
     store.notifications(1).await;
-    store.append(2, vec![StoreRecord::ForgetShared(SharedKey::Revoked(A), A)]).await;
+    store
+        .append(2, vec![StoreRecord::ForgetShared(SharedKey::Revoked(A), A)])
+        .await;
     store.notifications(1).await;
     store.close().await;
 
@@ -137,7 +141,9 @@ async fn clearing_removes_only_earlier_shared_values() {
     let (mut store, _) = open(&folder.database()).await;
 
     store.append(1, vec![revoked(A, 1), event(A, 1, 1, started())]).await;
-    store.append(2, vec![revoked(A, 2), StoreRecord::ClearShared, revoked(B, 3)]).await;
+    store
+        .append(2, vec![revoked(A, 2), StoreRecord::ClearShared, revoked(B, 3)])
+        .await;
     store.notifications(2).await;
     store.close().await;
 
@@ -207,7 +213,9 @@ async fn full_disk_fails_the_whole_append_and_all_later_ones() {
     let folder = Folder::new();
     let (events, receiver) = mpsc::channel(16);
     let options = writer_options(&folder.database()).pragma("max_page_count", "60");
-    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
+    let (store, _) = Store::open_with(&folder.database(), A, events, options)
+        .await
+        .unwrap();
     let mut store = TestStore { store, receiver };
 
     store.append(1, vec![event(A, 1, 1, started())]).await;
@@ -234,7 +242,9 @@ async fn non_database_file_is_refused_and_left_unchanged() {
     let garbage = b"this is not a database; ".repeat(1_000);
     std::fs::write(folder.database(), &garbage).unwrap();
 
-    let error = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
+    let error = Store::open(&folder.database(), A, mpsc::channel(1).0)
+        .await
+        .unwrap_err();
 
     assert!(matches!(error, StoreError::Damaged { .. }), "{error:?}");
     assert_eq!(std::fs::read(folder.database()).unwrap(), garbage);
@@ -244,7 +254,9 @@ async fn non_database_file_is_refused_and_left_unchanged() {
 async fn damaged_page_is_refused_and_left_unchanged() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    store.append(1, (1..500).map(|seq| event(A, seq, seq, started())).collect()).await;
+    store
+        .append(1, (1..500).map(|seq| event(A, seq, seq, started())).collect())
+        .await;
     store.notifications(1).await;
     store.close().await;
     wait_until_closed(&folder.database()).await;
@@ -252,7 +264,9 @@ async fn damaged_page_is_refused_and_left_unchanged() {
     bytes[4_096..].fill(0x5a);
     std::fs::write(folder.database(), &bytes).unwrap();
 
-    let error = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
+    let error = Store::open(&folder.database(), A, mpsc::channel(1).0)
+        .await
+        .unwrap_err();
 
     assert!(matches!(error, StoreError::Damaged { .. }), "{error:?}");
     assert_eq!(std::fs::read(folder.database()).unwrap(), bytes);
@@ -267,7 +281,9 @@ async fn row_that_does_not_decode_counts_as_damage() {
     store.close().await;
     edit(&folder.database(), "UPDATE shared SET value = x'ff'").await;
 
-    let error = Store::open(&folder.database(), A, mpsc::channel(1).0).await.unwrap_err();
+    let error = Store::open(&folder.database(), A, mpsc::channel(1).0)
+        .await
+        .unwrap_err();
 
     assert_eq!(
         error.to_string(),
@@ -287,7 +303,9 @@ async fn unread_acknowledgements_do_not_stop_appends() {
     let mut store = TestStore { store, receiver };
 
     for ticket in 0..10_000 {
-        store.append(ticket, vec![event(A, ticket + 1, ticket, started())]).await;
+        store
+            .append(ticket, vec![event(A, ticket + 1, ticket, started())])
+            .await;
     }
 
     let expected: Vec<_> = (0..10_000).map(appended).collect();
@@ -399,7 +417,10 @@ async fn plan(path: &Path, sql: &str) -> String {
     let sql = sql::AssertSqlSafe(format!("EXPLAIN QUERY PLAN {sql}"));
     let rows: Vec<(i64, i64, i64, String)> =
         sql::query_as(sql).fetch_all(&mut connection).await.unwrap();
-    rows.into_iter().map(|(.., detail)| detail).collect::<Vec<_>>().join("; ")
+    rows.into_iter()
+        .map(|(.., detail)| detail)
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 fn name(text: &str) -> Name {

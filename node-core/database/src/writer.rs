@@ -236,7 +236,11 @@ impl StoreWriter {
     async fn next_job(&mut self) -> Option<WriterJob> {
         loop {
             let now = Instant::now();
-            if self.unwritten.as_ref().is_some_and(|unwritten| unwritten.retry_at <= now) {
+            if self
+                .unwritten
+                .as_ref()
+                .is_some_and(|unwritten| unwritten.retry_at <= now)
+            {
                 self.retry().await;
             }
             if self.file.recovery_file.due().is_some_and(|at| at <= now) {
@@ -268,7 +272,9 @@ impl StoreWriter {
     /// Returns the time of the next retry or update of the recovery file, whichever is earlier.
     fn next_deadline(&self) -> Option<Instant> {
         let update_at = self.file.recovery_file.due();
-        let Some(unwritten) = &self.unwritten else { return update_at };
+        let Some(unwritten) = &self.unwritten else {
+            return update_at;
+        };
 
         match update_at {
             Some(update_at) => Some(update_at.min(unwritten.retry_at)),
@@ -303,7 +309,11 @@ impl StoreWriter {
                 | WriterJob::Damaged(_) => return Some(job),
             }
 
-            next = if count < MAX_BATCH_RECORDS { self.jobs.try_recv().ok() } else { None };
+            next = if count < MAX_BATCH_RECORDS {
+                self.jobs.try_recv().ok()
+            } else {
+                None
+            };
         }
 
         None
@@ -350,7 +360,9 @@ impl StoreWriter {
     /// Retries the waiting records on a new connection: after a failure of the disk, the state of
     /// the old connection is undefined.
     async fn retry(&mut self) {
-        let Some(mut unwritten) = self.unwritten.take() else { return };
+        let Some(mut unwritten) = self.unwritten.take() else {
+            return;
+        };
 
         match self.reopen_and_write(&unwritten.batch).await {
             Ok(size) => {
@@ -375,7 +387,9 @@ impl StoreWriter {
     /// Writes `batch` on a new connection, and returns the approximate size of its events in bytes.
     async fn reopen_and_write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
         self.ensure_undamaged()?;
-        self.probe().await.map_err(|refusal| sql::Error::Io(io::Error::other(refusal)))?;
+        self.probe()
+            .await
+            .map_err(|refusal| sql::Error::Io(io::Error::other(refusal)))?;
 
         let mut connection = self.file.options.connect().await?;
         // Ids that the failed transaction assigned were rolled back with it.
@@ -395,7 +409,8 @@ impl StoreWriter {
     fn on_damage(&mut self, fault: String) {
         if self.damage.is_none() {
             tracing::error!(fault, "the database is damaged");
-            self.fault.send_replace(Some(StoreFault::Damaged { reason: fault.clone() }));
+            self.fault
+                .send_replace(Some(StoreFault::Damaged { reason: fault.clone() }));
             self.damage = Some(fault);
         }
     }
@@ -409,7 +424,13 @@ impl StoreWriter {
 
     /// Tests whether the volume of the database accepts writes.
     async fn probe(&self) -> Result<(), VolumeRefusal> {
-        let folder = self.file.options.get_filename().parent().unwrap_or(Path::new(".")).to_owned();
+        let folder = self
+            .file
+            .options
+            .get_filename()
+            .parent()
+            .unwrap_or(Path::new("."))
+            .to_owned();
         let result = spawn_blocking(move || volume::probe(&folder)).await;
         result.unwrap_or_else(|error| Err(VolumeRefusal::Fails { reason: error.to_string() }))
     }
@@ -523,7 +544,11 @@ impl StoreWriter {
 
         // The recovery file is written second, because a database that is older than this file
         // counts as damaged.
-        self.file.recovery_file.record_incarnation(next).await.map_err(sql::Error::Io)?;
+        self.file
+            .recovery_file
+            .record_incarnation(next)
+            .await
+            .map_err(sql::Error::Io)?;
         Ok(next)
     }
 }

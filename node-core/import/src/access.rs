@@ -120,7 +120,10 @@ pub(crate) fn derive(
         notes.add(ImportNoteKind::Changed, Some(&agent.service), text);
     }
 
-    agent.spec.check().map_err(|error| format!("{}: {error}", agent.service))
+    agent
+        .spec
+        .check()
+        .map_err(|error| format!("{}: {error}", agent.service))
 }
 
 /// Lists the agent's files, privileges, commands, ports, and the existing secrets that it uses.
@@ -252,7 +255,11 @@ pub(crate) fn conceal(
         let stays_plain = PUBLIC_VARIABLES.contains(&name.as_str())
             || origins.plain.contains(&name)
             || value.contains("${PORT");
-        let secret = if stays_plain { None } else { to_secret(scope, &name, value) };
+        let secret = if stays_plain {
+            None
+        } else {
+            to_secret(scope, &name, value)
+        };
 
         let is_secret = secret.is_some();
         if let Some(secret) = secret {
@@ -337,7 +344,12 @@ fn privileges(service: &ProjectService) -> Vec<String> {
 
     names.extend(rights.devices.iter().map(|name| format!("the device {name}")));
     names.extend(rights.cap_add.iter().map(|name| format!("the capability {name}")));
-    names.extend(rights.security_opt.iter().map(|name| format!("the security option {name:.60}")));
+    names.extend(
+        rights
+            .security_opt
+            .iter()
+            .map(|name| format!("the security option {name:.60}")),
+    );
     for (field, _) in service.privileged_options() {
         names.push(format!("the engine setting {field}"));
     }
@@ -362,7 +374,11 @@ fn command_lines(runtime: &Runtime) -> Vec<String> {
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
     };
 
-    commands.iter().filter(|words| !words.is_empty()).map(|words| display_command(words)).collect()
+    commands
+        .iter()
+        .filter(|words| !words.is_empty())
+        .map(|words| display_command(words))
+        .collect()
 }
 
 /// Joins the words of a command, with quotes around a word that is empty or contains whitespace.
@@ -371,7 +387,11 @@ fn display_command(words: &[String]) -> String {
     let mut shown = Vec::new();
     for word in words.iter().skip_while(|word| word.is_empty()) {
         let needs_quotes = word.is_empty() || word.contains(char::is_whitespace);
-        shown.push(if needs_quotes { format!("'{word}'") } else { word.clone() });
+        shown.push(if needs_quotes {
+            format!("'{word}'")
+        } else {
+            word.clone()
+        });
     }
     shown.join(" ")
 }

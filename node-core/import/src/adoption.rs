@@ -34,7 +34,9 @@ impl ImportedAgent {
             is_running: containers.iter().any(ComposeContainer::is_active),
             ..Adoption::default()
         };
-        let Runtime::Project(project) = &mut self.spec.runtime else { return adoption };
+        let Runtime::Project(project) = &mut self.spec.runtime else {
+            return adoption;
+        };
 
         // Containers are taken over in the order in which their services start, so that a shared
         // anonymous volume is named after its first service.
@@ -46,8 +48,9 @@ impl ImportedAgent {
 
         // When Covey hands a stack back to Compose, it leaves placeholder containers, which have no
         // settings to compare. If there are only placeholders, we must assume that values differ.
-        let mut values_may_differ =
-            containers.iter().all(|container| container.state == ComposeState::Placeholder);
+        let mut values_may_differ = containers
+            .iter()
+            .all(|container| container.state == ComposeState::Placeholder);
         for container in ordered {
             adoption.take_over(project, container);
             if container.state != ComposeState::Placeholder {
@@ -72,7 +75,9 @@ impl ImportedAgent {
     /// cluster already has. The compose file does not name them, so importing it again would
     /// otherwise lose them.
     pub fn keep_adopted_volumes(&mut self, previous: &Project) {
-        let Runtime::Project(project) = &mut self.spec.runtime else { return };
+        let Runtime::Project(project) = &mut self.spec.runtime else {
+            return;
+        };
 
         for (name, service) in &previous.services {
             for mount in service.volumes.iter().map(|text| Mount::parse(text)) {
@@ -104,7 +109,8 @@ impl Adoption {
                     container.name
                 ));
             } else {
-                self.differences.push(format!("{name} is not in the file, and stays stopped"));
+                self.differences
+                    .push(format!("{name} is not in the file, and stays stopped"));
             }
             return;
         };
@@ -148,7 +154,8 @@ impl Adoption {
         // A mismatch is an obstacle only if the mount may hold the service's data. A read-only
         // mount does not, nor does a system path such as the engine's socket.
         if mount.is_writable && SystemPath::of(source).is_none() {
-            self.obstacles.push(format!("{text}: correct the file or its variables"));
+            self.obstacles
+                .push(format!("{text}: correct the file or its variables"));
         } else {
             self.differences.push(text);
         }
@@ -157,7 +164,10 @@ impl Adoption {
     /// Records an obstacle if the service `name` has several containers, and a difference if it is
     /// not running while others are.
     fn check_count(&mut self, name: &str, containers: &[ComposeContainer]) {
-        let own: Vec<_> = containers.iter().filter(|container| container.service == name).collect();
+        let own: Vec<_> = containers
+            .iter()
+            .filter(|container| container.service == name)
+            .collect();
 
         if own.len() > 1 {
             let names: Vec<&str> = own.iter().map(|container| container.name.as_str()).collect();
@@ -167,7 +177,8 @@ impl Adoption {
                 names.join(", ")
             ));
         } else if self.is_running && !own.iter().any(|container| container.is_active()) {
-            self.differences.push(format!("{name} does not run now, and will be started"));
+            self.differences
+                .push(format!("{name} does not run now, and will be started"));
         }
     }
 
@@ -188,7 +199,10 @@ impl Adoption {
 /// Gives an anonymous volume of a container a name in `project`, and mounts it in `service`.
 fn adopt_anonymous(project: &mut Project, service: &str, mount: &ComposeMount) {
     // With `volumes_from`, an earlier service has given the volume its name already.
-    let source = match project.mounts.keys().find(|key| project.engine_source(key) == mount.source)
+    let source = match project
+        .mounts
+        .keys()
+        .find(|key| project.engine_source(key) == mount.source)
     {
         Some(known) => known.clone(),
         None => Mount::anonymous_name(service, &mount.target),
@@ -208,7 +222,9 @@ fn bind_anonymous(project: &mut Project, name: &str, mount: Mount<'_>, volume: &
         // The service has this mount already.
         Some(_) => {}
         None => {
-            let Some(service) = project.services.get_mut(name) else { return };
+            let Some(service) = project.services.get_mut(name) else {
+                return;
+            };
             let options = if is_read_only { ":ro" } else { "" };
             service.volumes.push(format!("{source}:{target}{options}"));
         }

@@ -176,7 +176,12 @@ fn local_agent(
 ) -> Result<ImportedAgent, String> {
     let with_service_name = |error: String| format!("{service}: {error}");
 
-    for text in server.args.iter_mut().chain([&mut server.command]).chain(&mut server.cwd) {
+    for text in server
+        .args
+        .iter_mut()
+        .chain([&mut server.command])
+        .chain(&mut server.cwd)
+    {
         *text = expand(text, variables).map_err(with_service_name)?;
     }
 
@@ -187,7 +192,11 @@ fn local_agent(
     }
 
     // Every variable in `env` counts as a credential, whatever its name.
-    let sources = server.env.keys().map(|name| (name.clone(), "env".to_owned())).collect();
+    let sources = server
+        .env
+        .keys()
+        .map(|name| (name.clone(), "env".to_owned()))
+        .collect();
 
     let name = agent_name(source.options.prefix.as_ref(), &service)?;
     let mut spec = server_spec(name, server, project_folder(source)).map_err(with_service_name)?;

@@ -116,7 +116,9 @@ impl ClusterContents {
     /// Returns `true` if the secret is known to have this value.
     #[must_use]
     pub fn has_secret(&self, name: &SecretName, value: &SecretValue) -> bool {
-        self.secrets.get(name).is_some_and(|stored| stored.as_ref() == Some(value))
+        self.secrets
+            .get(name)
+            .is_some_and(|stored| stored.as_ref() == Some(value))
     }
 
     /// Fills the gaps in `spec` with the values that the cluster has already chosen for the agent:
@@ -126,9 +128,15 @@ impl ClusterContents {
     #[must_use]
     pub fn complete(&self, spec: &AgentSpec) -> AgentSpec {
         let mut spec = spec.clone();
-        let Some(ExistingAgent { spec: old, .. }) = self.agent(&spec.name) else { return spec };
+        let Some(ExistingAgent { spec: old, .. }) = self.agent(&spec.name) else {
+            return spec;
+        };
 
-        for port in spec.ports.iter_mut().filter(|port| port.protocol == PortProtocol::Tcp) {
+        for port in spec
+            .ports
+            .iter_mut()
+            .filter(|port| port.protocol == PortProtocol::Tcp)
+        {
             let old_port = old.ports.iter().find(|old_port| old_port.name == port.name);
             port.number = port.number.or(old_port.and_then(Port::tcp_number));
         }
@@ -263,7 +271,11 @@ impl ClusterContents {
         let root_path = "";
         let changes = field_changes(root_path, &before, &after);
 
-        let action = if changes.is_empty() { ImportAction::Keep } else { ImportAction::Change };
+        let action = if changes.is_empty() {
+            ImportAction::Keep
+        } else {
+            ImportAction::Change
+        };
         ImportStep { changes, ..ImportStep::new(name, ImportSubject::Schedule, action) }
     }
 
@@ -372,9 +384,10 @@ impl ImportScope {
     fn has_agent(&self, spec: &AgentSpec) -> bool {
         match self {
             Self::Listed => false,
-            Self::File { origin, .. } => {
-                spec.metadata.get(ORIGIN_FIELD).is_some_and(|values| values.0.contains(origin))
-            }
+            Self::File { origin, .. } => spec
+                .metadata
+                .get(ORIGIN_FIELD)
+                .is_some_and(|values| values.0.contains(origin)),
             Self::Cluster => true,
         }
     }
@@ -393,12 +406,17 @@ impl ImportScope {
 
 /// Returns the fixed port numbers that an agent uses.
 fn port_numbers(spec: &AgentSpec) -> Vec<u16> {
-    spec.ports.iter().filter_map(|port| port.published.or(port.tcp_number())).collect()
+    spec.ports
+        .iter()
+        .filter_map(|port| port.published.or(port.tcp_number()))
+        .collect()
 }
 
 /// Returns the named volumes that a project owns; none for other agents.
 fn own_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
-    let Runtime::Project(project) = &spec.runtime else { return BTreeSet::new() };
+    let Runtime::Project(project) = &spec.runtime else {
+        return BTreeSet::new();
+    };
 
     project
         .mount_sources()

@@ -82,7 +82,9 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
         parts: ProjectParts::default(),
     };
     for (service, value) in services {
-        reader.service(service, value).map_err(|error| format!("{service}: {error}"))?;
+        reader
+            .service(service, value)
+            .map_err(|error| format!("{service}: {error}"))?;
     }
     let mount_choices = reader.mount_choices(&extension.mounts)?;
     let parts = reader.parts;
@@ -104,7 +106,11 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     agents.extend(extension.agents(prefix, variables, plain, &mut notes)?);
 
     // Schedules are named `stack/schedule`, unless the file describes the whole cluster.
-    let namespace = if scope == ImportScope::Cluster { None } else { Some(&name) };
+    let namespace = if scope == ImportScope::Cluster {
+        None
+    } else {
+        Some(&name)
+    };
     let schedules = extension.schedules(namespace)?;
     for schedule in &schedules {
         access::note_schedule(schedule, &origins, &mut notes);
@@ -138,8 +144,13 @@ fn active_services<'r>(
     notes: &mut ImportNotes,
 ) -> Vec<&'r (String, Yaml)> {
     let from_variable = variables.get("COMPOSE_PROFILES").unwrap_or_default().split(',');
-    let chosen: BTreeSet<&str> =
-        source.options.profiles.iter().map(String::as_str).chain(from_variable).collect();
+    let chosen: BTreeSet<&str> = source
+        .options
+        .profiles
+        .iter()
+        .map(String::as_str)
+        .chain(from_variable)
+        .collect();
 
     let mut services = Vec::new();
     for service @ (name, value) in root.pairs_of("services") {
@@ -247,7 +258,11 @@ fn ties_to_computer(project: &Project) -> Vec<String> {
         let devices = &service.privileges.devices;
         ties.extend(devices.iter().filter(|device| !device.starts_with('/')).cloned());
     }
-    if project.services.values().any(|service| service.privileges.gpus.is_some()) {
+    if project
+        .services
+        .values()
+        .any(|service| service.privileges.gpus.is_some())
+    {
         ties.push("a GPU".to_owned());
     }
     ties.extend(project.network_ties());
@@ -267,7 +282,13 @@ fn project_name(
 ) -> Result<String, String> {
     let from_variable = variables.get("COMPOSE_PROJECT_NAME").filter(|name| !name.is_empty());
     let folder = source.folder.as_ref().and_then(|folder| folder.file_name()?.to_str());
-    let name = source.options.name.as_deref().or(from_variable).or(root.text_of("name")).or(folder);
+    let name = source
+        .options
+        .name
+        .as_deref()
+        .or(from_variable)
+        .or(root.text_of("name"))
+        .or(folder);
     if name.is_none() && !root.pairs_of("services").is_empty() {
         return Err("the stack needs a name: add a line such as `name: wiki`".to_owned());
     }

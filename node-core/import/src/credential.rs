@@ -35,8 +35,9 @@ pub(crate) fn is_credential(name: &str, value: &str) -> bool {
         .any(|word| CREDENTIAL_WORDS.iter().any(|ending| word.ends_with(ending)));
 
     // Despite their names, `USE_AUTH=true` and `PASSWORD_FILE=/run/pw` reveal nothing.
-    let is_switch =
-        ["true", "false", "yes", "no"].iter().any(|word| value.eq_ignore_ascii_case(word));
+    let is_switch = ["true", "false", "yes", "no"]
+        .iter()
+        .any(|word| value.eq_ignore_ascii_case(word));
     let is_path = name.ends_with("_FILE");
     if has_credential_name && !is_switch && !is_path {
         return true;

@@ -187,7 +187,9 @@ fn non_default_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> 
         }
     }
 
-    let Value::Object(mut fields) = root else { return Map::new() };
+    let Value::Object(mut fields) = root else {
+        return Map::new();
+    };
     fields.remove("name");
     fields
 }

@@ -47,7 +47,9 @@ impl Extension {
 
     /// Reads the extension of a document; it is empty without the key.
     pub(crate) fn read(root: &Yaml) -> Result<Self, String> {
-        let Some(value) = root.get(Self::KEY) else { return Ok(Self::default()) };
+        let Some(value) = root.get(Self::KEY) else {
+            return Ok(Self::default());
+        };
 
         let mut value = value.to_json();
         stringify_text_fields(&mut value);
@@ -157,7 +159,9 @@ impl Extension {
     /// Adds `prefix` to the name of an agent, and to its references to other agents of the file.
     fn add_prefix(&self, prefix: &Name, spec: &mut AgentSpec) -> Result<(), String> {
         let dependencies = spec.depends_on.iter_mut().map(|dependency| &mut dependency.on);
-        let related = dependencies.chain(&mut spec.placement.near).chain(&mut spec.placement.apart);
+        let related = dependencies
+            .chain(&mut spec.placement.near)
+            .chain(&mut spec.placement.apart);
 
         for name in related.chain([&mut spec.name]) {
             if self.agents.contains_key(name.as_str()) {

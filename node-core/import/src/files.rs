@@ -50,7 +50,9 @@ pub struct SourceFile {
 /// Omits the text, which may have passwords.
 impl std::fmt::Debug for SourceFile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SourceFile").field("kind", &self.kind).finish_non_exhaustive()
+        f.debug_struct("SourceFile")
+            .field("kind", &self.kind)
+            .finish_non_exhaustive()
     }
 }
 
@@ -92,7 +94,10 @@ impl<'a> FileReader<'a> {
 
         // Collecting the components normalizes the path, so that `a/./b` is recorded as `a/b`.
         let file = SourceFile { kind, text: text.clone() };
-        self.recorded.borrow_mut().entry(path.components().collect()).or_insert(file);
+        self.recorded
+            .borrow_mut()
+            .entry(path.components().collect())
+            .or_insert(file);
         Ok(text)
     }
 

@@ -52,7 +52,9 @@ impl FileFormat {
                 root.get("steps").is_some()
             }
             Self::Assistant => {
-                let Ok(root) = assistant::read_json::<Value>(text) else { return Some(format) };
+                let Ok(root) = assistant::read_json::<Value>(text) else {
+                    return Some(format);
+                };
                 if root.get("mcpServers").is_some() || root.get("servers").is_some() {
                     return Some(format);
                 }
@@ -104,7 +106,12 @@ fn read_and_plan(
     };
 
     let text = files.read(&path, FileRole::Compose)?;
-    let folder = options.folder.as_deref().or(path.parent()).unwrap_or(Path::new("/")).to_owned();
+    let folder = options
+        .folder
+        .as_deref()
+        .or(path.parent())
+        .unwrap_or(Path::new("/"))
+        .to_owned();
     let dot_env = files.read_env_files(&options.env_files, &folder)?;
 
     let name = file_name(&path);
@@ -147,7 +154,9 @@ fn file_name(path: &Path) -> String {
 fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
     let format = FileFormat::by_name(Path::new(&source.name));
     if format != Some(FileFormat::Compose) && !source.options.overrides.is_empty() {
-        return Err("only compose files can be merged; apply each file alone".to_owned().into());
+        return Err("only compose files can be merged; apply each file alone"
+            .to_owned()
+            .into());
     }
 
     match format {

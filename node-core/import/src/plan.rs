@@ -219,10 +219,11 @@ impl ImportedAgent {
 
     /// Attaches a stack's compose files, and records the main file's path in the specification.
     pub(crate) fn with_sources(mut self, sources: Option<StackSources>) -> Self {
-        self.spec.set_document(sources.as_ref().map(|sources| ProjectDocument {
-            file: Some(sources.file.display().to_string()),
-            ..ProjectDocument::default()
-        }));
+        self.spec
+            .set_document(sources.as_ref().map(|sources| ProjectDocument {
+                file: Some(sources.file.display().to_string()),
+                ..ProjectDocument::default()
+            }));
         Self { sources, ..self }
     }
 
@@ -336,7 +337,9 @@ impl ImportPlan {
     pub fn missing_folders(&self) -> Vec<String> {
         let mut folders = Vec::new();
         for note in &self.notes.0 {
-            let Some(ImportNeed::Folder { path }) = &note.need else { continue };
+            let Some(ImportNeed::Folder { path }) = &note.need else {
+                continue;
+            };
 
             let is_data = self
                 .agents
@@ -374,7 +377,8 @@ impl ImportNotes {
 
     /// Removes the note that asks the user to create `file`, for when a snapshot will restore it.
     pub fn remove_file(&mut self, file: &str) {
-        self.0.retain(|note| note.text.strip_prefix("create the file ") != Some(file));
+        self.0
+            .retain(|note| note.text.strip_prefix("create the file ") != Some(file));
     }
 
     /// Adds a note about a service, or about the whole file.
@@ -434,7 +438,9 @@ pub fn http_address(agent: &Name) -> String {
 
 /// Returns the name of the agent for a service: lower-case letters, digits and hyphens.
 pub(crate) fn agent_name(prefix: Option<&Name>, service: &str) -> Result<Name, String> {
-    let sanitized = service.replace(|c: char| !c.is_ascii_alphanumeric(), "-").to_ascii_lowercase();
+    let sanitized = service
+        .replace(|c: char| !c.is_ascii_alphanumeric(), "-")
+        .to_ascii_lowercase();
     let own_name = sanitized.trim_matches('-');
 
     let name = match prefix {

@@ -64,7 +64,10 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         }
 
         // Every variable from `.env` counts as a credential, whatever its name.
-        let sources = env.keys().map(|variable| (variable.clone(), ".env".to_owned())).collect();
+        let sources = env
+            .keys()
+            .map(|variable| (variable.clone(), ".env".to_owned()))
+            .collect();
         let spec = process_spec(source, name, command, &folder, env)?;
         spec.check().map_err(|error| format!("line {number}: {error}"))?;
 
@@ -77,7 +80,10 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     }
 
     // All other processes wait for `release`.
-    let release = agents.iter().find(|agent| agent.ends_first).map(|agent| agent.spec.name.clone());
+    let release = agents
+        .iter()
+        .find(|agent| agent.ends_first)
+        .map(|agent| agent.spec.name.clone());
     for agent in agents.iter_mut().filter(|agent| !agent.ends_first) {
         agent.after.extend(release.clone());
     }
@@ -106,7 +112,8 @@ fn process_spec(
 
     match name {
         WEB => {
-            spec.ports.push(Port { number: port_in_command(command), ..Port::default() });
+            spec.ports
+                .push(Port { number: port_in_command(command), ..Port::default() });
             spec.limits.start_ms = SERVER_START_MS;
         }
         RELEASE => spec.restart.policy = RestartPolicy::Transient,

@@ -68,7 +68,11 @@ impl ImportOptions {
     /// If `name` is set, only the agent is prefixed, and these keep the names that Compose gave
     /// them. Two computers can then each adopt a project called `wiki`, under different prefixes.
     pub(crate) fn engine_prefix(&self) -> Option<&Name> {
-        if self.name.is_some() { None } else { self.prefix.as_ref() }
+        if self.name.is_some() {
+            None
+        } else {
+            self.prefix.as_ref()
+        }
     }
 }
 

@@ -90,7 +90,11 @@ fn configuration_of_an_assistant_is_read_as_editors_read_it() {
     assert_eq!(FileFormat::of(name, text), Some(FileFormat::Assistant));
     assert_eq!(plan.agents.len(), 1);
     assert_eq!(plan.agents[0].secrets[0].value.reveal(), "3");
-    let left_out = plan.notes.0.iter().filter(|note| note.kind == ImportNoteKind::LeftOut);
+    let left_out = plan
+        .notes
+        .0
+        .iter()
+        .filter(|note| note.kind == ImportNoteKind::LeftOut);
     assert_eq!(left_out.flat_map(|note| note.services.clone()).collect::<Vec<_>>(), ["far", "old"]);
 }
 
@@ -180,7 +184,9 @@ fn second_apply_changes_nothing_whatever_the_cluster_has_chosen() {
     let ExistingAgent { spec, on, .. } = &mut cluster.agents[0];
     spec.ports[0].number = Some(20_001);
     let mut images = spec.runtime.images();
-    images.values_mut().for_each(|image| image.digest = Some(format!("sha256:{}", "0".repeat(64))));
+    images
+        .values_mut()
+        .for_each(|image| image.digest = Some(format!("sha256:{}", "0".repeat(64))));
     spec.runtime.fill_pins(&images);
     *on = Some("desk".to_owned());
 
@@ -314,7 +320,9 @@ x-covey:
     backup: { cron: '0 2 * * *', job: { command: [restic], env: { PASSWORD: '${X}' }, secrets: [S3] } }
 ";
     let environment = [("DB", "correct"), ("API", "horse"), ("REDIS", "battery"), ("X", "staple")];
-    let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    let environment = environment
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .into();
 
     let plan = compose(text, &ImportOptions { environment, ..ImportOptions::default() }).unwrap();
     let mut cluster = cluster_of(&plan);
@@ -360,7 +368,10 @@ fn environment_file_sees_the_variables_of_earlier_files() {
 
     let plan = crate::plan_file(&file, &ImportOptions::default()).unwrap();
 
-    let url = plan.agents[0].secrets.iter().find(|secret| secret.name.variable() == "URL");
+    let url = plan.agents[0]
+        .secrets
+        .iter()
+        .find(|secret| secret.name.variable() == "URL");
     assert_eq!(url.unwrap().value.reveal(), "http://db:5");
 }
 
@@ -369,7 +380,9 @@ fn credentials_become_secrets_of_their_agent() {
     let text = "services: { db: { image: x, environment: { A: 'at ${OUTSIDE}', B: inside, \
                 DB_PASSWORD: horse, KEPT_KEY: k, PASSED: null, URL: 'pg://ann:horse@pg' } } }";
     let environment = [("OUTSIDE", "battery"), ("PASSED", "staple")];
-    let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    let environment = environment
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .into();
     let plain = vec!["KEPT_KEY".to_owned()];
 
     let plan = compose(text, &ImportOptions { environment, plain, ..ImportOptions::default() });
@@ -389,7 +402,9 @@ fn credentials_become_secrets_of_their_agent() {
     assert!(
         agent.spec.secrets.len() == 4 && agent.spec.secrets.iter().all(|name| agent.supplies(name))
     );
-    let Runtime::Project(project) = &agent.spec.runtime else { panic!() };
+    let Runtime::Project(project) = &agent.spec.runtime else {
+        panic!()
+    };
     assert_eq!(project.services["db"].env.keys().collect::<Vec<_>>(), ["B", "KEPT_KEY"]);
 }
 
@@ -404,7 +419,9 @@ fn header_of_a_remote_server_becomes_a_secret() {
     let plan =
         plan_text(Path::new("mcp.json"), text.to_owned(), &ImportOptions::default()).unwrap();
 
-    let [bearer, asked, open] = &*plan.agents else { panic!("{plan:?}") };
+    let [bearer, asked, open] = &*plan.agents else {
+        panic!("{plan:?}")
+    };
     assert!(plan.agents.iter().all(|agent| agent.spec.is_remote_mcp()));
     assert_eq!(bearer.secrets[0].value.reveal(), "horse");
     assert_eq!(asked.spec.mcp.as_ref().unwrap().header.as_deref(), Some("X-Key"));
@@ -422,11 +439,19 @@ fn variables_of_an_assistant_become_secrets() {
     let source = Some("env".to_owned());
     let variable = ImportAccess::Variable { name: "PAT".to_owned(), source, is_secret: true };
     assert!(plan.agents[0].access.contains(&variable), "{plan:?}");
-    assert!(!serde_json::to_string(&plan.without_secrets()).unwrap().contains("horse"));
+    assert!(
+        !serde_json::to_string(&plan.without_secrets())
+            .unwrap()
+            .contains("horse")
+    );
 }
 
 fn compose(text: &str, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
-    let name = if text.trim_start().starts_with("name:") { "" } else { "name: db\n" };
+    let name = if text.trim_start().starts_with("name:") {
+        ""
+    } else {
+        "name: db\n"
+    };
     plan_text(Path::new("compose.yaml"), format!("{name}{text}"), options)
 }
 
@@ -451,5 +476,9 @@ pub(crate) fn cluster_of(plan: &ImportPlan) -> ClusterContents {
 
 /// Returns action and name of each step.
 pub(crate) fn summary(comparison: &ImportComparison) -> Vec<String> {
-    comparison.steps.iter().map(|step| format!("{:?} {}", step.action, step.name)).collect()
+    comparison
+        .steps
+        .iter()
+        .map(|step| format!("{:?} {}", step.action, step.name))
+        .collect()
 }

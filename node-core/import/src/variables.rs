@@ -189,8 +189,12 @@ impl Variables {
     ) -> Result<Vec<(String, String)>, String> {
         // In references, the variables that are set already take precedence over any file.
         let already_set: BTreeSet<String> = self.values.keys().cloned().collect();
-        self.values
-            .extend(earlier.clone().into_iter().filter(|(name, _)| !already_set.contains(name)));
+        self.values.extend(
+            earlier
+                .clone()
+                .into_iter()
+                .filter(|(name, _)| !already_set.contains(name)),
+        );
 
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         let mut pairs = Vec::new();
@@ -253,7 +257,9 @@ fn split_name(text: &str) -> (&str, &str) {
         return ("", text);
     }
 
-    let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
+    let end = text
+        .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+        .unwrap_or(text.len());
     text.split_at(end)
 }
 

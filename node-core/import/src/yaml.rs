@@ -117,12 +117,19 @@ impl Yaml {
     /// Returns the value of a key; `None` without the key.
     #[must_use]
     pub fn get(&self, key: &str) -> Option<&Self> {
-        self.pairs().iter().find(|(name, _)| name == key).map(|(_, value)| value)
+        self.pairs()
+            .iter()
+            .find(|(name, _)| name == key)
+            .map(|(_, value)| value)
     }
 
     /// Returns the text of a scalar.
     pub(crate) fn text(&self) -> Option<&str> {
-        if let Self::Scalar(text) | Self::Quoted(text) = self { Some(text) } else { None }
+        if let Self::Scalar(text) | Self::Quoted(text) = self {
+            Some(text)
+        } else {
+            None
+        }
     }
 
     /// Returns keys and values; an empty slice for values other than mappings.
@@ -153,9 +160,10 @@ impl Yaml {
             Self::Quoted(text) => text.as_str().into(),
             Self::Override(value) => value.to_json(),
             Self::List(items) => items.iter().map(Self::to_json).collect(),
-            Self::Map(pairs) => {
-                pairs.iter().map(|(key, item)| (key.clone(), item.to_json())).collect()
-            }
+            Self::Map(pairs) => pairs
+                .iter()
+                .map(|(key, item)| (key.clone(), item.to_json()))
+                .collect(),
         }
     }
 }
@@ -174,7 +182,9 @@ fn indent_closing_brackets(text: &str) -> String {
     let mut text = text.to_owned();
 
     for _ in 0..candidates.min(MAX_REPAIRS) {
-        let Some(error) = Parser::new_from_str(&text).find_map(Result::err) else { break };
+        let Some(error) = Parser::new_from_str(&text).find_map(Result::err) else {
+            break;
+        };
 
         let lines_before = error.marker().line().saturating_sub(1);
         let line_start = text.split_inclusive('\n').take(lines_before).map(str::len).sum();

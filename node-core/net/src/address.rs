@@ -60,7 +60,11 @@ impl TypedAddress {
             return Some(Self::Host(format!("{}%{zone}", ip_of(&address)?), tcp_port(&address)?));
         }
         if ip_of(&address).is_some() {
-            return if is_tcp(&address) { Some(Self::Exact(address)) } else { None };
+            return if is_tcp(&address) {
+                Some(Self::Exact(address))
+            } else {
+                None
+            };
         }
 
         let mut parts = address.iter();
@@ -83,7 +87,11 @@ impl TypedAddress {
 
         if let Ok(ip) = host.parse::<IpAddr>() {
             // The user gave no zone, so a link-local address is tried on every interface.
-            let zones = if is_link_local(ip) { interfaces::zones() } else { Vec::new() };
+            let zones = if is_link_local(ip) {
+                interfaces::zones()
+            } else {
+                Vec::new()
+            };
             return Ok(multiaddrs(ip, port, &zones));
         }
 
@@ -156,7 +164,9 @@ pub(super) fn from_socket_addr(socket: SocketAddr) -> Multiaddr {
 
 /// Returns the socket address of a multiaddress with a zone, as built by [`from_socket_addr`].
 pub(super) fn zoned_socket_addr(address: &Multiaddr) -> Option<SocketAddr> {
-    let Some(Protocol::Ip6zone(zone)) = address.iter().next() else { return None };
+    let Some(Protocol::Ip6zone(zone)) = address.iter().next() else {
+        return None;
+    };
     let IpAddr::V6(ip) = ip_of(address)? else { return None };
     let flow_info = 0;
     Some(SocketAddrV6::new(ip, tcp_port(address)?, flow_info, zone.parse().ok()?).into())
@@ -185,7 +195,13 @@ pub(super) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
 }
 
 pub(super) fn tcp_port(address: &Multiaddr) -> Option<u16> {
-    address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })
+    address.iter().find_map(|part| {
+        if let Protocol::Tcp(port) = part {
+            Some(port)
+        } else {
+            None
+        }
+    })
 }
 
 pub(super) fn is_loopback(address: &Multiaddr) -> bool {
@@ -198,12 +214,21 @@ fn is_tcp(address: &Multiaddr) -> bool {
 
 /// Returns the peer id in a multiaddress.
 pub(super) fn peer_in(address: &Multiaddr) -> Option<PeerId> {
-    address.iter().find_map(|part| if let Protocol::P2p(peer) = part { Some(peer) } else { None })
+    address.iter().find_map(|part| {
+        if let Protocol::P2p(peer) = part {
+            Some(peer)
+        } else {
+            None
+        }
+    })
 }
 
 /// Removes the peer id from a multiaddress.
 pub(super) fn without_peer(address: &Multiaddr) -> Multiaddr {
-    address.iter().filter(|part| !matches!(part, Protocol::P2p(_))).collect()
+    address
+        .iter()
+        .filter(|part| !matches!(part, Protocol::P2p(_)))
+        .collect()
 }
 
 /// Parses multiaddresses and strips their peer ids. Skips duplicates, malformed texts, and

@@ -74,7 +74,10 @@ impl NodeAddresses {
             MAX_KNOWN_ADDRESSES
         };
         addresses.retain(|address| {
-            !self.known.iter().any(|known| known.origin < origin && known.address == *address)
+            !self
+                .known
+                .iter()
+                .any(|known| known.origin < origin && known.address == *address)
         });
         addresses.truncate(limit);
 
@@ -167,7 +170,11 @@ impl AddressBook {
     /// Returns the lobby addresses of a node, best first.
     pub(super) fn lobby(&self, node: NodeId) -> Vec<Multiaddr> {
         let state = self.0.lock();
-        state.entries.get(&node).map(|entry| entry.lobby.all()).unwrap_or_default()
+        state
+            .entries
+            .get(&node)
+            .map(|entry| entry.lobby.all())
+            .unwrap_or_default()
     }
 
     /// Returns the fabric addresses of a member, best first:
@@ -266,7 +273,9 @@ enum BookNetwork {
 /// Derives a fabric address from a lobby address of the same node. The port is taken from the
 /// node's `fabric_addresses`, preferably from an address of the same family.
 fn with_fabric_port(lobby: &Multiaddr, fabric_addresses: &[Multiaddr]) -> Option<Multiaddr> {
-    let same_family = fabric_addresses.iter().filter(|fabric| is_ipv6(fabric) == is_ipv6(lobby));
+    let same_family = fabric_addresses
+        .iter()
+        .filter(|fabric| is_ipv6(fabric) == is_ipv6(lobby));
     let port = same_family.chain(fabric_addresses).find_map(address::tcp_port)?;
     address::with_tcp_port(lobby, port)
 }

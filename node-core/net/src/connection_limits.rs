@@ -70,7 +70,9 @@ impl SourceCounts {
         address: &Multiaddr,
         limit: usize,
     ) -> Result<(), ConnectionDenied> {
-        let Some(ip) = address::ip_of(address) else { return Ok(()) };
+        let Some(ip) = address::ip_of(address) else {
+            return Ok(());
+        };
         let count = self.addresses.get(&ip).copied().unwrap_or_default();
         if count >= limit {
             return Err(ConnectionDenied::new(SourceLimitReached(ip)));
@@ -82,7 +84,9 @@ impl SourceCounts {
     }
 
     fn remove(&mut self, connection: ConnectionId) {
-        let Some(ip) = self.connections.remove(&connection) else { return };
+        let Some(ip) = self.connections.remove(&connection) else {
+            return;
+        };
         if let Some(count) = self.addresses.get_mut(&ip) {
             *count -= 1;
             if *count == 0 {
@@ -174,7 +178,9 @@ mod tests {
             let remote = address::tcp(ip.parse().unwrap(), 1);
             let connection = ConnectionId::new_unchecked(1);
             let mut limits = SourceLimits::new(scope, 1);
-            limits.handle_pending_inbound_connection(connection, &remote, &remote).is_ok()
+            limits
+                .handle_pending_inbound_connection(connection, &remote, &remote)
+                .is_ok()
         };
         let default_scope = NetConfig::new([1; 32]).lobby_sources;
 

@@ -90,7 +90,9 @@ impl DnsName {
 /// Returns `true` if `label` may stand between two dots of a DNS name.
 fn is_valid_label(label: &str) -> bool {
     (1..=63).contains(&label.len())
-        && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_')
+        && label
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_')
 }
 
 /// Target of an SRV record. Targets sort by priority, the best first.
@@ -254,7 +256,11 @@ async fn lookup_addresses(
     multiaddrs.dedup();
     multiaddrs.truncate(MAX_ADDRESSES);
 
-    if multiaddrs.is_empty() { Err(unknown_name()) } else { Ok(multiaddrs) }
+    if multiaddrs.is_empty() {
+        Err(unknown_name())
+    } else {
+        Ok(multiaddrs)
+    }
 }
 
 fn to_dns_error(error: &NetError) -> DnsError {

@@ -74,7 +74,11 @@ impl DetectedDuplicate {
     pub(super) fn get(&self) -> Option<DuplicateIdentity> {
         let detection = self.0.lock();
         let (duplicate, detected_at) = detection.as_ref()?;
-        if detected_at.elapsed() < REPORT_TTL { Some(duplicate.clone()) } else { None }
+        if detected_at.elapsed() < REPORT_TTL {
+            Some(duplicate.clone())
+        } else {
+            None
+        }
     }
 
     fn set(&self, duplicate: DuplicateIdentity) {
@@ -138,7 +142,9 @@ async fn query_duplicate(
     let key = keypair(entropy::bytes().ok()?)?;
     let mut swarm = lobby::swarm(&key, SourceScope::Local).ok()?;
     let multiaddr = address::from_socket_addr(lobby);
-    swarm.dial(DialOpts::peer_id(peer).addresses(vec![multiaddr]).build()).ok()?;
+    swarm
+        .dial(DialOpts::peer_id(peer).addresses(vec![multiaddr]).build())
+        .ok()?;
 
     loop {
         match swarm.select_next_some().await {

@@ -180,7 +180,8 @@ impl Fabric {
             }
             FabricCommand::Provide(content) => {
                 let own_peer = *self.swarm.local_peer_id();
-                self.providers.provide(&mut self.swarm.behaviour_mut().routing, own_peer, content);
+                self.providers
+                    .provide(&mut self.swarm.behaviour_mut().routing, own_peer, content);
             }
             FabricCommand::FindProviders(content, provider_sender) => {
                 let routing = &mut self.swarm.behaviour_mut().routing;
@@ -217,7 +218,9 @@ impl Fabric {
     /// Closes the connections to a member. The disconnect is reported at once, because a dead
     /// connection may take minutes to close.
     fn disconnect(&mut self, node: NodeId) {
-        let Some((peer, was_reported)) = self.members.forget(node) else { return };
+        let Some((peer, was_reported)) = self.members.forget(node) else {
+            return;
+        };
 
         if self.swarm.disconnect_peer_id(peer).is_err() {
             tracing::debug!(peer = ?node, "peer was already disconnected");
@@ -266,7 +269,9 @@ impl Fabric {
         let id = dial.connection_id();
 
         match self.swarm.dial(dial) {
-            Ok(()) => self.dials.record_dial(id, PendingDial::new(node, addresses, Instant::now())),
+            Ok(()) => self
+                .dials
+                .record_dial(id, PendingDial::new(node, addresses, Instant::now())),
             Err(error) => self.dial_failed(node, failure_of(&error)),
         }
     }
@@ -327,11 +332,16 @@ impl Fabric {
     }
 
     fn open_lane(&mut self, peer: PeerId, connection: ConnectionId, lane: Lane) {
-        self.swarm.behaviour_mut().lanes.open(peer, connection, StreamRequest::Lane(lane));
+        self.swarm
+            .behaviour_mut()
+            .lanes
+            .open(peer, connection, StreamRequest::Lane(lane));
     }
 
     fn on_closed(&mut self, connection: ConnectionId, cause: Option<&str>) {
-        let Some(closed) = self.members.on_closed(connection) else { return };
+        let Some(closed) = self.members.on_closed(connection) else {
+            return;
+        };
         tracing::debug!(peer = ?closed.node, ?cause, end = ?closed.end, "connection closed");
 
         for (connection, lane) in closed.reopen {
@@ -346,7 +356,9 @@ impl Fabric {
     }
 
     fn on_dial_error(&mut self, connection: ConnectionId, error: &DialError) {
-        let Some(dial) = self.dials.end_dial(connection) else { return };
+        let Some(dial) = self.dials.end_dial(connection) else {
+            return;
+        };
         let node = dial.node;
         let failure = failure_of(error);
         tracing::debug!(peer = ?node, ?failure, %error, "dial failed");
@@ -409,7 +421,9 @@ impl Fabric {
             },
             kad::Event::InboundRequest {
                 request: kad::InboundRequest::AddProvider { record: Some(announcement) },
-            } => self.providers.add(&mut self.swarm.behaviour_mut().routing, announcement),
+            } => self
+                .providers
+                .add(&mut self.swarm.behaviour_mut().routing, announcement),
             _ => {}
         }
     }
@@ -455,7 +469,9 @@ impl Fabric {
 
     /// Continues a dial with the addresses that a lookup in the routing table has found.
     fn on_lookup(&mut self, query: kad::QueryId, result: kad::GetClosestPeersResult) {
-        let Some(node) = self.dials.end_lookup(query) else { return };
+        let Some(node) = self.dials.end_lookup(query) else {
+            return;
+        };
         let peers = match result {
             Ok(response) => response.peers,
             Err(kad::GetClosestPeersError::Timeout { peers, .. }) => peers,
@@ -500,7 +516,11 @@ impl Fabric {
         let report = SourceReport {
             kind: SourceKind::Routing,
             target: String::new(),
-            state: if found > 0 { SourceState::Found } else { SourceState::NoneFound },
+            state: if found > 0 {
+                SourceState::Found
+            } else {
+                SourceState::NoneFound
+            },
             tried_ms_ago: self.last_query.map(|at| at.elapsed().saturating_millis()),
             found,
             error: None,

@@ -116,7 +116,8 @@ impl Net {
         // The semaphore is never closed, so this cannot fail.
         let permit = Arc::clone(&self.tunnels).acquire_owned().await.ok();
         let (reply, tunnel) = oneshot::channel();
-        self.send_to_fabric(fabric::FabricCommand::OpenTunnel { to, permit, reply }).await;
+        self.send_to_fabric(fabric::FabricCommand::OpenTunnel { to, permit, reply })
+            .await;
 
         let tunnel = tunnel.await.map_err(|_| SendError::NotConnected)?;
         Ok(Box::new(tunnel))
@@ -132,7 +133,8 @@ impl Net {
     /// found, within about three seconds.
     pub async fn providers(&self, content: ContentId) -> mpsc::Receiver<NodeId> {
         let (provider_sender, providers) = mpsc::channel(PROVIDER_QUEUE);
-        self.send_to_fabric(fabric::FabricCommand::FindProviders(content, provider_sender)).await;
+        self.send_to_fabric(fabric::FabricCommand::FindProviders(content, provider_sender))
+            .await;
         providers
     }
 
@@ -158,7 +160,8 @@ impl Net {
     /// A dial to an unreachable member fails within about two seconds, and a stalled handshake
     /// within eight. Looking up the address takes about four seconds more.
     pub async fn dial(&self, peer: NodeId, addresses: Vec<String>) {
-        self.send_to_fabric(fabric::FabricCommand::Dial(peer, addresses)).await;
+        self.send_to_fabric(fabric::FabricCommand::Dial(peer, addresses))
+            .await;
     }
 
     /// Closes every fabric connection to a peer.
@@ -174,12 +177,14 @@ impl Net {
     /// Sends a request to a node in the lobby; the result is reported as
     /// [`LobbyAnswered`](covey_node_logic::Input::LobbyAnswered).
     pub async fn lobby_request(&self, ticket: Ticket, to: NodeId, request: LobbyRequest) {
-        self.send_to_lobby(lobby::LobbyCommand::Request { ticket, to, request }).await;
+        self.send_to_lobby(lobby::LobbyCommand::Request { ticket, to, request })
+            .await;
     }
 
     /// Records lobby addresses at which `node` is said to listen, for later dials.
     pub async fn lobby_located(&self, node: NodeId, addresses: Vec<String>) {
-        self.send_to_lobby(lobby::LobbyCommand::Located(node, addresses)).await;
+        self.send_to_lobby(lobby::LobbyCommand::Located(node, addresses))
+            .await;
     }
 
     /// Answers a lobby request of another node.
@@ -241,7 +246,9 @@ impl Net {
         self.send_to_lobby(lobby::LobbyCommand::Report(reply)).await;
         let mut lobby = lobby_receiver.await.unwrap_or_default();
         lobby.sources.extend(routing_report);
-        lobby.sources.sort_by(|a, b| (a.kind, &a.target).cmp(&(b.kind, &b.target)));
+        lobby
+            .sources
+            .sort_by(|a, b| (a.kind, &a.target).cmp(&(b.kind, &b.target)));
 
         let (configured_lobby_port, configured_fabric_port) = self.evidence_sources.ports;
         Evidence {

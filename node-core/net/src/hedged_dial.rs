@@ -143,7 +143,11 @@ mod tests {
             _: DialOpts,
         ) -> Result<Self::Dial, TransportError<io::Error>> {
             let attempt = ATTEMPTS.fetch_add(1, Ordering::SeqCst) + 1;
-            if attempt < 4 { Ok(pending().boxed()) } else { Ok(async move { Ok(attempt) }.boxed()) }
+            if attempt < 4 {
+                Ok(pending().boxed())
+            } else {
+                Ok(async move { Ok(attempt) }.boxed())
+            }
         }
 
         fn poll(

@@ -43,7 +43,11 @@ pub(super) fn addresses() -> io::Result<Vec<InterfaceAddress>> {
 #[must_use]
 pub fn ipv4_addresses() -> Vec<IpAddr> {
     let addresses = addresses().unwrap_or_default();
-    addresses.iter().map(|address| address.ip).filter(IpAddr::is_ipv4).collect()
+    addresses
+        .iter()
+        .map(|address| address.ip)
+        .filter(IpAddr::is_ipv4)
+        .collect()
 }
 
 /// Returns the links usable for multicast.
@@ -63,8 +67,9 @@ fn interfaces() -> io::Result<Vec<Interface>> {
 /// Removes the link-local IPv6 addresses, unless the machine has no other usable address. That
 /// happens with a direct cable between two computers, where no router assigns addresses.
 fn without_unneeded_link_local(mut interfaces: Vec<Interface>) -> Vec<Interface> {
-    let has_other_address =
-        interfaces.iter().any(|interface| !is_link_local(interface.ip()) && is_usable(interface));
+    let has_other_address = interfaces
+        .iter()
+        .any(|interface| !is_link_local(interface.ip()) && is_usable(interface));
 
     if has_other_address {
         interfaces.retain(|interface| !is_link_local(interface.ip()));
@@ -79,12 +84,17 @@ fn without_unneeded_link_local(mut interfaces: Vec<Interface>) -> Vec<Interface>
 /// neither behind a router nor at the other end of a VPN.
 #[must_use]
 pub fn is_on_link(own_ip: IpAddr, peer: IpAddr) -> bool {
-    interfaces().unwrap_or_default().iter().any(|interface| contains(interface, own_ip, peer))
+    interfaces()
+        .unwrap_or_default()
+        .iter()
+        .any(|interface| contains(interface, own_ip, peer))
 }
 
 /// Returns `true` if `interface` is a LAN interface with `own_ip`, and its subnet contains `peer`.
 fn contains(interface: &Interface, own_ip: IpAddr, peer: IpAddr) -> bool {
-    let (IfAddr::V4(address), IpAddr::V4(peer)) = (&interface.addr, peer) else { return false };
+    let (IfAddr::V4(address), IpAddr::V4(peer)) = (&interface.addr, peer) else {
+        return false;
+    };
     if own_ip != IpAddr::V4(address.ip) || interface.is_loopback() || interface.is_p2p() {
         return false;
     }
@@ -149,7 +159,10 @@ fn links_of(interfaces: Vec<Interface>) -> Vec<MulticastLink> {
         }
 
         // One IPv6 address per interface is enough, preferably one that is not link-local.
-        match links.iter_mut().find(|known| known.index == link.index && known.ip.is_ipv6()) {
+        match links
+            .iter_mut()
+            .find(|known| known.index == link.index && known.ip.is_ipv6())
+        {
             Some(known) if is_link_local(known.ip) => *known = link,
             Some(_) => {}
             None => links.push(link),
@@ -237,7 +250,9 @@ mod tests {
     fn public_address_is_local_only_in_a_subnet_of_this_machine() {
         let interfaces = [v4(1, [198, 51, 100, 1]), v6(1, "2001:db8:1::1")];
         let is_neighbour = |peer: &str| {
-            interfaces.iter().any(|interface| is_in_subnet(interface, peer.parse().unwrap()))
+            interfaces
+                .iter()
+                .any(|interface| is_in_subnet(interface, peer.parse().unwrap()))
         };
 
         assert!(is_neighbour("198.51.100.7") && is_neighbour("2001:db8:1::7"));

@@ -97,7 +97,9 @@ impl Listeners {
     /// not affected.
     pub(super) fn reclaim<B: NetworkBehaviour>(&mut self, swarm: &mut Swarm<B>, now: Instant) {
         let Self { network, ips, ids, missing_port } = self;
-        let Some(MissingPort { port, next_check, is_free }) = missing_port else { return };
+        let Some(MissingPort { port, next_check, is_free }) = missing_port else {
+            return;
+        };
         if now < *next_check {
             return;
         }
@@ -129,7 +131,11 @@ fn supported_ips(ips: &[IpAddr]) -> Vec<IpAddr> {
     let mut usable_ips = ips.to_vec();
     usable_ips.retain(|ip| !ip.is_unspecified() || TcpListener::bind((*ip, 0)).is_ok());
 
-    if usable_ips.is_empty() { ips.to_vec() } else { usable_ips }
+    if usable_ips.is_empty() {
+        ips.to_vec()
+    } else {
+        usable_ips
+    }
 }
 
 /// Listens at `port` on all `ips`, or on none of them if one fails.

@@ -45,7 +45,9 @@ impl Responder {
         let responder = Self { daemon, events, host };
 
         // Agents are served to the LAN only over IPv4, so no other address is announced.
-        responder.daemon.disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4])?;
+        responder
+            .daemon
+            .disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4])?;
 
         let name = agent.as_str();
         let properties = &[("path", "/")][..];

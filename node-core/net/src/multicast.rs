@@ -201,7 +201,9 @@ pub(super) async fn run(
 fn send_due_beacons(beacons: &Beacons, node: NodeId, instance: u64, now: Instant) {
     for (link, port, is_query) in beacons.with(|state| state.take_due_beacons(now)) {
         let beacon = Beacon { node, instance, port, index: link.index, is_query };
-        let error = socket::send(&link, &beacon.encode()).err().map(|error| error.to_string());
+        let error = socket::send(&link, &beacon.encode())
+            .err()
+            .map(|error| error.to_string());
         beacons.with(|state| state.record_send_result(&link, error));
     }
 }
@@ -248,8 +250,14 @@ async fn receive_beacons(
     // Other programs send longer datagrams, and on Windows one that does not fit is an error.
     let mut buffer = vec![0; usize::from(u16::MAX)];
     while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
-        let Some(beacon) = buffer.get(..length).and_then(Beacon::decode) else { continue };
-        if arrivals.send(ReceivedBeacon { link: link.clone(), beacon, from }).await.is_err() {
+        let Some(beacon) = buffer.get(..length).and_then(Beacon::decode) else {
+            continue;
+        };
+        if arrivals
+            .send(ReceivedBeacon { link: link.clone(), beacon, from })
+            .await
+            .is_err()
+        {
             return;
         }
     }

@@ -49,7 +49,11 @@ fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<
         }
     }
 
-    let mut networks = if has_gateway { routed_networks } else { unrouted_networks };
+    let mut networks = if has_gateway {
+        routed_networks
+    } else {
+        unrouted_networks
+    };
     networks.sort();
     networks.dedup();
     networks
@@ -62,7 +66,9 @@ fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<
 fn last_mac_of(neighbours: &str, interface: &str, ip: Ipv4Addr) -> Option<[u8; 6]> {
     for line in neighbours.lines() {
         let fields: Vec<&str> = line.split_whitespace().collect();
-        let &[address, _, _, hardware, _, name] = fields.as_slice() else { continue };
+        let &[address, _, _, hardware, _, name] = fields.as_slice() else {
+            continue;
+        };
         if name != interface || address.parse() != Ok(ip) {
             continue;
         }

@@ -84,7 +84,9 @@ pub(super) async fn run(
                 update_and_scan(&scanned_folder, &own_file, &lobby, &mut written_addresses);
             (result, written_addresses)
         });
-        let Some((result, addresses)) = propagate_panic(round.await) else { break };
+        let Some((result, addresses)) = propagate_panic(round.await) else {
+            break;
+        };
         written_addresses = addresses;
 
         // A lasting failure is logged only once.
@@ -96,7 +98,11 @@ pub(super) async fn run(
         }
         was_failing = result.is_err();
 
-        if neighbours.send(result.map_err(|error| error.to_string())).await.is_err() {
+        if neighbours
+            .send(result.map_err(|error| error.to_string()))
+            .await
+            .is_err()
+        {
             break;
         }
     }
@@ -130,7 +136,9 @@ fn update_and_scan(
 /// Removes the file of an instance that does not answer, unless the file is younger than
 /// `STALE_AFTER`.
 pub(super) async fn remove_stale(file: PathBuf) {
-    let Ok(metadata) = tokio::fs::metadata(&file).await else { return };
+    let Ok(metadata) = tokio::fs::metadata(&file).await else {
+        return;
+    };
     let Ok(modified_at) = metadata.modified() else { return };
 
     if modified_at.elapsed().is_ok_and(|age| age >= STALE_AFTER) {

@@ -75,8 +75,9 @@ pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
     let neighbours = spawn_blocking(|| fs::read_to_string("/proc/net/arp").unwrap_or_default());
     let router = Router { ip, mac: mac_of(ip, &neighbours.await.unwrap_or_default()) };
 
-    let is_own_host =
-        router.mac.is_some_and(|mac| HOST_MACS.iter().any(|prefix| mac.starts_with(prefix)));
+    let is_own_host = router
+        .mac
+        .is_some_and(|mac| HOST_MACS.iter().any(|prefix| mac.starts_with(prefix)));
     if is_own_host {
         Uplink::OwnHost
     } else if has_replied {
@@ -98,7 +99,11 @@ fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> 
         default_gateway(routes, |name| interfaces.iter().any(|interface| interface.name == name));
     if let Some(ip) = gateway {
         let is_own = interfaces.iter().any(|interface| interface.ip() == ip);
-        return if is_own { Uplink::Link } else { Uplink::Silent(Router { ip, mac: None }) };
+        return if is_own {
+            Uplink::Link
+        } else {
+            Uplink::Silent(Router { ip, mac: None })
+        };
     }
 
     // Without a gateway, only the links are left to judge by. A bridge to guests does not count,
@@ -153,7 +158,9 @@ fn parse_default_route(line: &str) -> Option<DefaultRoute<'_>> {
 fn mac_of(ip: Ipv4Addr, neighbours: &str) -> Option<[u8; 6]> {
     neighbours.lines().find_map(|line| {
         let fields: Vec<&str> = line.split_whitespace().collect();
-        let [address, _, flags, mac, ..] = fields[..] else { return None };
+        let [address, _, flags, mac, ..] = fields[..] else {
+            return None;
+        };
         let is_unresolved = flags == "0x0";
         if address.parse() != Ok(ip) || is_unresolved {
             return None;
@@ -177,7 +184,10 @@ async fn probe_router(ip: Ipv4Addr) -> bool {
     let echo = async { exchange(echo_socket()?, ip, &ECHO_REQUEST).await };
     let reset = async {
         sleep(HEDGE_DELAY).await;
-        TcpStream::connect((ip, CLOSED_PORT)).await.map(drop).or_else(accept_refusal)
+        TcpStream::connect((ip, CLOSED_PORT))
+            .await
+            .map(drop)
+            .or_else(accept_refusal)
     };
     let dns = async {
         sleep(HEDGE_DELAY * 2).await;
@@ -205,7 +215,11 @@ async fn exchange(socket: UdpSocket, ip: Ipv4Addr, request: &[u8]) -> io::Result
 /// Counts a refused connection as a reply, because only the other machine can have sent the
 /// refusal.
 fn accept_refusal(error: io::Error) -> io::Result<()> {
-    if error.kind() == ErrorKind::ConnectionRefused { Ok(()) } else { Err(error) }
+    if error.kind() == ErrorKind::ConnectionRefused {
+        Ok(())
+    } else {
+        Err(error)
+    }
 }
 
 #[cfg(test)]

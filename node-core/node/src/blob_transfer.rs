@@ -78,7 +78,9 @@ pub(crate) fn start(base: &Base, content: &Content) {
     let requests = base.requests.clone();
     let consensus = base.consensus.clone();
     base.tunnels.register(move |from, request, tunnel| {
-        server.clone().serve(requests.clone(), consensus.clone(), from, request, tunnel)
+        server
+            .clone()
+            .serve(requests.clone(), consensus.clone(), from, request, tunnel)
     });
 
     base.supervise_with("content announcements", content.clone(), |_, content| {
@@ -309,8 +311,13 @@ impl Content {
 
 /// Returns `false` if `object` is the root of a data folder that `member` may not read.
 async fn may_read(requests: &RequestQueue, member: NodeId, object: &[u8]) -> bool {
-    let Some(agent) = ContentStore::agent_of(object) else { return true };
-    requests.read(move |node| node.may_read_data(&agent, member)).await.unwrap_or(false)
+    let Some(agent) = ContentStore::agent_of(object) else {
+        return true;
+    };
+    requests
+        .read(move |node| node.may_read_data(&agent, member))
+        .await
+        .unwrap_or(false)
 }
 
 /// Returns `true` if `member` runs a job that `submitter` submitted.

@@ -298,13 +298,19 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
 /// Discards the configured join key (an invite to a cluster) once this node has joined.
 fn discard_join_key_after_use(base: &Base, options: &StartOptions, node: &NodeHandle) {
-    let Some(key) = options.join_key.as_ref().map(|link| link.key) else { return };
+    let Some(key) = options.join_key.as_ref().map(|link| link.key) else {
+        return;
+    };
 
     let data_dir = options.data_dir.clone();
     let mut views = node.views();
 
     base.tasks.spawn(async move {
-        if views.wait_for(|views| views.status.cluster == key.cluster).await.is_err() {
+        if views
+            .wait_for(|views| views.status.cluster == key.cluster)
+            .await
+            .is_err()
+        {
             return;
         }
 

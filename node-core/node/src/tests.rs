@@ -71,7 +71,9 @@ async fn call_to_a_stopped_agent_reports_it() {
     node.command(node.id(), echo("hello")).await.unwrap();
     node.call(call("hello", "echo", "1")).await.unwrap();
 
-    node.command(node.id(), Command::StopAgent { name: name("hello") }).await.unwrap();
+    node.command(node.id(), Command::StopAgent { name: name("hello") })
+        .await
+        .unwrap();
     wait_until(&node, |views| views.agents.iter().all(|agent| agent.phase.is_none())).await;
 
     let error = node.call(call("hello", "echo", "1")).await.unwrap_err();
@@ -128,7 +130,9 @@ async fn second_instance_reports_the_holder_of_the_folder() {
     let result = crate::start(site.options("a")).await;
 
     let pid = std::process::id();
-    let Err(StartError::Locked { holder, .. }) = result else { panic!("{result:?}") };
+    let Err(StartError::Locked { holder, .. }) = result else {
+        panic!("{result:?}")
+    };
     assert_eq!((holder.pid, holder.remote_machine()), (Some(pid), None));
     node.stop("test").await;
 }
@@ -238,7 +242,9 @@ async fn agent_answers_elsewhere_after_its_node_was_killed() {
     for node in [a, b] {
         wait_until(node, |views| views.agents.iter().any(|agent| agent.node == Some(c.id()))).await;
     }
-    a.command(a.id(), Command::MoveAgent { name: name("hello"), to: None }).await.unwrap();
+    a.command(a.id(), Command::MoveAgent { name: name("hello"), to: None })
+        .await
+        .unwrap();
     wait_until(b, |views| views.agents.iter().any(|agent| agent.pin.is_none())).await;
 
     c.kill().await;
@@ -265,7 +271,10 @@ async fn node_that_leaves_hands_its_agents_over() {
         a.command(a.id(), echo(&format!("agent-{n}"))).await.unwrap();
     }
     wait_until(&a, |views| {
-        views.agents.iter().all(|agent| agent.phase == Some(AgentPhase::Running))
+        views
+            .agents
+            .iter()
+            .all(|agent| agent.phase == Some(AgentPhase::Running))
     })
     .await;
 
@@ -308,10 +317,14 @@ async fn join_key_admits_without_a_person() {
     let invite =
         Command::Invite { role: Role::Worker, ttl: Duration::from_hours(1), reusable: true };
     let outcome = a.command(a.id(), invite).await.unwrap();
-    let CommandOutcome::Invite { key, .. } = outcome else { panic!("{outcome:?}") };
+    let CommandOutcome::Invite { key, .. } = outcome else {
+        panic!("{outcome:?}")
+    };
     // Without an address, discovery finds the cluster.
     let link = InviteLink { key, addresses: Vec::new() };
-    let b = site.start_with("b", |options| options.join_key = Some(link.clone())).await;
+    let b = site
+        .start_with("b", |options| options.join_key = Some(link.clone()))
+        .await;
 
     for node in [&a, &b] {
         wait_until(node, |views| alive_count(views) == 2).await;
@@ -321,5 +334,9 @@ async fn join_key_admits_without_a_person() {
 }
 
 fn alive_count(views: &crate::Views) -> usize {
-    views.nodes.iter().filter(|node| node.state == NodeState::Alive).count()
+    views
+        .nodes
+        .iter()
+        .filter(|node| node.state == NodeState::Alive)
+        .count()
 }

@@ -72,7 +72,11 @@ pub fn make_private(dir: &Path) -> io::Result<bool> {
 ///
 /// The error of the operating system.
 pub fn sync(dir: &Path) -> io::Result<()> {
-    if cfg!(unix) { fs::File::open(dir)?.sync_all() } else { Ok(()) }
+    if cfg!(unix) {
+        fs::File::open(dir)?.sync_all()
+    } else {
+        Ok(())
+    }
 }
 
 /// Deletes `dir` and everything in it. A missing folder is not an error.
@@ -160,7 +164,11 @@ pub fn check_private(dir: &Path) -> io::Result<()> {
 /// `NotFound` or `NotADirectory`.
 #[cfg(not(unix))]
 pub fn check_private(dir: &Path) -> io::Result<()> {
-    if fs::metadata(dir)?.is_dir() { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
+    if fs::metadata(dir)?.is_dir() {
+        Ok(())
+    } else {
+        Err(io::ErrorKind::NotADirectory.into())
+    }
 }
 
 /// Returns the id of the user who owns the files that this process creates; `None` on Windows.

@@ -38,8 +38,10 @@ impl MountTable {
     /// triggered.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        let entries =
-            text.lines().filter_map(MountEntry::parse).filter(|entry| entry.kind != "autofs");
+        let entries = text
+            .lines()
+            .filter_map(MountEntry::parse)
+            .filter(|entry| entry.kind != "autofs");
         Self(entries.collect())
     }
 
@@ -104,7 +106,9 @@ impl MountTable {
             if line.trim_start().starts_with('#') {
                 continue;
             }
-            let Some(field) = line.split_whitespace().nth(1) else { continue };
+            let Some(field) = line.split_whitespace().nth(1) else {
+                continue;
+            };
             let point = PathBuf::from(unescape(field));
 
             // The root folder is skipped, because the table of a chroot does not list it.
@@ -166,7 +170,11 @@ fn is_share(kind: &str) -> bool {
 /// Decodes a field of a mount table.
 pub(crate) fn unescape(field: &str) -> String {
     // The backslash comes last, so that a decoded backslash cannot start another escape.
-    field.replace(r"\040", " ").replace(r"\011", "\t").replace(r"\012", "\n").replace(r"\134", r"\")
+    field
+        .replace(r"\040", " ")
+        .replace(r"\011", "\t")
+        .replace(r"\012", "\n")
+        .replace(r"\134", r"\")
 }
 
 #[cfg(all(test, unix))]

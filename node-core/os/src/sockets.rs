@@ -90,8 +90,12 @@ pub fn client_variable(client: SocketAddr, name: &str) -> io::Result<Option<Stri
 
     // The tables do not name the process of a socket, so all processes are searched for it.
     for entry in fs::read_dir("/proc")?.flatten() {
-        let Ok(process) = entry.file_name().to_string_lossy().parse::<i32>() else { continue };
-        let Some(value) = process_variable(process, name) else { continue };
+        let Ok(process) = entry.file_name().to_string_lossy().parse::<i32>() else {
+            continue;
+        };
+        let Some(value) = process_variable(process, name) else {
+            continue;
+        };
         let Ok(open_inodes) = inodes_of(process) else { continue };
 
         if open_inodes.iter().any(|inode| client_inodes.contains(inode)) {
@@ -108,7 +112,9 @@ fn process_variable(process: i32, name: &str) -> Option<String> {
     let environment = String::from_utf8_lossy(&bytes);
 
     let prefix = format!("{name}=");
-    let value = environment.split('\0').find_map(|variable| variable.strip_prefix(&prefix))?;
+    let value = environment
+        .split('\0')
+        .find_map(|variable| variable.strip_prefix(&prefix))?;
     Some(value.to_owned())
 }
 
@@ -141,7 +147,9 @@ pub fn loopback_listeners(port: u16) -> io::Result<Vec<TcpSocketEntry>> {
 fn localhost_listeners_in(table: &'static str, port: u16) -> io::Result<Vec<TcpSocketEntry>> {
     // A table begins with the listeners, so the rest of it need not be read.
     let listeners = read(table)?.take_while(TcpSocketEntry::is_listener);
-    Ok(listeners.filter(|socket| socket.is_bound_to_localhost(port)).collect())
+    Ok(listeners
+        .filter(|socket| socket.is_bound_to_localhost(port))
+        .collect())
 }
 
 /// Returns the inodes of the sockets that a process has open.

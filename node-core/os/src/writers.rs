@@ -42,12 +42,16 @@ pub fn check_none_in(dir: &Path) -> io::Result<()> {
 #[must_use]
 pub fn is_entered(dir: &Path) -> bool {
     let Ok(dir) = dir.canonicalize() else { return false };
-    let Ok(processes) = fs::read_dir("/proc") else { return false };
+    let Ok(processes) = fs::read_dir("/proc") else {
+        return false;
+    };
 
     // The source of a mount is listed relative to its file system (`proc_pid_mountinfo(5)`), so
     // only the last two components of the path are searched for.
     let grandparent = dir.ancestors().nth(2);
-    let tail = grandparent.and_then(|base| dir.strip_prefix(base).ok()).unwrap_or(&dir);
+    let tail = grandparent
+        .and_then(|base| dir.strip_prefix(base).ok())
+        .unwrap_or(&dir);
 
     for process in processes.flatten() {
         let mounts = fs::read_to_string(process.path().join("mountinfo")).unwrap_or_default();
@@ -68,7 +72,9 @@ pub fn is_entered(dir: &Path) -> bool {
 /// Finds another process that writes to a file below `dir`, and describes it for the user.
 fn find(dir: &Path) -> Option<String> {
     for entry in fs::read_dir("/proc").ok()?.flatten() {
-        let Ok(id) = entry.file_name().to_string_lossy().parse::<u32>() else { continue };
+        let Ok(id) = entry.file_name().to_string_lossy().parse::<u32>() else {
+            continue;
+        };
         if id == process::id() {
             continue;
         }
@@ -96,7 +102,10 @@ fn written_file(process_dir: &Path, dir: &Path) -> Option<PathBuf> {
         }
 
         // The mode of the link tells how the file was opened, see `proc_pid_fd(5)`.
-        if link.metadata().is_ok_and(|metadata| !metadata.permissions().readonly()) {
+        if link
+            .metadata()
+            .is_ok_and(|metadata| !metadata.permissions().readonly())
+        {
             return Some(file);
         }
     }

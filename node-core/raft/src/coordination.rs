@@ -191,7 +191,9 @@ impl Primitives {
     /// Returns the coordination state as applied by this node.
     #[must_use]
     pub fn view(&self) -> CoordinationView {
-        let Ok(group) = self.group() else { return CoordinationView::default() };
+        let Ok(group) = self.group() else {
+            return CoordinationView::default();
+        };
 
         let (view, index) = group.read_local(|state| CoordinationView {
             names: list_name_leases(state),

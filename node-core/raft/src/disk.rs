@@ -188,14 +188,20 @@ impl LogDisk {
 
         self.append_count.fetch_add(1, Ordering::Relaxed);
         let job = LogJob { writes: entries, is_from_leader, reply: None };
-        self.jobs.send(DiskRequest::Write(job)).await.map_err(|_unsent| closed_error())
+        self.jobs
+            .send(DiskRequest::Write(job))
+            .await
+            .map_err(|_unsent| closed_error())
     }
 
     /// Writes all or none, after all earlier writes, and waits until they are durable.
     pub(super) async fn write_durable(&self, writes: Vec<LogWrite>) -> io::Result<()> {
         let (sender, result) = oneshot::channel();
         let job = LogJob { writes, is_from_leader: false, reply: Some(sender) };
-        self.jobs.send(DiskRequest::Write(job)).await.map_err(|_unsent| closed_error())?;
+        self.jobs
+            .send(DiskRequest::Write(job))
+            .await
+            .map_err(|_unsent| closed_error())?;
 
         result.await.unwrap_or_else(|_| Err(closed_error()))
     }

@@ -241,7 +241,10 @@ impl RaftGroup {
 
         let reconciler = VoterReconciler::new(&group, thresholds).run();
         group.calls.tasks.spawn_critical("Raft voters", reconciler);
-        group.calls.tasks.spawn_critical("Raft elections", election::run(Arc::downgrade(&group)));
+        group
+            .calls
+            .tasks
+            .spawn_critical("Raft elections", election::run(Arc::downgrade(&group)));
         Ok(group)
     }
 
@@ -325,7 +328,8 @@ impl RaftGroup {
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
         let agent = None;
-        self.propose_as(&self.number(), agent, proposal.into(), key, timeout).await
+        self.propose_as(&self.number(), agent, proposal.into(), key, timeout)
+            .await
     }
 
     /// Allocates a number that deduplicates retries. As long as the caller holds the number, a
@@ -430,7 +434,9 @@ impl RaftGroup {
     ) -> Result<RaftResponse, RaftCallError> {
         let request = RaftRequest::Propose(entry.clone());
         let call_timeout = remaining.min(self.scale_timeout(Self::FORWARD_TIMEOUT));
-        let call = self.calls.request(leader_node, Some(leader_id), request, call_timeout);
+        let call = self
+            .calls
+            .request(leader_node, Some(leader_id), request, call_timeout);
 
         let mut leader = self.leader.clone();
         tokio::select! {
@@ -502,7 +508,11 @@ impl RaftGroup {
             return self.read_index(timeout).await.ok();
         }
 
-        match self.calls.request(node, Some(id), RaftRequest::ReadIndex, timeout).await {
+        match self
+            .calls
+            .request(node, Some(id), RaftRequest::ReadIndex, timeout)
+            .await
+        {
             Ok(RaftResponse::ReadIndex(index)) => index.ok(),
             _ => None,
         }
@@ -682,7 +692,9 @@ impl RaftGroup {
 
     /// Returns `true` if no majority has acknowledged this leader for too long.
     fn lacks_acks(&self, metrics: &Metrics) -> bool {
-        let Some(silence_ms) = metrics.millis_since_quorum_ack else { return false };
+        let Some(silence_ms) = metrics.millis_since_quorum_ack else {
+            return false;
+        };
 
         // The last real contact may be up to `RECENT_ACK_WINDOW` older than openraft believes.
         let limit = self.ack_timeout().saturating_sub(RECENT_ACK_WINDOW);
@@ -706,7 +718,9 @@ impl RaftGroup {
     ) -> impl Iterator<Item = RaftId> {
         let members = metrics.membership_config.membership();
         ids.iter().copied().filter(move |id| {
-            members.get_node(id).is_some_and(|peer| self.is_reachable(*id, peer.node()))
+            members
+                .get_node(id)
+                .is_some_and(|peer| self.is_reachable(*id, peer.node()))
         })
     }
 

@@ -257,6 +257,8 @@ impl ConsensusHandle {
 
 impl fmt::Debug for ConsensusHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ConsensusHandle").field("group", &self.group()).finish_non_exhaustive()
+        f.debug_struct("ConsensusHandle")
+            .field("group", &self.group())
+            .finish_non_exhaustive()
     }
 }

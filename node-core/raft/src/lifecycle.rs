@@ -146,12 +146,16 @@ impl GroupFollower {
 
     /// Returns `true` if the cluster has other members, which can refill an empty store.
     fn has_other_members(&self) -> bool {
-        self.target.as_ref().is_some_and(|(_, membership)| membership.borrow().members.len() > 1)
+        self.target
+            .as_ref()
+            .is_some_and(|(_, membership)| membership.borrow().members.len() > 1)
     }
 
     /// Opens the target group from the store at `path`, and makes it the current group.
     async fn try_open(&self, path: &Path) -> Result<(), ConsensusError> {
-        let Some((group_id, membership)) = &self.target else { return Ok(()) };
+        let Some((group_id, membership)) = &self.target else {
+            return Ok(());
+        };
 
         let membership = membership.subscribe();
         let thresholds = self.thresholds.clone();

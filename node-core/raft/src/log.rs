@@ -95,7 +95,10 @@ impl CachedEntries {
     }
 
     fn copy_range(&self, indexes: impl RangeBounds<u64>) -> Vec<LogEntry> {
-        self.entries.range(indexes).map(|(_, cached)| cached.entry.clone()).collect()
+        self.entries
+            .range(indexes)
+            .map(|(_, cached)| cached.entry.clone())
+            .collect()
     }
 
     fn insert(&mut self, entry: LogEntry, bytes: usize) {

@@ -96,7 +96,9 @@ impl RaftPeer {
         &self,
         response: RaftResponse,
     ) -> Result<AppendEntriesResponse<RaftId>, RpcError<RaftError<RaftId>>> {
-        let RaftResponse::Append(result) = response else { return Err(unexpected_response()) };
+        let RaftResponse::Append(result) = response else {
+            return Err(unexpected_response());
+        };
         self.wrap_remote_error(result)
     }
 
@@ -142,8 +144,9 @@ impl RaftNetwork<Types> for RaftPeer {
         }
 
         let commit = rpc.leader_commit;
-        let acked_recently =
-            self.last_ack.is_some_and(|acked_at| acked_at.elapsed() < RECENT_ACK_WINDOW);
+        let acked_recently = self
+            .last_ack
+            .is_some_and(|acked_at| acked_at.elapsed() < RECENT_ACK_WINDOW);
         if !rpc.entries.is_empty() {
             self.stream.on_entries();
         } else if acked_recently && self.stream.is_newer_commit(commit) {
@@ -169,7 +172,9 @@ impl RaftNetwork<Types> for RaftPeer {
     ) -> Result<InstallSnapshotResponse<RaftId>, RpcError<RaftError<RaftId, InstallSnapshotError>>>
     {
         let response = self.request(RaftRequest::Install(rpc), &option).await?;
-        let RaftResponse::Install(result) = response else { return Err(unexpected_response()) };
+        let RaftResponse::Install(result) = response else {
+            return Err(unexpected_response());
+        };
         self.wrap_remote_error(result)
     }
 
@@ -179,7 +184,9 @@ impl RaftNetwork<Types> for RaftPeer {
         option: RPCOption,
     ) -> Result<VoteResponse<RaftId>, RpcError<RaftError<RaftId>>> {
         let response = self.request(RaftRequest::Vote(rpc), &option).await?;
-        let RaftResponse::Vote(result) = response else { return Err(unexpected_response()) };
+        let RaftResponse::Vote(result) = response else {
+            return Err(unexpected_response());
+        };
         self.wrap_remote_error(result)
     }
 

@@ -165,7 +165,9 @@ impl RaftCalls {
         // Removes the entry however the call ends, even if the future is dropped.
         let _guard = PendingReply { calls: self, node, id };
 
-        let Some(bytes) = packet.encode() else { return Err(RaftCallError::NotConnected) };
+        let Some(bytes) = packet.encode() else {
+            return Err(RaftCallError::NotConnected);
+        };
         let blocks = u32::try_from(bytes.len() / BLOCK_LEN).unwrap_or(u32::MAX);
         let transfer_time = BLOCK_TIME * blocks;
 

@@ -116,8 +116,10 @@ impl RaftGroup {
                 continue;
             }
 
-            let response =
-                self.calls.request(node, Some(*id), RaftRequest::Identify, QUERY_TIMEOUT).await;
+            let response = self
+                .calls
+                .request(node, Some(*id), RaftRequest::Identify, QUERY_TIMEOUT)
+                .await;
             if let Ok(RaftResponse::Identity { last, .. }) = response
                 && last > self.log.last()
             {

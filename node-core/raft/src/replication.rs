@@ -71,8 +71,9 @@ impl ReplicationStream {
     /// Records that entries are being sent. Drops the delayed message, since the entries carry the
     /// commit index.
     pub(super) fn on_entries(&mut self) {
-        self.is_under_load =
-            self.last_commit_at.is_some_and(|at| at.elapsed() < COMMIT_PIGGYBACK_DELAY);
+        self.is_under_load = self
+            .last_commit_at
+            .is_some_and(|at| at.elapsed() < COMMIT_PIGGYBACK_DELAY);
         self.delayed_commit.lock().next = None;
     }
 

@@ -88,7 +88,8 @@ async fn log_of_large_entries_is_purged_up_to_a_snapshot() {
         // A stalled disk may leave the outcome unknown for a while, but nothing is lost.
         let result = site.execute(0, large_write()).await;
         assert!(matches!(result, Ok(_) | Err(ProposeError::Unknown)), "{result:?}");
-        site.wait_until("the write is applied", |site| version(site) > old_version).await;
+        site.wait_until("the write is applied", |site| version(site) > old_version)
+            .await;
     }
 
     site.wait_until("the log is compacted", |site| {
@@ -156,7 +157,8 @@ async fn follower_that_was_away_gets_long_entries_in_small_messages() {
     site.add((isolated_node + 1) % 3, 1).await.unwrap();
 
     site.reconnect(isolated_node);
-    site.wait_until("the node has caught up", |site| site.counter_value(isolated_node) == 1).await;
+    site.wait_until("the node has caught up", |site| site.counter_value(isolated_node) == 1)
+        .await;
 
     let largest_message = site.switch.largest.load(Ordering::Relaxed);
     assert!((64_000..300_000).contains(&largest_message), "{largest_message} bytes");
@@ -185,7 +187,8 @@ async fn fixed_computer_of_two_becomes_and_stays_the_voter() {
     let mut site = Site::new();
     site.portable.insert(0);
     site.start(0, 1).await;
-    site.wait_until("the laptop leads", |site| site.leader() == Some(0)).await;
+    site.wait_until("the laptop leads", |site| site.leader() == Some(0))
+        .await;
     site.add(0, 1).await.unwrap();
 
     site.start(1, 2).await;
@@ -226,7 +229,8 @@ async fn loss_of_the_leader_loses_nothing() {
     let result = site.add(leader, 1).await;
     assert!(matches!(result, Err(ProposeError::NoQuorum { have: 1, need: 2 })), "{result:?}");
     site.reconnect(leader);
-    site.wait_until("the old leader follows", |site| site.counter_value(leader) == 21).await;
+    site.wait_until("the old leader follows", |site| site.counter_value(leader) == 21)
+        .await;
     assert_eq!(site.add(leader, 1).await, Ok(CoordinationResponse::Counted { value: 22 }));
 }
 
@@ -247,7 +251,8 @@ async fn proposal_without_a_majority_is_refused_at_once() {
     // The proposal's timeout is ten seconds, so it did not wait for its deadline.
     assert!(started_at.elapsed() < Duration::from_secs(5), "{:?}", started_at.elapsed());
     site.start(1, 3).await;
-    site.wait_until("a majority is back", |site| site.view(0).unwrap().voters_reachable == 2).await;
+    site.wait_until("a majority is back", |site| site.view(0).unwrap().voters_reachable == 2)
+        .await;
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 2 }));
 }
 
@@ -364,7 +369,8 @@ async fn node_with_a_lost_store_is_refilled() {
 
     site.start(wiped_node, 3).await;
 
-    site.wait_until("the node has caught up", |site| site.counter_value(wiped_node) == 3).await;
+    site.wait_until("the node has caught up", |site| site.counter_value(wiped_node) == 3)
+        .await;
     site.wait_until("the node votes with a new Raft id in place of the old one", |site| {
         let view = site.view(wiped_node).unwrap();
         view.role == RaftRole::Voter && view.members.len() == 3
@@ -407,8 +413,9 @@ async fn lock_of_a_dead_holder_passes_on() {
     })
     .await;
     println!("the lock passed on after {} ms", started_at.elapsed().as_millis());
-    let stale_renewal =
-        site.execute(waiter, CoordinationCommand::Renew { lock: door_lock(), token }).await;
+    let stale_renewal = site
+        .execute(waiter, CoordinationCommand::Renew { lock: door_lock(), token })
+        .await;
     assert_eq!(stale_renewal, Err(CoordinationError::Fenced { lock: door_lock(), token }.into()));
 }
 
@@ -434,7 +441,8 @@ async fn leases_that_end_at_once_share_log_entries() {
     let last_index = site.view(0).unwrap().last;
 
     let lock_count = |state: &ClusterState| state.coordination().locks().count();
-    site.wait_until("all are free", |site| site.group(0).read_local(lock_count).0 == 0).await;
+    site.wait_until("all are free", |site| site.group(0).read_local(lock_count).0 == 0)
+        .await;
 
     let entries = site.view(0).unwrap().last - last_index;
     assert!(entries < 50, "{entries} entries");
@@ -469,14 +477,20 @@ async fn reads_see_all_acknowledged_writes() {
         let node = value % 3;
         site.add(node, 1).await.unwrap();
         let reader = (node + 1) % 3;
-        let read =
-            site.group(reader).read_linearizable(TEST_TIMEOUT, |state| hits(state.coordination()));
+        let read = site
+            .group(reader)
+            .read_linearizable(TEST_TIMEOUT, |state| hits(state.coordination()));
         assert_eq!(read.await.unwrap().0, i64::try_from(value).unwrap());
     }
 
     for number in 0..60 {
-        let response = site.group(number % 3).propose(submit_task(), None, TEST_TIMEOUT).await;
-        let Ok(ApplyResponse::Tasks(response)) = response else { panic!("{response:?}") };
+        let response = site
+            .group(number % 3)
+            .propose(submit_task(), None, TEST_TIMEOUT)
+            .await;
+        let Ok(ApplyResponse::Tasks(response)) = response else {
+            panic!("{response:?}")
+        };
         for group in site.groups.values() {
             group.follow_tasks(&response.ids()).await.unwrap();
             let knows_task = |state: &ClusterState| state.tasks().views(&response.ids(), 0).is_ok();
@@ -552,7 +566,11 @@ impl RaftTransport for Port {
         let Some(group) = port else { return false };
         self.switch.largest.fetch_max(message.len(), Ordering::Relaxed);
         let from = self.from;
-        let delay = if message.len() > 30_000 { &self.switch.delay_ms } else { &AtomicU64::new(0) };
+        let delay = if message.len() > 30_000 {
+            &self.switch.delay_ms
+        } else {
+            &AtomicU64::new(0)
+        };
         let delay = Duration::from_millis(delay.load(Ordering::Relaxed));
         tokio::spawn(async move {
             tokio::time::sleep(delay).await;
@@ -619,7 +637,8 @@ impl Site {
             self.start(node, node + 1).await;
         }
         self.wait_until("three vote", |site| site.voters(0).len() == 3).await;
-        self.wait_until("all know", |site| (0..3).all(|node| site.voters(node).len() == 3)).await;
+        self.wait_until("all know", |site| (0..3).all(|node| site.voters(node).len() == 3))
+            .await;
     }
 
     /// Starts `node` in a cluster that consists of the first `members` nodes.
@@ -638,7 +657,11 @@ impl Site {
         let group =
             RaftGroup::open_with(&path, group_id, id(node), transport, receiver, self.thresholds);
         let group = group.await.unwrap();
-        self.switch.ports.lock().unwrap().insert(id(node), Arc::downgrade(&group));
+        self.switch
+            .ports
+            .lock()
+            .unwrap()
+            .insert(id(node), Arc::downgrade(&group));
         self.groups.insert(node, group);
         self.update_membership();
     }
@@ -680,8 +703,13 @@ impl Site {
     /// Gives each node the view that its failure detector would have.
     fn update_membership(&self) {
         let isolated_nodes = self.switch.cut.lock().unwrap();
-        let role =
-            |node: &usize| if self.observers.contains(node) { Role::Observer } else { self.role };
+        let role = |node: &usize| {
+            if self.observers.contains(node) {
+                Role::Observer
+            } else {
+                self.role
+            }
+        };
         for (node, sender) in &self.memberships {
             let is_visible = |peer: usize| {
                 peer != *node
@@ -750,7 +778,10 @@ impl Site {
             group.quorum(&metrics).is_reached() && Instant::now() < deadline
         };
         let response = loop {
-            match group.propose_as(&number, None, command.clone().into(), None, limit).await {
+            match group
+                .propose_as(&number, None, command.clone().into(), None, limit)
+                .await
+            {
                 Err(ProposeError::Unknown | ProposeError::NoQuorum { .. }) if may_retry() => {
                     tokio::time::sleep(Duration::from_millis(20)).await;
                 }
@@ -765,7 +796,8 @@ impl Site {
 
     /// Adds to the counter `hits` through `node`.
     async fn add(&self, node: usize, by: i64) -> Result<CoordinationResponse, ProposeError> {
-        self.execute(node, CoordinationCommand::Add { counter: name("hits"), by }).await
+        self.execute(node, CoordinationCommand::Add { counter: name("hits"), by })
+            .await
     }
 
     async fn wait_until(&self, what: &str, is_done: impl Fn(&Self) -> bool) {

@@ -44,7 +44,9 @@ impl Peak {
 
     /// Returns the peak, decayed by the time since it was recorded.
     fn get(self) -> Duration {
-        let Some((sample, recorded_at)) = self.0 else { return Duration::ZERO };
+        let Some((sample, recorded_at)) = self.0 else {
+            return Duration::ZERO;
+        };
 
         let half_lives = recorded_at.elapsed().div_duration_f64(Self::HALF_LIFE);
         sample.mul_f64(0.5_f64.powf(half_lives))
@@ -94,7 +96,11 @@ impl Timing {
     pub(super) fn delay(&self) -> Duration {
         let measurements = self.0.lock();
         let stall = measurements.pauses.get().saturating_sub(Self::USUAL_PAUSE);
-        measurements.round_trips.values().map(|peak| peak.get()).fold(stall, Duration::max)
+        measurements
+            .round_trips
+            .values()
+            .map(|peak| peak.get())
+            .fold(stall, Duration::max)
     }
 
     /// Lengthens a `timeout` that was chosen for a fast network, in proportion to the measured
@@ -121,7 +127,9 @@ impl Timing {
 
         let mut measurements = self.0.lock();
         let previous = measurements.leaders.insert(node, (vote, now));
-        let Some((last_vote, last_message_at)) = previous else { return };
+        let Some((last_vote, last_message_at)) = previous else {
+            return;
+        };
 
         // A gap between two terms, or while the node counted as down, is not a leader's pause.
         let pause = now - last_message_at;

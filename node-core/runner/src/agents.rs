@@ -201,7 +201,9 @@ impl Host {
     /// Stops an instance gracefully, and kills it after `grace`; does nothing if the instance is
     /// not here.
     pub fn stop_agent(&self, name: &Name, epoch: Epoch, grace: Duration) {
-        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else { return };
+        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else {
+            return;
+        };
 
         if agent.instance.handoff.is_some() {
             let export_and_stop = handoff::stop(Arc::clone(&self.inner), agent, grace);
@@ -228,14 +230,19 @@ impl Host {
     /// unchanged.
     pub fn merge_agent(&self, name: &Name, epoch: Epoch, state: AgentState) {
         if let Some(agent) = self.stateful_agent(name, epoch) {
-            self.inner.tasks.spawn_critical("hand-off", handoff::merge(agent, state));
+            self.inner
+                .tasks
+                .spawn_critical("hand-off", handoff::merge(agent, state));
         }
     }
 
     /// Returns the current state of an agent, or the reason why exporting it failed. Returns `None`
     /// if the agent is not here, or does not export its state.
     pub async fn state(&self, name: &Name) -> Option<Result<AgentState, String>> {
-        let agent = self.table.latest(name).filter(|agent| agent.instance.handoff.is_some())?;
+        let agent = self
+            .table
+            .latest(name)
+            .filter(|agent| agent.instance.handoff.is_some())?;
         Some(agent.snapshot().await)
     }
 
@@ -282,7 +289,9 @@ impl Host {
         self.inner.closed.store(true, Ordering::Release);
 
         // The grace period leaves enough time to kill a program before the deadline.
-        let grace = deadline.saturating_duration_since(Instant::now()).saturating_sub(KILL_TIMEOUT);
+        let grace = deadline
+            .saturating_duration_since(Instant::now())
+            .saturating_sub(KILL_TIMEOUT);
         for agent in self.table.all() {
             // Detaching first makes a stack leave its containers running.
             agent.instance.detach();
@@ -335,8 +344,11 @@ impl Host {
         }
 
         let start_time = Instant::now();
-        let metered_method =
-            if call.expects_response { Some(Arc::clone(&call.method)) } else { None };
+        let metered_method = if call.expects_response {
+            Some(Arc::clone(&call.method))
+        } else {
+            None
+        };
 
         // `admit` waits while the agent is suspended for a hand-off. It may be suspended again
         // before we deliver the call, in which case we go back to waiting.
@@ -344,7 +356,9 @@ impl Host {
             if agent.instance.is_stopping() {
                 return Err(LocalCallError::Stopping);
             }
-            let Some(handoff) = &agent.instance.handoff else { break deliver(&agent, &call) };
+            let Some(handoff) = &agent.instance.handoff else {
+                break deliver(&agent, &call);
+            };
             handoff.admit(call.deadline).await?;
             if let Some(delivery) = handoff.try_deliver(|| deliver(&agent, &call)) {
                 break delivery;
@@ -446,7 +460,9 @@ impl Host {
 
         let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
         let node = Arc::clone(&self.inner.programs.agent_api);
-        self.inner.tasks.spawn(mcp::serve(server, Arc::clone(&agent.instance), node, server_end));
+        self.inner
+            .tasks
+            .spawn(mcp::serve(server, Arc::clone(&agent.instance), node, server_end));
         Some(client_end)
     }
 
@@ -475,7 +491,9 @@ impl Host {
     /// Whether the agent is a hosted API whose URL points to this computer.
     #[must_use]
     pub fn is_api_on_loopback(&self, name: &Name, epoch: Epoch) -> bool {
-        let Some(agent) = self.active_agent(name, epoch) else { return false };
+        let Some(agent) = self.active_agent(name, epoch) else {
+            return false;
+        };
         agent.api().is_some_and(|api| api.is_on_loopback())
     }
 

@@ -37,7 +37,9 @@ impl CertificateError {
         use rustls::CertificateError as Cause;
 
         let tls_error = causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>())?;
-        let rustls::Error::InvalidCertificate(cause) = tls_error else { return None };
+        let rustls::Error::InvalidCertificate(cause) = tls_error else {
+            return None;
+        };
 
         Some(match cause {
             Cause::Expired

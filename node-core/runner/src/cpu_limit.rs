@@ -36,8 +36,9 @@ pub(crate) fn check_support() -> Result<(), String> {
         (format!("/run/user/{user}/bus"), group)
     };
 
-    let has_systemd =
-        ["/run/systemd/system", BUSCTL, bus.as_str()].iter().all(|path| Path::new(path).exists());
+    let has_systemd = ["/run/systemd/system", BUSCTL, bus.as_str()]
+        .iter()
+        .all(|path| Path::new(path).exists());
     let controllers = fs::read_to_string(format!("{group}/cgroup.controllers")).unwrap_or_default();
     let has_cpu_controller = controllers.split_whitespace().any(|name| name == "cpu");
     if has_systemd && has_cpu_controller {

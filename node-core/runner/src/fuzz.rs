@@ -53,7 +53,10 @@ fn decode_stream(bytes: &[u8], packet_len: usize) -> Vec<Vec<u8>> {
     let mut decoder = ResponseMessages::default();
     decoder.is_stream = true;
 
-    bytes.chunks(packet_len).flat_map(|packet| must(decoder.add(packet))).collect()
+    bytes
+        .chunks(packet_len)
+        .flat_map(|packet| must(decoder.add(packet)))
+        .collect()
 }
 
 fn check_challenge(bytes: &[u8]) {

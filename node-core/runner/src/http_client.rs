@@ -198,7 +198,11 @@ impl Transport {
             .redirect(Policy::none())
             .connect_timeout(CONNECT_TIMEOUT);
 
-        if self == Self::Proxied { builder } else { builder.no_proxy() }
+        if self == Self::Proxied {
+            builder
+        } else {
+            builder.no_proxy()
+        }
     }
 }
 

@@ -256,7 +256,12 @@ impl JobSpool {
     /// Returns the position of the frame at which the tail of the output begins. The tail has at
     /// least [`END_LEN`](Self::END_LEN) bytes, unless the whole output is shorter.
     pub async fn end(&self) -> u64 {
-        self.0.tail_frames.lock().await.front().map_or(0, |frame| frame.position)
+        self.0
+            .tail_frames
+            .lock()
+            .await
+            .front()
+            .map_or(0, |frame| frame.position)
     }
 
     /// Copies the frames from the file position `offset` to `writer`, followed by the end marker.

@@ -171,7 +171,9 @@ impl Leftovers {
         folder::create_private(&self.root)?;
         fs::rename(folder, &path)?;
 
-        let Some(entry) = LeftoverEntry::read(path, RETENTION) else { return Ok(None) };
+        let Some(entry) = LeftoverEntry::read(path, RETENTION) else {
+            return Ok(None);
+        };
         let leftover = entry.leftover.clone();
         entries.push(entry);
         Ok(Some(leftover))
@@ -216,7 +218,8 @@ impl Leftovers {
     }
 
     pub(crate) fn remove(&self, path: &Path) -> io::Result<()> {
-        self.entries().retain(|entry| entry.leftover.path.as_os_str() != path.as_os_str());
+        self.entries()
+            .retain(|entry| entry.leftover.path.as_os_str() != path.as_os_str());
         folder::remove(path)
     }
 
@@ -229,7 +232,9 @@ impl Leftovers {
         // The folder is created early, because a program may fill the disk. If this fails, `add`
         // tries again.
         let _ = folder::create_private(&self.root);
-        let Ok(listing) = fs::read_dir(&self.root) else { return Vec::new() };
+        let Ok(listing) = fs::read_dir(&self.root) else {
+            return Vec::new();
+        };
 
         let mut entries: Vec<LeftoverEntry> = listing
             .flatten()
@@ -285,7 +290,9 @@ impl LeftoverEntry {
     /// its age, the leftover does not expire within `spared_for` from now.
     fn read(path: PathBuf, spared_for: Duration) -> Option<Self> {
         let parts: Vec<&str> = path.file_name()?.to_str()?.splitn(5, '-').collect();
-        let [at, ran_s, _unique, kind, subject] = parts[..] else { return None };
+        let [at, ran_s, _unique, kind, subject] = parts[..] else {
+            return None;
+        };
 
         let origin = match kind {
             "agent" => LeftoverOrigin::Agent(Name::new(&subject.replace('+', "/")).ok()?),
@@ -351,12 +358,18 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Su
         evicted.push(largest.leftover.path.clone());
     }
 
-    let outdated = outdated.into_iter().map(|entry| entry.leftover.path.clone()).collect();
+    let outdated = outdated
+        .into_iter()
+        .map(|entry| entry.leftover.path.clone())
+        .collect();
     Surplus { outdated, evicted }
 }
 
 fn total_size(entries: &[&LeftoverEntry]) -> u64 {
-    entries.iter().map(|entry| entry.leftover.size).fold(0, u64::saturating_add)
+    entries
+        .iter()
+        .map(|entry| entry.leftover.size)
+        .fold(0, u64::saturating_add)
 }
 
 /// Returns how many bytes of leftovers to delete, given their total `size`.

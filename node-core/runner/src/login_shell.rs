@@ -47,8 +47,11 @@ pub(crate) fn search_path() -> Option<OsString> {
 fn ask(shell: &mut Command, timeout: Duration) -> io::Result<OsString> {
     // The script uses `printenv`, because `fish` would expand `$PATH` to a list.
     shell.arg(format!("echo; echo {MARKER}; /usr/bin/printenv PATH"));
-    let mut child =
-        shell.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+    let mut child = shell
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()?;
     let output = child.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
 
     // The output may never end, because daemons such as `ssh-agent` inherit it. A thread therefore

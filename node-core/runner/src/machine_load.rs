@@ -66,7 +66,8 @@ impl Sampler {
     #[must_use]
     pub fn sample(&mut self, folder: &Path) -> MachineMeasure {
         self.system.refresh_cpu_usage();
-        self.system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
+        self.system
+            .refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
 
         let busy: f32 = self.system.cpus().iter().map(sysinfo::Cpu::usage).sum();
         let used_bytes = self.system.used_memory();

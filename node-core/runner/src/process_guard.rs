@@ -77,8 +77,15 @@ impl GuardProgram {
     /// Starts the [`stack_watchdog`] of the stacks whose records are in `folder`.
     pub(crate) fn watch_stacks(&self, folder: &Path) -> io::Result<tokio::process::Child> {
         let mut command = tokio::process::Command::new(&self.path);
-        command.args([GUARD, "stacks"]).arg(folder).env_clear().current_dir("/");
-        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        command
+            .args([GUARD, "stacks"])
+            .arg(folder)
+            .env_clear()
+            .current_dir("/");
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
         #[cfg(unix)]
         command.process_group(0);
         command.spawn()
@@ -268,7 +275,9 @@ mod unix {
 
     /// Runs the mode that the first of `args` names.
     pub(super) fn main(mut args: impl Iterator<Item = OsString>) -> ExitCode {
-        let Some(mode) = args.next() else { return ExitCode::FAILURE };
+        let Some(mode) = args.next() else {
+            return ExitCode::FAILURE;
+        };
 
         let has_succeeded = match mode.to_str() {
             Some("run") => return run(args),
@@ -276,13 +285,17 @@ mod unix {
             Some("stacks") => args
                 .next()
                 .is_some_and(|folder| stack_watchdog::process::run(Path::new(&folder)).is_ok()),
-            Some("files") => {
-                args.next().is_some_and(|root| FileProxy::serve(Path::new(&root)).is_ok())
-            }
+            Some("files") => args
+                .next()
+                .is_some_and(|root| FileProxy::serve(Path::new(&root)).is_ok()),
             _ => false,
         };
 
-        if has_succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+        if has_succeeded {
+            ExitCode::SUCCESS
+        } else {
+            ExitCode::FAILURE
+        }
     }
 
     /// Takes the next argument; `None` if it is missing or is not a number.
@@ -293,11 +306,17 @@ mod unix {
     /// Executes a program; returns only on failure.
     fn run(args: impl Iterator<Item = OsString>) -> ExitCode {
         let mut args = args.peekable();
-        let Some(parent) = next_number::<u32>(&mut args) else { return ExitCode::FAILURE };
+        let Some(parent) = next_number::<u32>(&mut args) else {
+            return ExitCode::FAILURE;
+        };
         // This argument is empty if there is no limit to restore.
         let file_limit = next_number(&mut args);
-        let Some(setup) = ProcessSetup::parse(&mut args) else { return ExitCode::FAILURE };
-        let Some(program) = args.next() else { return ExitCode::FAILURE };
+        let Some(setup) = ProcessSetup::parse(&mut args) else {
+            return ExitCode::FAILURE;
+        };
+        let Some(program) = args.next() else {
+            return ExitCode::FAILURE;
+        };
 
         if let Some(file_limit) = file_limit {
             descriptors::lower(file_limit);
@@ -428,7 +447,9 @@ mod unix {
 
     /// Applies a line `+ID`, `+ID MILLISECONDS` or `-ID` to `groups`.
     fn apply_group_line(line: &str, groups: &mut Groups) {
-        let Some((sign, rest)) = line.split_at_checked(1) else { return };
+        let Some((sign, rest)) = line.split_at_checked(1) else {
+            return;
+        };
         let (id, until) = match rest.split_once(' ') {
             // A lease with an unreadable end counts as expired.
             Some((id, ms)) => (id, Some(Duration::from_millis(ms.parse().unwrap_or(0)))),

@@ -87,7 +87,10 @@ mod unix {
 
     /// Returns the paths in the variables of this process that begin with `prefix`.
     fn paths_with_prefix(prefix: &str) -> Vec<PathBuf> {
-        variables_with_prefix(prefix).into_iter().map(|(_, path)| path.into()).collect()
+        variables_with_prefix(prefix)
+            .into_iter()
+            .map(|(_, path)| path.into())
+            .collect()
     }
 
     /// Returns the variables of this process that begin with `prefix`, without the prefix.

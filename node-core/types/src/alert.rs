@@ -177,7 +177,9 @@ impl std::str::FromStr for AlertRule {
         }
 
         // Any other valid name may be a rule that a user has defined.
-        name.parse().map(Self::Own).map_err(|_| UnknownRule { name: name.to_owned() })
+        name.parse()
+            .map(Self::Own)
+            .map_err(|_| UnknownRule { name: name.to_owned() })
     }
 }
 

@@ -34,7 +34,9 @@ impl Attestation<'_> {
     #[must_use]
     pub fn is_signed_by(&self, node: NodeId, node_signature: &NodeSignature) -> bool {
         // The id of a node is its public key.
-        let Ok(key) = VerifyingKey::from_bytes(&node.0) else { return false };
+        let Ok(key) = VerifyingKey::from_bytes(&node.0) else {
+            return false;
+        };
 
         let signature = Signature::from_bytes(&node_signature.0);
         key.verify_strict(&self.digest(), &signature).is_ok()

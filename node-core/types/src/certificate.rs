@@ -356,7 +356,10 @@ impl Revocations {
     /// it by listing it as valid in the successor's revocation.
     fn is_accepted(&self, successor: NodeId, id: &LinkId) -> bool {
         self.successions.contains_key(id)
-            || self.limits.get(&successor).is_some_and(|limit| limit.valid_links.contains(id))
+            || self
+                .limits
+                .get(&successor)
+                .is_some_and(|limit| limit.valid_links.contains(id))
     }
 
     /// Accepts the successions in the chain of `certificate`.
@@ -394,13 +397,19 @@ impl Revocations {
     /// revoked or has left.
     #[must_use]
     pub fn keeps(&self, writer: NodeId, role: Role, id: &WriteId) -> bool {
-        if self.limits.get(&writer).is_some_and(|limit| limit.valid_writes.contains(id)) {
+        if self
+            .limits
+            .get(&writer)
+            .is_some_and(|limit| limit.valid_writes.contains(id))
+        {
             return true;
         }
 
         // A leaving node makes this list itself, and could put any write on it. So we also check
         // that its role permitted the write.
-        let Some(departure) = self.departures.get(&writer) else { return false };
+        let Some(departure) = self.departures.get(&writer) else {
+            return false;
+        };
         departure.valid_writes.contains(id)
             && self.role_before_departure(&departure.certificate) >= Some(role)
     }
@@ -408,7 +417,9 @@ impl Revocations {
     /// Returns `true` if the node was removed from the cluster.
     #[must_use]
     pub fn is_revoked(&self, node: NodeId) -> bool {
-        self.limits.get(&node).is_some_and(|revocation| revocation.role.is_none())
+        self.limits
+            .get(&node)
+            .is_some_and(|revocation| revocation.role.is_none())
     }
 
     /// Returns `true` if the node left the cluster by itself; it may be admitted again.
@@ -475,8 +486,10 @@ impl Link {
         cluster: ClusterId,
     ) -> Result<(), CertificateError> {
         let signed_bytes = self.signed_bytes(cluster);
-        let link_hash =
-            blake3::Hasher::new().update(&signed_bytes).update(&self.signature.0).finalize();
+        let link_hash = blake3::Hasher::new()
+            .update(&signed_bytes)
+            .update(&self.signature.0)
+            .finalize();
         if verified_links.0.contains(link_hash.as_bytes()) {
             return Ok(());
         }
@@ -521,7 +534,10 @@ impl<'de> Deserialize<'de> for NodeSignature {
 
         let bytes = Vec::<u8>::deserialize(deserializer)?;
         let length = bytes.len();
-        bytes.try_into().map(Self).map_err(|_| D::Error::invalid_length(length, &"64 bytes"))
+        bytes
+            .try_into()
+            .map(Self)
+            .map_err(|_| D::Error::invalid_length(length, &"64 bytes"))
     }
 }
 

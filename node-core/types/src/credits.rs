@@ -36,7 +36,11 @@ impl Credits {
     ///
     /// [`CreditsError`] for an amount above [`Self::MAX`].
     pub fn new(amount: u64) -> Result<Self, CreditsError> {
-        if amount > Self::MAX.0 { Err(CreditsError { amount }) } else { Ok(Self(amount)) }
+        if amount > Self::MAX.0 {
+            Err(CreditsError { amount })
+        } else {
+            Ok(Self(amount))
+        }
     }
 
     /// Returns the amount as an integer.

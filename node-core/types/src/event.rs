@@ -342,7 +342,11 @@ impl EventRecord {
     /// Returns the application event, if it is one.
     #[must_use]
     pub fn report(&self) -> Option<&AppEvent> {
-        if let EventKind::Reported(report) = self.payload.base_kind() { Some(report) } else { None }
+        if let EventKind::Reported(report) = self.payload.base_kind() {
+            Some(report)
+        } else {
+            None
+        }
     }
 
     /// Returns the id that ties related events together. For an application event, the publisher
@@ -376,7 +380,9 @@ impl EventRecord {
     /// Returns `true` if the event is the last of its batch, or belongs to no batch.
     #[must_use]
     pub fn ends_batch(&self) -> bool {
-        self.report().and_then(|report| report.batch).is_none_or(BatchPlace::is_last)
+        self.report()
+            .and_then(|report| report.batch)
+            .is_none_or(BatchPlace::is_last)
     }
 }
 

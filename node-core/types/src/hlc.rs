@@ -158,7 +158,11 @@ impl Clock {
     fn time(&self, now: Now) -> Wall {
         let elapsed = now.at.since(self.anchor.at);
         let time = self.anchor.wall + elapsed / Self::SLOWDOWN_FACTOR;
-        if time.since(now.wall) > Self::MAX_AHEAD { time } else { now.wall }
+        if time.since(now.wall) > Self::MAX_AHEAD {
+            time
+        } else {
+            now.wall
+        }
     }
 }
 

@@ -183,7 +183,11 @@ impl Name {
             Some((namespace, name)) => is_name_part(namespace) && is_name_part(name),
             None => is_name_part(text),
         };
-        if is_valid { Ok(Self(text.into())) } else { Err(IdError::NotAName) }
+        if is_valid {
+            Ok(Self(text.into()))
+        } else {
+            Err(IdError::NotAName)
+        }
     }
 
     /// Returns the hexadecimal id of a node as a name.
@@ -207,14 +211,18 @@ impl Name {
     /// Returns the namespace.
     #[must_use]
     pub fn namespace(&self) -> &str {
-        self.0.split_once('/').map_or(Self::DEFAULT_NAMESPACE, |(namespace, _)| namespace)
+        self.0
+            .split_once('/')
+            .map_or(Self::DEFAULT_NAMESPACE, |(namespace, _)| namespace)
     }
 }
 
 /// Returns `true` if `part` is valid on either side of the `/` in a name.
 fn is_name_part(part: &str) -> bool {
     part.starts_with(|c: char| c.is_ascii_lowercase() || c.is_ascii_digit())
-        && part.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c))
+        && part
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c))
 }
 
 impl Borrow<str> for Name {

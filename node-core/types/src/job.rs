@@ -141,7 +141,11 @@ impl JobSpec {
     /// Iterates over the stored files that the job needs.
     pub fn files(&self) -> impl Iterator<Item = ContentId> {
         let inputs = self.inputs.iter().copied();
-        self.send.into_iter().chain(self.stdin).chain(inputs).chain(self.arguments)
+        self.send
+            .into_iter()
+            .chain(self.stdin)
+            .chain(inputs)
+            .chain(self.arguments)
     }
 
     /// Returns the approximate size in the [binary] encoding, in bytes.

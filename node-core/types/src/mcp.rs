@@ -59,7 +59,10 @@ pub enum McpLifecycle {
 #[must_use]
 pub fn negotiate(revision: &str) -> &'static str {
     let [newest, ..] = SESSION_REVISIONS;
-    SESSION_REVISIONS.into_iter().find(|supported| *supported == revision).unwrap_or(newest)
+    SESSION_REVISIONS
+        .into_iter()
+        .find(|supported| *supported == revision)
+        .unwrap_or(newest)
 }
 
 /// Encodes a value as JSON.
@@ -105,17 +108,23 @@ pub fn for_server(
     lifecycle: McpLifecycle,
     id: u64,
 ) -> serde_json::Result<(String, Option<Box<RawValue>>)> {
-    let mut params: Members =
-        if params.is_empty() { Members::new() } else { serde_json::from_slice(params)? };
+    let mut params: Members = if params.is_empty() {
+        Members::new()
+    } else {
+        serde_json::from_slice(params)?
+    };
     let mut meta = meta(&params)?;
 
-    let client_token = meta.get_mut(PROGRESS_TOKEN).map(|token| mem::replace(token, encode(&id)));
+    let client_token = meta
+        .get_mut(PROGRESS_TOKEN)
+        .map(|token| mem::replace(token, encode(&id)));
 
     match lifecycle {
         McpLifecycle::Session => meta.retain(|key, _| !key.starts_with(STATELESS_KEY_PREFIX)),
         McpLifecycle::Stateless => {
             meta.insert(REVISION.to_owned(), encode(STATELESS_REVISION));
-            meta.entry(CAPABILITIES.to_owned()).or_insert_with(|| encode(&Members::new()));
+            meta.entry(CAPABILITIES.to_owned())
+                .or_insert_with(|| encode(&Members::new()));
         }
     }
 

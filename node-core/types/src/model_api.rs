@@ -128,14 +128,18 @@ fn is_get_path(path: &str) -> bool {
     }
 
     // The rest of the path is checked too, because `..` or an escape could leave the prefix.
-    GET_PREFIXES.into_iter().any(|prefix| path.strip_prefix(prefix).is_some_and(is_plain_path))
+    GET_PREFIXES
+        .into_iter()
+        .any(|prefix| path.strip_prefix(prefix).is_some_and(is_plain_path))
 }
 
 /// Returns `true` for a relative path such as `library/qwen2.5:7b`, which cannot lead elsewhere.
 fn is_plain_path(path: &str) -> bool {
     path.split('/').all(|segment| {
         segment.starts_with(|c: char| c.is_ascii_alphanumeric())
-            && segment.chars().all(|c| c.is_ascii_alphanumeric() || "._-:@".contains(c))
+            && segment
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "._-:@".contains(c))
     })
 }
 

@@ -177,7 +177,11 @@ impl SensorReadings {
         let min_rate_change = Self::MIN_RATE_CHANGE.max(published_rate / 5);
 
         let gpus_differ = self.gpus.len() != published.gpus.len()
-            || self.gpus.iter().zip(&published.gpus).any(|(new, old)| Self::gpu_differs(new, old));
+            || self
+                .gpus
+                .iter()
+                .zip(&published.gpus)
+                .any(|(new, old)| Self::gpu_differs(new, old));
 
         differ(self.temperature_c, published.temperature_c, Self::MIN_CELSIUS_CHANGE)
             || differ(self.disk_mib, published.disk_mib, Self::MIN_MIB_CHANGE)

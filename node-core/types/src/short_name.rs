@@ -32,7 +32,10 @@ impl FromStr for ShortName {
         if text.is_empty() || text.len() > MAX_LEN {
             return Err(ShortNameError);
         }
-        if !text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-')) {
+        if !text
+            .bytes()
+            .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+        {
             return Err(ShortNameError);
         }
 

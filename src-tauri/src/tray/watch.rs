@@ -113,7 +113,11 @@ impl Status {
 
     /// Number of open join requests, questions and problems.
     pub(crate) fn open_issues(&self) -> usize {
-        let problems = self.problems.iter().filter(|problem| problem.severity != "notice").count();
+        let problems = self
+            .problems
+            .iter()
+            .filter(|problem| problem.severity != "notice")
+            .count();
         problems + self.requests.len() + self.questions.len()
     }
 
@@ -129,8 +133,12 @@ impl Status {
             return;
         }
 
-        let Some(node) = nearby_node.get("node").and_then(Value::as_str) else { return };
-        let Some(name) = nearby_node.get("name").and_then(Value::as_str) else { return };
+        let Some(node) = nearby_node.get("node").and_then(Value::as_str) else {
+            return;
+        };
+        let Some(name) = nearby_node.get("name").and_then(Value::as_str) else {
+            return;
+        };
         self.offers.entry(node.to_owned()).or_insert_with(|| name.to_owned());
     }
 
@@ -191,12 +199,16 @@ impl Status {
 
     /// Returns one notification for each subject that has new problems.
     fn problem_notifications(&self, before: &Self) -> Vec<DesktopNotification> {
-        let Some(alert_times) = &before.alerted else { return Vec::new() };
+        let Some(alert_times) = &before.alerted else {
+            return Vec::new();
+        };
 
         let mut new_problems: BTreeMap<Subject, Vec<&Problem>> = BTreeMap::new();
         for problem in &self.problems {
             let Some(alerted_at) = problem.alerted else { continue };
-            let Some(subject) = problem.notification_subject() else { continue };
+            let Some(subject) = problem.notification_subject() else {
+                continue;
+            };
 
             let is_announced = alert_times.get(&problem.key()) == Some(&alerted_at);
             if !is_announced {
@@ -206,7 +218,9 @@ impl Status {
 
         let mut notifications = Vec::new();
         for (subject, problems) in new_problems {
-            let Some((first, others)) = problems.split_first() else { continue };
+            let Some((first, others)) = problems.split_first() else {
+                continue;
+            };
             let text = match others.len() {
                 0 => first.detail.clone(),
                 count => format!("And {count} more; see them all on Home."),

@@ -65,7 +65,9 @@ pub(crate) fn restart_with_new_identity(app: &AppHandle) {
 
 /// Returns `true` on the first close of the window in this profile, and records the close.
 fn is_first_time(app: &AppHandle) -> bool {
-    let Ok(folder) = app.path().app_config_dir() else { return true };
+    let Ok(folder) = app.path().app_config_dir() else {
+        return true;
+    };
     let marker: PathBuf = folder.join("closing-explained");
     if marker.exists() {
         return false;

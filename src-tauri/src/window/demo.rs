@@ -20,7 +20,9 @@ const PAGE_SIZE: WindowSize = WindowSize { width: 560, height: 640, maximized: f
 
 /// Shows the panel of the demo at `url`. Closing its window ends the demo.
 pub(crate) fn show(app: &AppHandle, url: Url) {
-    let Some(window) = open(app, PANEL_LABEL, url, WindowSize::default()) else { return };
+    let Some(window) = open(app, PANEL_LABEL, url, WindowSize::default()) else {
+        return;
+    };
 
     let app = app.clone();
     window.on_window_event(move |event| {

@@ -111,7 +111,9 @@ fn build(app: &AppHandle, notice: &Notice) -> tauri::Result<()> {
         .inner_size(560.0, 380.0)
         .resizable(true)
         .on_navigation(move |url| {
-            let Some(choice) = choice_from_url(url) else { return is_notice(url) };
+            let Some(choice) = choice_from_url(url) else {
+                return is_notice(url);
+            };
 
             // The link of a button is executed instead of loaded.
             apply_choice(&handle, label, choice);
@@ -213,7 +215,10 @@ fn page(notice: &Notice) -> String {
 }
 
 fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    text.replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
 }
 
 #[cfg(test)]

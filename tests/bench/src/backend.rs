@@ -88,8 +88,12 @@ async fn respond(request: Request<Incoming>) -> Result<BackendResponse, hyper::E
         drop(tokio::spawn(echo(request)));
         let mut response = text(Bytes::new());
         *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
-        response.headers_mut().insert(CONNECTION, HeaderValue::from_static("upgrade"));
-        response.headers_mut().insert(UPGRADE, HeaderValue::from_static("websocket"));
+        response
+            .headers_mut()
+            .insert(CONNECTION, HeaderValue::from_static("upgrade"));
+        response
+            .headers_mut()
+            .insert(UPGRADE, HeaderValue::from_static("websocket"));
         return Ok(response);
     }
     let path = request.uri().path().to_owned();
@@ -115,7 +119,11 @@ async fn respond(request: Request<Incoming>) -> Result<BackendResponse, hyper::E
             while let Some(frame) = body.frame().await {
                 frame?;
             }
-            Ok(if path == CHAT_PATH { chat() } else { text(vec![b'x'; SMALL_BODY_BYTES]) })
+            Ok(if path == CHAT_PATH {
+                chat()
+            } else {
+                text(vec![b'x'; SMALL_BODY_BYTES])
+            })
         }
     }
 }
@@ -142,7 +150,9 @@ fn chat() -> BackendResponse {
         Ok::<_, Infallible>(Frame::data(event))
     });
     let mut response = Response::new(StreamBody::new(events).boxed_unsync());
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
     response
 }
 

@@ -47,9 +47,12 @@ impl EventStreamClient {
             .header(AUTHORIZATION, authorization.as_str())
             .header(CONTENT_TYPE, "application/json")
             .body(Full::new(Bytes::from(body.clone())));
-        let request =
-            request.map_err(io::Error::other).map_err(BenchError::io("make a request"))?;
-        let stream = TcpStream::connect(address).await.map_err(BenchError::io("reach a server"))?;
+        let request = request
+            .map_err(io::Error::other)
+            .map_err(BenchError::io("make a request"))?;
+        let stream = TcpStream::connect(address)
+            .await
+            .map_err(BenchError::io("reach a server"))?;
         stream.set_nodelay(true).map_err(BenchError::io("reach a server"))?;
         let handshake_result =
             http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other);
@@ -64,7 +67,9 @@ impl EventStreamClient {
     /// event.
     pub(crate) async fn ask(&mut self) -> Result<Duration, BenchError> {
         let result = timeout(STEP_TIMEOUT, self.exchange()).await;
-        result.unwrap_or_else(|elapsed| Err(elapsed.into())).map_err(BenchError::io("ask a server"))
+        result
+            .unwrap_or_else(|elapsed| Err(elapsed.into()))
+            .map_err(BenchError::io("ask a server"))
     }
 
     async fn exchange(&mut self) -> io::Result<Duration> {

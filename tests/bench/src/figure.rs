@@ -98,12 +98,20 @@ pub(crate) fn median(mut samples: Vec<f64>) -> f64 {
 /// Returns the ratio of the two samples of each run. Both samples were taken one after the other,
 /// so other load on the machine affects them alike.
 pub(crate) fn ratios(samples: &[f64], baseline: &[f64]) -> Vec<f64> {
-    samples.iter().zip(baseline).map(|(samples, baseline)| samples / baseline).collect()
+    samples
+        .iter()
+        .zip(baseline)
+        .map(|(samples, baseline)| samples / baseline)
+        .collect()
 }
 
 /// Returns the difference of each run.
 pub(crate) fn differences(samples: &[f64], baseline: &[f64]) -> Vec<f64> {
-    samples.iter().zip(baseline).map(|(samples, baseline)| samples - baseline).collect()
+    samples
+        .iter()
+        .zip(baseline)
+        .map(|(samples, baseline)| samples - baseline)
+        .collect()
 }
 
 /// Rounds to three decimals below a hundred, to one decimal below ten thousand, and to an integer

@@ -55,7 +55,9 @@ pub(crate) fn loopback_bytes() -> Result<u64, BenchError> {
 
 /// Time on a clock that all processes of the machine share.
 pub(crate) fn shared_now() -> Duration {
-    SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default()
+    SystemTime::now()
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .unwrap_or_default()
 }
 
 /// Converts a duration to milliseconds.

@@ -96,7 +96,11 @@ fn run(arguments: Arguments) -> Result<ExitCode, BenchError> {
     eprintln!("load before: {}", machine::load());
     let mut code = ExitCode::SUCCESS;
     let mut report = Report::new(arguments.json);
-    let areas = if arguments.areas.is_empty() { Area::ALL.to_vec() } else { arguments.areas };
+    let areas = if arguments.areas.is_empty() {
+        Area::ALL.to_vec()
+    } else {
+        arguments.areas
+    };
     for area in areas {
         eprintln!("measuring {} ...", area.name());
         report.begin(area.name());

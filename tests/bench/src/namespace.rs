@@ -17,7 +17,10 @@ pub(crate) fn rerun_in_namespace() -> Option<ExitCode> {
         command
     };
     let succeeds_quietly = |command: &mut Command| {
-        let command = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        let command = command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
         command.status().is_ok_and(|status| status.success())
     };
     let Some(bench) = env::current_exe().ok().filter(|_| {
@@ -29,7 +32,11 @@ pub(crate) fn rerun_in_namespace() -> Option<ExitCode> {
         );
         return None;
     };
-    let status = unshare().arg(NAMESPACE_SCRIPT).arg(bench).args(env::args_os().skip(1)).status();
+    let status = unshare()
+        .arg(NAMESPACE_SCRIPT)
+        .arg(bench)
+        .args(env::args_os().skip(1))
+        .status();
     let code = status.ok().and_then(|status| u8::try_from(status.code()?).ok());
     Some(code.map_or(ExitCode::FAILURE, ExitCode::from))
 }

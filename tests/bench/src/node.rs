@@ -69,7 +69,11 @@ impl Node {
     /// Returns the command line for this node, without arguments.
     fn command(&self) -> Result<Command, BenchError> {
         let mut command = Command::new(site::covey()?);
-        command.arg("--data").arg(&self.data).stdin(Stdio::null()).env("COVEY_LOG", "warn");
+        command
+            .arg("--data")
+            .arg(&self.data)
+            .stdin(Stdio::null())
+            .env("COVEY_LOG", "warn");
         if let Some(folder) = self.data.parent() {
             command.env("XDG_RUNTIME_DIR", folder);
         }
@@ -80,7 +84,10 @@ impl Node {
     pub(crate) async fn covey(&self, arguments: &[&str]) -> Result<Vec<u8>, BenchError> {
         let mut command = tokio::process::Command::from(self.command()?);
         command.args(arguments).kill_on_drop(true);
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let runtime = Handle::current();
         let child = self.place.inside(|| {
             let _entered = runtime.enter();
@@ -98,7 +105,10 @@ impl Node {
 
     /// Starts the process and returns the start time.
     pub(crate) fn launch(&mut self) -> Result<Instant, BenchError> {
-        let log = File::options().create(true).append(true).open(self.data.with_extension("log"));
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(self.data.with_extension("log"));
         let log = log.map_err(BenchError::io("make a log"))?;
         let mut command = self.command()?;
         command.envs(site::join_key(&self.data).map(|key| ("COVEY_JOIN_KEY", key)));
@@ -118,11 +128,17 @@ impl Node {
             let endpoint =
                 endpoint.ok_or_else(|| "the node has published no control endpoint".to_owned())?;
             self.endpoint = Some(endpoint);
-            self.ask("status.get", &json!({})).await.map_err(|error| error.to_string())
+            self.ask("status.get", &json!({}))
+                .await
+                .map_err(|error| error.to_string())
         });
         let status = status.await?;
         let ready_at = Instant::now();
-        self.id = status.get("node").and_then(Value::as_str).unwrap_or_default().to_owned();
+        self.id = status
+            .get("node")
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+            .to_owned();
         Ok(ready_at)
     }
 
@@ -131,7 +147,9 @@ impl Node {
         self.launch()?;
         self.ready().await?;
         let create_invite = async |arguments: Value| {
-            self.ask("invite.create", &arguments).await.map_err(|error| error.to_string())
+            self.ask("invite.create", &arguments)
+                .await
+                .map_err(|error| error.to_string())
         };
         site::ensure_join_key(&self.data, create_invite).await
     }
@@ -208,13 +226,20 @@ impl Node {
     pub(crate) async fn call(&self, agent: &str, method: &str) -> Result<String, BenchError> {
         let call = json!({ "name": agent, "method": method, "params": null, "timeout_ms": 200 });
         let answer = self.ask("agent.call", &call).await?;
-        Ok(answer.get("node").and_then(Value::as_str).unwrap_or_default().to_owned())
+        Ok(answer
+            .get("node")
+            .and_then(Value::as_str)
+            .unwrap_or_default()
+            .to_owned())
     }
 
     /// Returns the number of members that this node reports as alive, itself included, and the
     /// number that have converged.
     pub(crate) async fn member_counts(&self) -> Result<(u64, u64), String> {
-        let status = self.ask("status.get", &json!({})).await.map_err(|error| error.to_string())?;
+        let status = self
+            .ask("status.get", &json!({}))
+            .await
+            .map_err(|error| error.to_string())?;
         let count = |field| status.get(field).and_then(Value::as_u64).unwrap_or_default();
         Ok((count("nodes_alive"), count("converged")))
     }

@@ -25,7 +25,9 @@ impl PeerServer {
     pub(crate) fn start(command: &mut Command) -> Result<Option<Self>, BenchError> {
         match command.stdin(Stdio::null()).stdout(Stdio::null()).spawn() {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-            result => result.map(|child| Some(Self(child))).map_err(BenchError::io("run a server")),
+            result => result
+                .map(|child| Some(Self(child)))
+                .map_err(BenchError::io("run a server")),
         }
     }
 }

@@ -52,9 +52,14 @@ async fn run(
     results: &mut Vec<FigureSamples>,
 ) -> Result<(), BenchError> {
     let covey = site::covey()?;
-    let words: Vec<&str> =
-        wrapper.iter().copied().chain(["node", "measure.mjs", scenario]).collect();
-    let Some((program, arguments)) = words.split_first() else { return Ok(()) };
+    let words: Vec<&str> = wrapper
+        .iter()
+        .copied()
+        .chain(["node", "measure.mjs", scenario])
+        .collect();
+    let Some((program, arguments)) = words.split_first() else {
+        return Ok(());
+    };
     let mut child = Command::new(program)
         .args(arguments)
         .current_dir(FOLDER)
@@ -65,10 +70,14 @@ async fn run(
         .kill_on_drop(true)
         .spawn()
         .map_err(BenchError::io("run Node.js"))?;
-    let Some(output) = child.stdout.take() else { return Ok(()) };
+    let Some(output) = child.stdout.take() else {
+        return Ok(());
+    };
     let mut lines = BufReader::new(output).lines();
-    while let Some(line) =
-        lines.next_line().await.map_err(BenchError::io("read the output of a script"))?
+    while let Some(line) = lines
+        .next_line()
+        .await
+        .map_err(BenchError::io("read the output of a script"))?
     {
         match serde_json::from_str(&line) {
             Ok(figure) => results.push(figure),

@@ -76,7 +76,9 @@ impl Site {
 
 /// Returns the file with the join key for the node in `data`; `None` unless the node is keyed.
 fn key_file(data: &Path) -> Option<PathBuf> {
-    data.with_extension(KEYED_MARK).exists().then(|| data.with_file_name(KEY_FILE))
+    data.with_extension(KEYED_MARK)
+        .exists()
+        .then(|| data.with_file_name(KEY_FILE))
 }
 
 /// Returns the join key for the node in `data`; `None` if the node is not keyed, or is the first.
@@ -90,7 +92,9 @@ pub(crate) async fn ensure_join_key(
     data: &Path,
     create_invite: impl AsyncFn(Value) -> Result<Value, String>,
 ) -> Result<(), BenchError> {
-    let Some(path) = key_file(data).filter(|path| !path.exists()) else { return Ok(()) };
+    let Some(path) = key_file(data).filter(|path| !path.exists()) else {
+        return Ok(());
+    };
     // Measurements kill any node, and send their commands to any of the rest.
     let arguments = json!({ "role": "admin", "reusable": true });
     let invite = until("the first node creates a join key", STEP_TIMEOUT, async || {

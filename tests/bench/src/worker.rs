@@ -118,8 +118,9 @@ impl Worker {
             within: STEP_TIMEOUT,
             state: "silence".to_owned(),
         };
-        let line =
-            line.map_err(timed_out)?.map_err(BenchError::io("read the output of a worker"))?;
+        let line = line
+            .map_err(timed_out)?
+            .map_err(BenchError::io("read the output of a worker"))?;
         let time = line.and_then(|line| line.parse().ok()).map(Duration::from_nanos);
         time.ok_or_else(worker_ended_error)
     }

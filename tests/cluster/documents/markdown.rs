@@ -76,20 +76,29 @@ pub(crate) fn blocks(page: &str) -> Vec<Block<'_>> {
 /// Returns one shell script for each block of `page` that has commands.
 pub(crate) fn scripts(page: &str) -> Vec<String> {
     let commands = blocks(page).into_iter().map(|block| block.commands());
-    commands.filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n") + "\n").collect()
+    commands
+        .filter(|lines| !lines.is_empty())
+        .map(|lines| lines.join("\n") + "\n")
+        .collect()
 }
 
 /// Returns the text that `page` tells its reader to save as `name`.
 pub(crate) fn saved_file(page: &str, name: &str) -> String {
-    let block = blocks(page).into_iter().find(|block| block.file_name.as_deref() == Some(name));
-    block.unwrap_or_else(|| panic!("the page saves no file {name}")).text()
+    let block = blocks(page)
+        .into_iter()
+        .find(|block| block.file_name.as_deref() == Some(name));
+    block
+        .unwrap_or_else(|| panic!("the page saves no file {name}"))
+        .text()
 }
 
 /// Finds "Save … as `NAME`" in the last paragraph of `prose`.
 fn file_name(prose: &str) -> Option<String> {
     let paragraph = prose.trim_end().rsplit("\n\n").next()?;
     paragraph.lines().find_map(|sentence| {
-        let (_, rest) = sentence.split_once("Save ").or_else(|| sentence.split_once(" save "))?;
+        let (_, rest) = sentence
+            .split_once("Save ")
+            .or_else(|| sentence.split_once(" save "))?;
         let (_, rest) = rest.split_once("as `")?;
         rest.split_once('`').map(|(name, _)| name.to_owned())
     })

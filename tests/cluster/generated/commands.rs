@@ -29,8 +29,13 @@ impl RunningCommand {
     pub(super) fn spawn(node: &Node, folder: &Path, line: String) -> Self {
         let output = tempfile::tempfile().unwrap();
         let mut command = node.covey();
-        command.args(line.split_whitespace()).current_dir(folder).stdin(Stdio::null());
-        command.stdout(output.try_clone().unwrap()).stderr(output.try_clone().unwrap());
+        command
+            .args(line.split_whitespace())
+            .current_dir(folder)
+            .stdin(Stdio::null());
+        command
+            .stdout(output.try_clone().unwrap())
+            .stderr(output.try_clone().unwrap());
 
         let process = node.lan().inside(node.host(), || command.spawn()).unwrap();
         Self { line, process, output }
@@ -125,8 +130,11 @@ impl RealHome {
             return format!("start {name}");
         }
 
-        let data =
-            if self.excludes_films { "--keep-data --exclude films/**" } else { "--keep-data" };
+        let data = if self.excludes_films {
+            "--keep-data --exclude films/**"
+        } else {
+            "--keep-data"
+        };
         let options = match (agent, self.home.preferred) {
             (Agent::Notes, Some(computer)) => format!("{data} --on computer{computer}"),
             (Agent::Notes, None) => data.to_owned(),

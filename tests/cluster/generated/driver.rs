@@ -136,7 +136,8 @@ impl Driver for RealHome {
 
     fn wait(&mut self, duration: Duration, load: Load) {
         for (computer, machine) in self.machines.iter().enumerate() {
-            self.workload.set_flag(computer, "outside", machine.departure == Some(Departure::Left));
+            self.workload
+                .set_flag(computer, "outside", machine.departure == Some(Departure::Left));
             self.workload.set_flag(computer, "logger", load == Load::Logger);
         }
         if load == Load::Clients && self.now() >= self.next_requests_at {
@@ -228,16 +229,21 @@ impl Driver for RealHome {
     fn status(&mut self, from: Computer) -> String {
         let node = &self.machines[from].node;
         let output_of = |line: &str| {
-            let output =
-                self.lan.inside(node.host(), || node.covey().args(line.split(' ')).output());
+            let output = self
+                .lan
+                .inside(node.host(), || node.covey().args(line.split(' ')).output());
             format!("\n$ covey {line}\n{}", String::from_utf8_lossy(&output.unwrap().stdout))
         };
-        ["status", "agent ls", "agent why notes", "data ls notes"].map(output_of).concat()
+        ["status", "agent ls", "agent why notes", "data ls notes"]
+            .map(output_of)
+            .concat()
     }
 
     fn apply_remedies(&mut self, from: Computer) -> Vec<String> {
         let machine = &self.machines[from];
-        let problems = machine.status().map(|status| field::<Vec<Value>>(&status, "/problems"));
+        let problems = machine
+            .status()
+            .map(|status| field::<Vec<Value>>(&status, "/problems"));
         let remedies_of = |problem: Value| field::<Vec<Value>>(&problem, "/remedies");
 
         let mut texts = Vec::new();

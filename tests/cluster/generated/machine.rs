@@ -122,7 +122,11 @@ impl Machine {
 
     /// Executes a command; `None` if it fails, or if the node has not started.
     pub(super) fn ask(&self, command: &str, arguments: &Value) -> Option<Value> {
-        if self.node.is_running() { self.node.ask(command, arguments).ok() } else { None }
+        if self.node.is_running() {
+            self.node.ask(command, arguments).ok()
+        } else {
+            None
+        }
     }
 }
 

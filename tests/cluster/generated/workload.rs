@@ -79,7 +79,12 @@ impl Workload {
     pub(super) fn set_flag(&self, computer: Computer, name: &str, is_set: bool) {
         let path = self.flags_of(computer).join(name);
         if path.exists() != is_set {
-            if is_set { fs::write(path, "") } else { fs::remove_file(path) }.unwrap();
+            if is_set {
+                fs::write(path, "")
+            } else {
+                fs::remove_file(path)
+            }
+            .unwrap();
         }
     }
 
@@ -90,7 +95,10 @@ impl Workload {
 
     /// Returns the port of a process; `None` until it has checked its files and listens.
     pub(super) fn port(&self, computer: Computer, pid: u64) -> Option<u16> {
-        fs::read_to_string(self.flags_of(computer).join(format!("port-{pid}"))).ok()?.parse().ok()
+        fs::read_to_string(self.flags_of(computer).join(format!("port-{pid}")))
+            .ok()?
+            .parse()
+            .ok()
     }
 
     pub(super) fn take_writes(&mut self) -> Vec<Write> {

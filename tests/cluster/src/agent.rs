@@ -71,7 +71,10 @@ pub fn author(name: &str, url: &str, model: &str, role: &str, price: u64) -> Tes
     let command = ["env", &url, "python3", "agent.py", "--model", model, "--role", role];
 
     let mut agent = TestAgent::program(name, &command).file("agent.py", source).json_rpc();
-    agent.spec.metadata.insert("credits_per_1000_tokens".to_owned(), price.to_string().into());
+    agent
+        .spec
+        .metadata
+        .insert("credits_per_1000_tokens".to_owned(), price.to_string().into());
     agent
 }
 

@@ -47,7 +47,13 @@ pub(crate) fn pack(folder: &Path) -> PathBuf {
     write_files(&root).unwrap_or_else(|error| panic!("the image has no files: {error}"));
 
     let archive = root.with_extension("tar");
-    let status = Command::new("tar").arg("-cf").arg(&archive).arg("-C").arg(root).arg(".").status();
+    let status = Command::new("tar")
+        .arg("-cf")
+        .arg(&archive)
+        .arg("-C")
+        .arg(root)
+        .arg(".")
+        .status();
     assert!(status.is_ok_and(|status| status.success()), "tar has failed");
     archive
 }

@@ -75,6 +75,8 @@ impl Tap {
     #[must_use]
     pub fn finish(self) -> Vec<u8> {
         self.is_active.store(false, Ordering::Relaxed);
-        self.thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        self.thread
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 }

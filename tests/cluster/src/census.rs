@@ -59,15 +59,23 @@ fn environment(process: &Path) -> Option<BTreeMap<String, String>> {
     let bytes = fs::read(process.join("environ")).ok()?;
     let text = String::from_utf8_lossy(&bytes);
     let pairs = text.split('\0').filter_map(|pair| pair.split_once('='));
-    Some(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    Some(
+        pairs
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect(),
+    )
 }
 
 /// Returns `true` for the live leader of a process group. Children inherit the environment of an
 /// agent, but only the agent itself leads the group.
 fn leads_its_group(process: &Path) -> bool {
-    let Ok(stat) = fs::read_to_string(process.join("stat")) else { return false };
+    let Ok(stat) = fs::read_to_string(process.join("stat")) else {
+        return false;
+    };
     // The format is `pid (name) state parent group …`, and the name may contain any character.
-    let Some((pid_and_name, fields)) = stat.rsplit_once(") ") else { return false };
+    let Some((pid_and_name, fields)) = stat.rsplit_once(") ") else {
+        return false;
+    };
     let state = fields.split(' ').next();
     let group = fields.split(' ').nth(2);
     state != Some("Z") && group.is_some() && group == pid_and_name.split(' ').next()

@@ -31,7 +31,9 @@ pub(crate) fn sweep() {
     remove_old_folders();
     let Ok(names) = fs::read_dir(NAMESPACES) else { return };
     for name in names.flatten() {
-        let Ok(name) = name.file_name().into_string() else { continue };
+        let Ok(name) = name.file_name().into_string() else {
+            continue;
+        };
         if creator_pid(&name).is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists())
         {
             remove(&name);
@@ -44,7 +46,9 @@ fn remove_old_folders() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let modified = entry.metadata().and_then(|metadata| metadata.modified());
         let age = modified.ok().and_then(|modified| modified.elapsed().ok());
-        if [NODE_FOLDER, ENGINE_FOLDER].iter().any(|prefix| name.starts_with(prefix))
+        if [NODE_FOLDER, ENGINE_FOLDER]
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
             && age > Some(RETENTION)
         {
             // Another test may do the same at this moment.

@@ -124,7 +124,11 @@ impl Cluster {
             let mut hosts: Vec<_> =
                 self.running().map(|node| node.await_running(agent).node).collect();
             hosts.dedup();
-            if let [Some(host)] = *hosts { Ok(host) } else { Err(hosts) }
+            if let [Some(host)] = *hosts {
+                Ok(host)
+            } else {
+                Err(hosts)
+            }
         });
         self.index_of(host)
     }
@@ -159,7 +163,9 @@ impl Cluster {
     }
 
     fn first(&self) -> &Node {
-        self.nodes.first().unwrap_or_else(|| panic!("the cluster has no node"))
+        self.nodes
+            .first()
+            .unwrap_or_else(|| panic!("the cluster has no node"))
     }
 }
 
@@ -187,7 +193,9 @@ pub fn pair_as(role: Role, joiner: &Node, host: &Node) {
     let read_requests = || (joiner.pairing().own_request, host.pairing().requests);
     await_state(&description, read_requests, |(sent, received)| {
         let received = received.iter().find(|request| request.node == joiner.id());
-        let (Some(sent), Some(received)) = (sent, received) else { return false };
+        let (Some(sent), Some(received)) = (sent, received) else {
+            return false;
+        };
         sent.phase == OwnRequestPhase::Waiting
             && sent.digits.as_ref() == Some(&received.digits)
             && sent.words == received.words

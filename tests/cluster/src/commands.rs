@@ -132,7 +132,8 @@ impl Node {
     }
 
     fn running_caller(&self) -> Caller {
-        self.caller().unwrap_or_else(|| panic!("{} does not run", self.name()))
+        self.caller()
+            .unwrap_or_else(|| panic!("{} does not run", self.name()))
     }
 }
 

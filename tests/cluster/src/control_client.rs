@@ -53,7 +53,8 @@ impl Caller {
         arguments: &Value,
         timeout: Duration,
     ) -> Result<Value, ErrorResponse> {
-        self.lan.inside(self.host, || self.endpoint.ask(command, arguments, timeout))
+        self.lan
+            .inside(self.host, || self.endpoint.ask(command, arguments, timeout))
     }
 
     /// Sends a request to an address of the content store. Returns the connection, from which the
@@ -69,7 +70,8 @@ impl Caller {
         body: &[u8],
         timeout: Duration,
     ) -> io::Result<TcpStream> {
-        self.lan.inside(self.host, || self.endpoint.content(method, address, body, timeout))
+        self.lan
+            .inside(self.host, || self.endpoint.content(method, address, body, timeout))
     }
 }
 

@@ -107,8 +107,13 @@ impl Docker {
         command.env_clear().env("PATH", "/usr/sbin:/usr/bin:/usr/local/bin");
         command.args(NAMESPACES).args(["--propagation", "slave"]);
         command.args(["sh", "-c", include_str!("docker/start.sh"), "sh", program]);
-        command.arg(self.folder.path()).arg(&self.socket).arg(Node::UNPRIVILEGED_ID.to_string());
-        command.arg(Lan::address(REGISTRY_HOST).to_string()).args(&self.hidden);
+        command
+            .arg(self.folder.path())
+            .arg(&self.socket)
+            .arg(Node::UNPRIVILEGED_ID.to_string());
+        command
+            .arg(Lan::address(REGISTRY_HOST).to_string())
+            .args(&self.hidden);
         self.process = Some(spawn(node.lan(), node.host(), command, self.folder.path()));
 
         eventually("Docker answers", TIMEOUT, || self.try_run(&["ps"]));
@@ -182,7 +187,8 @@ impl Docker {
     ///
     /// If the command fails.
     pub fn run(&self, arguments: &[&str]) -> String {
-        self.try_run(arguments).unwrap_or_else(|error| panic!("docker {arguments:?}: {error}"))
+        self.try_run(arguments)
+            .unwrap_or_else(|error| panic!("docker {arguments:?}: {error}"))
     }
 
     /// Runs a command of `docker` that may fail.
@@ -226,7 +232,9 @@ impl Docker {
     }
 
     fn run_client(&self, mut command: Command, arguments: &[&str]) -> Result<String, String> {
-        command.env("DOCKER_HOST", self.address()).env("DOCKER_CONFIG", self.folder.path());
+        command
+            .env("DOCKER_HOST", self.address())
+            .env("DOCKER_CONFIG", self.folder.path());
         let output = command.args(arguments).output().map_err(|error| error.to_string())?;
 
         if !output.status.success() {
@@ -243,7 +251,12 @@ impl Docker {
 
     /// Name of the control group of all containers.
     fn cgroup(&self) -> String {
-        self.folder.path().file_name().unwrap_or_default().to_string_lossy().into_owned()
+        self.folder
+            .path()
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned()
     }
 
     /// Folders of the engine's control groups in all hierarchies, children first.

@@ -50,7 +50,9 @@ impl Address {
     /// If the node does not run.
     #[must_use]
     pub fn of(node: &Node, agent: &str) -> Self {
-        let caller = node.caller().unwrap_or_else(|| panic!("{} does not run", node.name()));
+        let caller = node
+            .caller()
+            .unwrap_or_else(|| panic!("{} does not run", node.name()));
         let gateway = caller.endpoint.address;
         Self { lan: Arc::clone(node.lan()), host: node.host(), gateway, agent: agent.to_owned() }
     }
@@ -70,7 +72,9 @@ impl Address {
         let response = self.exchange("GET / HTTP/1.1\r\nConnection: close\r\n", read_to_end)?;
         let status = response.split(' ').nth(1).and_then(|status| status.parse().ok());
         let body = response.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
-        status.zip(body).ok_or_else(|| io::Error::other(format!("no answer: {response:?}")))
+        status
+            .zip(body)
+            .ok_or_else(|| io::Error::other(format!("no answer: {response:?}")))
     }
 
     /// Sends the request line and headers in `head`, adds the `Host` header, and leaves the rest of

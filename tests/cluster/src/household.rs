@@ -58,7 +58,9 @@ impl Household {
         // A shared mount passes the disks that a test mounts below it on to the engine.
         let files = create_folder();
         let mut mount = Command::new("mount");
-        mount.args(["--bind", "--make-shared"]).args([files.path(), files.path()]);
+        mount
+            .args(["--bind", "--make-shared"])
+            .args([files.path(), files.path()]);
         let status = fs::set_permissions(files.path(), Permissions::from_mode(0o755))
             .and_then(|()| mount.status());
         assert!(status.is_ok_and(|status| status.success()), "{mount:?} has failed");

@@ -29,7 +29,11 @@ pub(crate) fn shape(namespace: &str, commands: &str) {
 
 /// Runs `command` with `input` on its standard input, and panics if the command fails.
 fn run_with_input(command: &mut Command, input: &str) {
-    let child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn();
+    let child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn();
     let mut child = child.unwrap_or_else(|error| panic!("cannot run {command:?}: {error}"));
     if let Some(mut stdin) = child.stdin.take() {
         let write_result = stdin.write_all(input.as_bytes());

@@ -27,6 +27,8 @@ pub fn from_json<T: DeserializeOwned>(document: &Value) -> T {
 #[must_use]
 #[track_caller]
 pub fn field<T: DeserializeOwned>(document: &Value, pointer: &str) -> T {
-    let Some(value) = document.pointer(pointer) else { panic!("no {pointer} in {document}") };
+    let Some(value) = document.pointer(pointer) else {
+        panic!("no {pointer} in {document}")
+    };
     from_json(value)
 }

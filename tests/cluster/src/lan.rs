@@ -131,8 +131,9 @@ impl Lan {
     /// Separates `hosts` from each other until [`Self::heal`]. Each still reaches the router and
     /// all other hosts, as on an access point that isolates its clients.
     pub fn separate(&self, hosts: &[u8]) {
-        let commands =
-            hosts.iter().map(|host| format!("link set p{host} type bridge_slave isolated on\n"));
+        let commands = hosts
+            .iter()
+            .map(|host| format!("link set p{host} type bridge_slave isolated on\n"));
         in_namespace(&self.switch(), &commands.collect::<String>());
     }
 
@@ -161,7 +162,9 @@ impl Lan {
     pub fn split(&self, groups: &[&[u8]]) {
         assert!(groups.len() <= Self::MAX_GROUPS, "{groups:?} are too many groups");
         let commands = (1..).zip(groups).flat_map(|(number, group)| {
-            group.iter().map(move |host| format!("link set p{host} master br{number}\n"))
+            group
+                .iter()
+                .map(move |host| format!("link set p{host} master br{number}\n"))
         });
         in_namespace(&self.switch(), &commands.collect::<String>());
     }

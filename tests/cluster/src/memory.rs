@@ -44,7 +44,9 @@ impl Node {
     #[must_use]
     pub fn descriptors(&self) -> u64 {
         let entries = fs::read_dir(format!("/proc/{}/fd", self.pid()));
-        entries.unwrap_or_else(|error| panic!("{} is gone: {error}", self.name())).count() as u64
+        entries
+            .unwrap_or_else(|error| panic!("{} is gone: {error}", self.name()))
+            .count() as u64
     }
 
     fn memory_kib(&self, field: &str) -> u64 {

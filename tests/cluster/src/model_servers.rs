@@ -86,7 +86,9 @@ impl ModelSoftware {
         let folder = self.server_folder();
         let mut copy = Command::new("cp");
         // Hard links cost no space, and Ollama changes no blob in place.
-        copy.arg("-al").arg(self.folder.join("store")).arg(folder.path().join("models"));
+        copy.arg("-al")
+            .arg(self.folder.join("store"))
+            .arg(folder.path().join("models"));
         assert!(copy.status().is_ok_and(|status| status.success()), "cannot copy the models");
         self.start_ollama(node, folder)
     }
@@ -110,8 +112,13 @@ impl ModelSoftware {
     #[must_use]
     pub fn llama_server(&self, node: &Node, name: &str, arguments: &[&str]) -> RealServer {
         let mut command = Command::new(self.llama_program());
-        command.arg("-m").arg(self.gguf()).args(["--alias", name, "--port", "8080"]);
-        command.arg("--chat-template-file").arg(self.folder.join("tools.jinja"));
+        command
+            .arg("-m")
+            .arg(self.gguf())
+            .args(["--alias", name, "--port", "8080"]);
+        command
+            .arg("--chat-template-file")
+            .arg(self.folder.join("tools.jinja"));
         command.args(["--jinja", "--no-warmup", "-t", "1", "-c", "2048", "-np", "1"]);
         command.args(arguments);
         RealServer::start(node, command, self.server_folder(), 8_080, "/health")
@@ -121,7 +128,9 @@ impl ModelSoftware {
         let mut command = Command::new(self.ollama_program());
         command.arg("serve").env_remove("OLLAMA_HOST");
         command.env("OLLAMA_MODELS", folder.path().join("models"));
-        command.env("OLLAMA_NO_CLOUD", "1").env("OLLAMA_CONTEXT_LENGTH", "2048");
+        command
+            .env("OLLAMA_NO_CLOUD", "1")
+            .env("OLLAMA_CONTEXT_LENGTH", "2048");
         RealServer::start(node, command, folder, 11_434, "/api/version")
     }
 
@@ -152,7 +161,11 @@ impl RealServer {
         eventually("the model server answers", START_TIMEOUT, || {
             let response = node.lan().inside(node.host(), || get(port, health_path));
             let response = response.map_err(|error| error.to_string())?;
-            if response.split(' ').nth(1) == Some("200") { Ok(()) } else { Err(response) }
+            if response.split(' ').nth(1) == Some("200") {
+                Ok(())
+            } else {
+                Err(response)
+            }
         });
         server
     }

@@ -84,8 +84,11 @@ impl Node {
             id: None,
         };
         // The battery of the machine that runs the test must not make the node portable.
-        let portable_setting =
-            if settings.contains("portable") { "" } else { "portable = false\n" };
+        let portable_setting = if settings.contains("portable") {
+            ""
+        } else {
+            "portable = false\n"
+        };
         let settings = format!(
             "name = {name:?}\n{portable_setting}same_machine = false\nlobby_port = {}\nfabric_port = {}\n{settings}\n",
             Self::LOBBY_PORT,
@@ -206,7 +209,10 @@ impl Node {
         let log = log.and_then(|log| Ok((log.try_clone()?, log)));
         let (out, errors) = log.unwrap_or_else(|error| panic!("{} has no log: {error}", self.name));
         command.arg("node").args(arguments);
-        command.stdin(Stdio::null()).stdout::<File>(out).stderr::<File>(errors);
+        command
+            .stdin(Stdio::null())
+            .stdout::<File>(out)
+            .stderr::<File>(errors);
         let child = self.lan.inside(self.host, || command.spawn());
         self.process = Some(child.unwrap_or_else(|error| panic!("cannot run covey: {error}")));
     }
@@ -283,7 +289,9 @@ impl Node {
     ///
     /// If the process does not end in time.
     pub fn await_exit(&mut self, timeout: Duration) -> Option<i32> {
-        let Some(child) = self.process.as_mut() else { panic!("{} does not run", self.name) };
+        let Some(child) = self.process.as_mut() else {
+            panic!("{} does not run", self.name)
+        };
         let (status, _) = eventually(&format!("{} ends", self.name), timeout, || {
             let status = child.try_wait().map_err(|error| error.to_string())?;
             status.ok_or_else(|| "it runs".to_owned())
@@ -342,8 +350,14 @@ impl Node {
         let path = std::env::var("PATH").unwrap_or_default();
         let path = format!("{}:{path}", covey.parent().unwrap_or(&covey).display());
         let mut command = Command::new("bash");
-        command.args(["-c", script]).current_dir(folder).stdin(Stdio::null()).env("PATH", path);
-        command.env("COVEY_HOME", self.data()).env("XDG_RUNTIME_DIR", self.folder.path());
+        command
+            .args(["-c", script])
+            .current_dir(folder)
+            .stdin(Stdio::null())
+            .env("PATH", path);
+        command
+            .env("COVEY_HOME", self.data())
+            .env("XDG_RUNTIME_DIR", self.folder.path());
         let output = self.lan.inside(self.host, || command.output());
         let output = output.unwrap_or_else(|error| panic!("cannot run bash: {error}"));
         (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
@@ -525,7 +539,10 @@ impl Drop for Node {
 pub fn executable() -> PathBuf {
     let test = std::env::current_exe();
     let test = test.unwrap_or_else(|error| panic!("cannot find the test executable: {error}"));
-    let candidate = test.parent().and_then(Path::parent).map(|target| target.join("covey"));
+    let candidate = test
+        .parent()
+        .and_then(Path::parent)
+        .map(|target| target.join("covey"));
     let covey = candidate.filter(|path| path.is_file());
     covey.unwrap_or_else(|| {
         panic!("no covey was built beside {}; run `cargo build --workspace`", test.display())

@@ -42,7 +42,11 @@ impl Panel {
     pub fn open(node: &Node) -> Self {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../panel/support/reading.mjs");
         let mut command = Command::new("node");
-        command.arg(script).arg(node.panel()).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command
+            .arg(script)
+            .arg(node.panel())
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
         let browser = node.lan().inside(node.host(), || command.spawn());
         let mut browser = browser.unwrap_or_else(|error| panic!("cannot run Node.js: {error}"));
         let requests = browser.stdin.take();

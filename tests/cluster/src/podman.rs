@@ -119,7 +119,14 @@ impl Podman {
         drop(self.run(&["import", "--change", entrypoint, &archive, Self::STAND_IN_IMAGE]));
         let names: Vec<String> = names.iter().copied().map(stored_name).collect();
         let names = names.iter().map(String::as_str);
-        drop(self.run(&["tag", Self::STAND_IN_IMAGE].into_iter().chain(names).collect::<Vec<_>>()));
+        drop(
+            self.run(
+                &["tag", Self::STAND_IN_IMAGE]
+                    .into_iter()
+                    .chain(names)
+                    .collect::<Vec<_>>(),
+            ),
+        );
     }
 
     /// Creates an image from a tar archive of its files.

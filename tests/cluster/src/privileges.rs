@@ -25,7 +25,9 @@ pub fn require_root() -> Option<()> {
 /// Skips the test unless it can create hosts, switches and packet filters.
 pub(crate) fn require_namespaces() -> Option<()> {
     let script = "ip link add type bridge && nft add table probe";
-    let probe = Command::new("unshare").args(["--net", "--mount", "sh", "-c", script]).output();
+    let probe = Command::new("unshare")
+        .args(["--net", "--mount", "sh", "-c", script])
+        .output();
 
     match probe {
         Ok(output) if output.status.success() => Some(()),

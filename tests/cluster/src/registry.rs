@@ -34,7 +34,11 @@ pub enum Image {
 
 impl Image {
     fn config(self, version: &str, on_start: &str) -> Value {
-        let rows = if self == Self::Busybox { "ROWS=file" } else { "ROWS=database" };
+        let rows = if self == Self::Busybox {
+            "ROWS=file"
+        } else {
+            "ROWS=database"
+        };
         let env = json!([
             "PATH=/bin",
             "PGUSER=postgres",
@@ -111,7 +115,9 @@ impl Registry {
 
         let mut script = Command::new("sh");
         script.args(["-c", include_str!("registry/publish.sh"), "sh", layer, repository, tag]);
-        script.arg(image.config(version, on_start).to_string()).current_dir(self.folder.path());
+        script
+            .arg(image.config(version, on_start).to_string())
+            .current_dir(self.folder.path());
         assert!(script.status().is_ok_and(|status| status.success()), "cannot publish {name}");
     }
 

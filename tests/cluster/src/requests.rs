@@ -156,7 +156,9 @@ pub fn append_event(kind: &str, correlation: Option<&str>) -> AppendEvents {
 /// Start of a session, with options as pairs of name and value.
 #[must_use]
 pub fn session_of(protocol: &str, participants: &[&str], options: &[(&str, &str)]) -> StartSession {
-    let options = options.iter().map(|&(name, value)| (name.to_owned(), value.to_owned()));
+    let options = options
+        .iter()
+        .map(|&(name, value)| (name.to_owned(), value.to_owned()));
     StartSession {
         protocol: protocol.to_owned(),
         participants: Some(strings(participants)),

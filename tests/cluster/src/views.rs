@@ -38,7 +38,10 @@ impl AgentViewExt for AgentView {
     }
 
     fn copied_at(&self) -> Option<Wall> {
-        self.data.as_ref().filter(|data| !data.nodes.is_empty()).map(|data| data.taken)
+        self.data
+            .as_ref()
+            .filter(|data| !data.nodes.is_empty())
+            .map(|data| data.taken)
     }
 }
 
@@ -70,7 +73,11 @@ impl Node {
     pub fn await_problem(&self, kind: ProblemKind) -> ProblemView {
         await_ok(&self.describe(&format!("{kind:?} is reported")), || {
             let problems = self.status().problems;
-            problems.iter().find(|problem| problem.kind == kind).cloned().ok_or(problems)
+            problems
+                .iter()
+                .find(|problem| problem.kind == kind)
+                .cloned()
+                .ok_or(problems)
         })
     }
 
@@ -157,7 +164,9 @@ impl Node {
     /// Waits for a line with `text` in an agent's log, and returns the first such line.
     pub fn await_log_line(&self, name: &str, text: &str) -> LogLine {
         await_some(&self.describe(&format!("{name} logs {text:?}")), || {
-            self.agent_log(name, text).into_iter().find(|line| line.text.contains(text))
+            self.agent_log(name, text)
+                .into_iter()
+                .find(|line| line.text.contains(text))
         })
     }
 

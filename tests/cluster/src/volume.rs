@@ -92,7 +92,12 @@ impl Volume {
         mount(&self.path);
         // The journals of the node are mostly sparse.
         let mut copy = Command::new("cp");
-        run("cp", copy.args(["-a", "--sparse=always"]).arg(old_folder.join(".")).arg(&self.path));
+        run(
+            "cp",
+            copy.args(["-a", "--sparse=always"])
+                .arg(old_folder.join("."))
+                .arg(&self.path),
+        );
         // Syncs the copy, because a later file system error would lose data that is not on the
         // disk.
         run("sync", Command::new("sync").arg("-f").arg(&self.path));
@@ -110,7 +115,10 @@ impl Volume {
     ///
     /// If the volume is in memory.
     pub fn trigger_error(&self) {
-        let output = Command::new("findmnt").args(["-no", "SOURCE"]).arg(&self.path).output();
+        let output = Command::new("findmnt")
+            .args(["-no", "SOURCE"])
+            .arg(&self.path)
+            .output();
         let output = output.unwrap_or_else(|error| panic!("findmnt: {error}"));
         let device = String::from_utf8_lossy(&output.stdout).trim().replace("/dev/", "");
         let write_result = fs::write(format!("/sys/fs/ext4/{device}/trigger_fs_error"), "1");
@@ -144,7 +152,13 @@ impl Volume {
     /// If the volume is in memory.
     pub fn save_image(&self) {
         let script = r#"trap 'fsfreeze -u "$0"' EXIT; fsfreeze -f "$0" && cp "$1" "$1.saved""#;
-        run("cp", Command::new("sh").args(["-c", script]).arg(&self.path).args(&self.image));
+        run(
+            "cp",
+            Command::new("sh")
+                .args(["-c", script])
+                .arg(&self.path)
+                .args(&self.image),
+        );
     }
 
     /// Returns the volume to the last image of [`Self::save_image`].

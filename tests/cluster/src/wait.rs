@@ -72,8 +72,13 @@ pub fn rounds() -> u32 {
 /// If the variable holds no number above 0.
 #[must_use]
 pub fn rounds_or(default_rounds: u32) -> u32 {
-    let Some(value) = std::env::var_os("COVEY_ROUNDS") else { return default_rounds };
-    let rounds = value.to_str().and_then(|text| text.parse().ok()).filter(|rounds| *rounds > 0);
+    let Some(value) = std::env::var_os("COVEY_ROUNDS") else {
+        return default_rounds;
+    };
+    let rounds = value
+        .to_str()
+        .and_then(|text| text.parse().ok())
+        .filter(|rounds| *rounds > 0);
     rounds.unwrap_or_else(|| panic!("COVEY_ROUNDS={} is not a number", value.display()))
 }
 

@@ -101,7 +101,9 @@ impl Site {
     fn query_rows(&self, query: &str) -> io::Result<BTreeSet<u64>> {
         let page = self.get(&format!("/cgi-bin/rows?{query}"))?;
         let rows = page.strip_suffix("end").ok_or(io::ErrorKind::UnexpectedEof)?;
-        rows.split_whitespace().map(|row| row.parse().map_err(io::Error::other)).collect()
+        rows.split_whitespace()
+            .map(|row| row.parse().map_err(io::Error::other))
+            .collect()
     }
 }
 

@@ -43,7 +43,9 @@ volumes:
 on_each_engine! { adopted_stack_fails_over_returns_and_is_released }
 
 fn adopted_stack_fails_over_returns_and_is_released(engine: EngineKind) {
-    let Some((mut home, mut desk)) = Household::new(engine) else { return };
+    let Some((mut home, mut desk)) = Household::new(engine) else {
+        return;
+    };
     let file = start_wiki(&home, &desk);
     let site = desk.site(8080);
     let by_compose = writes_during(&desk, || {
@@ -57,7 +59,8 @@ fn adopted_stack_fails_over_returns_and_is_released(engine: EngineKind) {
     by_covey.assert_kept(&site);
 
     let attic = home.pair_second(&desk);
-    desk.node.await_agent("wiki", "has a standby", |agent| agent.takeover.is_some());
+    desk.node
+        .await_agent("wiki", "has a standby", |agent| agent.takeover.is_some());
     until("the standby has both images", || {
         let images = attic.engine.run(&["images"]);
         images.contains("/web") && images.contains("/postgres")
@@ -105,7 +108,10 @@ fn adopted_stack_fails_over_returns_and_is_released(engine: EngineKind) {
 /// Lists and adopts the stack `wiki` with the commands of the README.
 fn adopt_as_in_readme(desk: &Computer) {
     let scripts = documents::scripts(include_str!("../../../README.md"));
-    let script = scripts.iter().find(|script| script.starts_with("covey adopt")).unwrap();
+    let script = scripts
+        .iter()
+        .find(|script| script.starts_with("covey adopt"))
+        .unwrap();
     let script = format!("set -e; exec 2>&1\n{}", script.replace("wiki", "wiki --yes"));
 
     let (succeeded, output) = desk.node.shell(Path::new("/"), &script);
@@ -164,7 +170,9 @@ fn print_gaps(adoption: Duration, compose: Duration) {
 fn run_in_web(computer: &Computer, script: &str) -> String {
     // The engine refuses a command while a snapshot pauses the container.
     let output = await_ok(script, || {
-        let ids = computer.engine.run(&["ps", "-q", "-f", "label=com.docker.compose.service=web"]);
+        let ids = computer
+            .engine
+            .run(&["ps", "-q", "-f", "label=com.docker.compose.service=web"]);
         assert!(ids.lines().count() <= 1, "{}", computer.engine.run(&["ps", "-a"]));
         computer.engine.try_run(&["exec", ids.trim(), "sh", "-c", script])
     });

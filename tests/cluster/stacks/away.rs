@@ -36,7 +36,10 @@ fn file_edited_after_a_takeover_survives(engine: EngineKind) {
     drop(writer);
     let instance = wiki.attic.node.await_running_on("wiki", &wiki.attic.node);
     let row = wiki.attic.site(8080).add_row();
-    assert!(wiki.run(&wiki.attic, "covey show wiki").contains("on desk are out of date"));
+    assert!(
+        wiki.run(&wiki.attic, "covey show wiki")
+            .contains("on desk are out of date")
+    );
 
     wiki.home.write("wiki/motd", "edited");
     wiki.home.write("wiki/pages/new", "added");
@@ -180,7 +183,12 @@ impl Wiki {
 
     fn snapshot(&self, standing: SnapshotStanding) -> String {
         let history: DataHistory = self.attic.node.cli_as(&["data", "ls", "wiki"]);
-        history.snapshots.into_iter().find(|row| row.standing == standing).unwrap().id
+        history
+            .snapshots
+            .into_iter()
+            .find(|row| row.standing == standing)
+            .unwrap()
+            .id
     }
 
     /// Lets the running stack write `text` to all pages.

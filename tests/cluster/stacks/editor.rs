@@ -27,7 +27,9 @@ configs:
 
 #[test]
 fn pasted_stack_is_edited_in_the_panel_of_another_computer() {
-    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     desk.node.kill();
     fs::set_permissions(home.path(""), Permissions::from_mode(0o777)).unwrap();
     desk.node.set_env("HOME", home.path("").to_str().unwrap());
@@ -61,7 +63,9 @@ fn pasted_stack_is_edited_in_the_panel_of_another_computer() {
 
 #[test]
 fn file_in_a_closed_folder_and_its_stack_overwrite_each_other_only_on_request() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     home.registry.publish("web:1", Image::Busybox);
     let text = format!("{WIKI}  motd: {{ file: ./motd }}\n")
         .replace("    configs:\n", "    configs:\n      - { source: motd, target: /www/motd }\n");
@@ -91,7 +95,9 @@ fn file_in_a_closed_folder_and_its_stack_overwrite_each_other_only_on_request() 
 
 #[test]
 fn changed_variable_updates_only_its_service_and_a_bad_one_is_undone() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     home.registry.publish_version(
         "web:1",
         Image::Busybox,
@@ -102,7 +108,10 @@ fn changed_variable_updates_only_its_service_and_a_bad_one_is_undone() {
     let file = home.write("wiki/compose.yaml", &text);
     home.write("wiki/.env", "DB_PASSWORD=horse\n");
     desk.node.cli_ok(&["apply", &file, "--yes"]);
-    let side = || desk.engine.run(&["inspect", "--format", "{{.State.StartedAt}}", "wiki-side-1"]);
+    let side = || {
+        desk.engine
+            .run(&["inspect", "--format", "{{.State.StartedAt}}", "wiki-side-1"])
+    };
     let started = side();
 
     shell(&desk, "covey stack env wiki DB_PASSWORD=staple --yes");

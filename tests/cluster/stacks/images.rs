@@ -32,7 +32,9 @@ on_each_engine! {
 }
 
 fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
-    let Some((home, mut desk)) = household(engine) else { return };
+    let Some((home, mut desk)) = household(engine) else {
+        return;
+    };
     let clock = FakeClock::install(&home, &mut desk);
     apply(&home, &desk, &format!("{COMPOSE_FILE}x-covey: {{ updates: automatic }}"));
     let site = desk.site(8080);
@@ -40,7 +42,8 @@ fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
     await_state_of_web(&desk, ImageState::Newest);
 
     // An image that crashes is noticed by day, tried at night, and undone by itself.
-    home.registry.publish_version("web", Image::Busybox, "2", &format!("{RUIN}; exit 1"));
+    home.registry
+        .publish_version("web", Image::Busybox, "2", &format!("{RUIN}; exit 1"));
     let images = desk.engine.run(&["images", "--quiet"]).lines().count();
     clock.set(2, 13);
     desk.node.await_problem(ProblemKind::UpdateAvailable);
@@ -69,14 +72,23 @@ fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
     assert_eq!(site.rows(), rows);
     await_state_of_web(&desk, ImageState::Skipped);
     let history: DataHistory = desk.node.cli_as(&["data", "ls", "wiki"]);
-    assert!(history.snapshots.iter().any(|each| each.standing == SnapshotStanding::Conflict));
+    assert!(
+        history
+            .snapshots
+            .iter()
+            .any(|each| each.standing == SnapshotStanding::Conflict)
+    );
 }
 
 fn standby_takes_over_with_the_registry_off(engine: EngineKind) {
-    let Some((mut home, mut desk)) = household(engine) else { return };
-    desk.engine.run(&["create", "--name", "base", &format!("{}/side", home.registry.address())]);
+    let Some((mut home, mut desk)) = household(engine) else {
+        return;
+    };
+    desk.engine
+        .run(&["create", "--name", "base", &format!("{}/side", home.registry.address())]);
     let build = |version: &str| {
-        desk.engine.commit("base", "localhost/built", &format!("VERSION={version}"));
+        desk.engine
+            .commit("base", "localhost/built", &format!("VERSION={version}"));
     };
     build("first");
     apply(&home, &desk, &COMPOSE_FILE.replace("REGISTRY/side:latest", "localhost/built:1"));
@@ -89,7 +101,9 @@ fn standby_takes_over_with_the_registry_off(engine: EngineKind) {
     let attic = home.pair_second(&desk);
     let writes = writer.writes();
     attic.await_fresh_copy("wiki");
-    attic.node.await_agent("wiki", "has a standby", |agent| agent.takeover.is_some());
+    attic
+        .node
+        .await_agent("wiki", "has a standby", |agent| agent.takeover.is_some());
     desk.pull_plug();
 
     attic.node.await_running_on("wiki", &attic.node);
@@ -101,13 +115,16 @@ fn private_image_is_pulled_and_updated_after_a_move(engine: EngineKind) {
     let Some((home, desk)) = household(engine) else { return };
     let _attic = home.pair_second(&desk);
     let text = COMPOSE_FILE.replace("REGISTRY", "PRIVATE");
-    let refusal = desk.node.cli(&["apply", "--yes", &home.write("wiki/compose.yaml", &text)]);
+    let refusal = desk
+        .node
+        .cli(&["apply", "--yes", &home.write("wiki/compose.yaml", &text)]);
     assert!(format!("{refusal:?}").contains("covey registry login"), "{refusal:?}");
 
     let (registry, user) = (home.registry.private_address(), Registry::USER);
     let login = format!("echo {} | covey registry login {registry} -u {user}", Registry::PASSWORD);
     assert!(desk.node.shell(&home.path(""), &login).0);
-    desk.node.await_agent("wiki", "has a standby", |agent| agent.takeover.is_some());
+    desk.node
+        .await_agent("wiki", "has a standby", |agent| agent.takeover.is_some());
     desk.node.cli_ok(&["move", "wiki", "attic"]);
 
     for name in ["web", "side"] {
@@ -124,12 +141,16 @@ fn private_image_is_pulled_and_updated_after_a_move(engine: EngineKind) {
 }
 
 fn only_pulled_images_without_a_version_are_removed(engine: EngineKind) {
-    let Some((home, mut desk)) = household(engine) else { return };
+    let Some((home, mut desk)) = household(engine) else {
+        return;
+    };
     let clock = FakeClock::install(&home, &mut desk);
-    desk.engine.run(&["pull", &format!("{}/side", home.registry.address())]);
+    desk.engine
+        .run(&["pull", &format!("{}/side", home.registry.address())]);
     apply(&home, &desk, COMPOSE_FILE);
     let update = |version: &str, on_start: &str| {
-        home.registry.publish_version("web", Image::Busybox, version, on_start);
+        home.registry
+            .publish_version("web", Image::Busybox, version, on_start);
         desk.node.cli(&["pull", "wiki"]).code
     };
     assert_eq!([update("2", ""), update("3", "exit 1")], [Some(0), Some(1)]);
@@ -163,12 +184,15 @@ fn only_pulled_images_without_a_version_are_removed(engine: EngineKind) {
 fn household(engine: EngineKind) -> Option<(Household, Computer)> {
     let (home, desk) = Household::new(engine)?;
     home.registry.publish("web", Image::Busybox);
-    home.registry.publish_version("side", Image::Busybox, "1", ": another image than web");
+    home.registry
+        .publish_version("side", Image::Busybox, "1", ": another image than web");
     Some((home, desk))
 }
 
 fn apply(home: &Household, computer: &Computer, text: &str) {
-    computer.node.cli_ok(&["apply", "--yes", &home.write("wiki/compose.yaml", text)]);
+    computer
+        .node
+        .cli_ok(&["apply", "--yes", &home.write("wiki/compose.yaml", text)]);
     computer.node.await_running("wiki");
 }
 

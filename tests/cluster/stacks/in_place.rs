@@ -26,7 +26,9 @@ const FILE_COUNT_VARIABLE: &str = "COVEY_TEST_FILES";
 const FILE_SIZE: u64 = 53_688;
 
 fn restore_writes_in_place_and_a_missing_disk_starts_nothing(engine: EngineKind) {
-    let Some((home, desk)) = Household::new(engine) else { return };
+    let Some((home, desk)) = Household::new(engine) else {
+        return;
+    };
     let (node, site) = (&desk.node, desk.site(8080));
     let run = |script: &str| shell(&home, &desk, script);
     let plug_in = || run("mount -o loop disk.img ada");
@@ -78,7 +80,9 @@ fn restore_writes_in_place_and_a_missing_disk_starts_nothing(engine: EngineKind)
 }
 
 fn restore_brings_a_deleted_volume_back(engine: EngineKind) {
-    let Some((home, desk)) = Household::new(engine) else { return };
+    let Some((home, desk)) = Household::new(engine) else {
+        return;
+    };
     let (node, site) = (&desk.node, desk.site(8080));
     let file = write_stack(&home, &desk);
     home.write("ada/wiki/compose.yaml", &(FILE.replace("./data", "db") + "volumes: { db: {} }"));
@@ -101,7 +105,9 @@ fn restore_brings_a_deleted_volume_back(engine: EngineKind) {
 
 #[test]
 fn large_stack_is_adopted_only_with_room_and_not_read_twice() {
-    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     let count: u64 = env::var(FILE_COUNT_VARIABLE).map_or(4_000, |text| text.parse().unwrap());
     let (file, size) = (write_stack(&home, &desk), count * FILE_SIZE);
     let fill = format!("head -c {size} /dev/urandom | split -da 6 -b {FILE_SIZE}");
@@ -145,7 +151,9 @@ fn large_stack_is_adopted_only_with_room_and_not_read_twice() {
     println!("restored in {:?}", start.elapsed());
 
     let count_newer = |time| {
-        shell(&home, &desk, &format!("find ada -name 'x*' -{time}newer mark")).lines().count()
+        shell(&home, &desk, &format!("find ada -name 'x*' -{time}newer mark"))
+            .lines()
+            .count()
     };
     assert_eq!(count_newer('c'), 1);
     assert!(count_newer('a') < 500, "{} files were read again", count_newer('a'));
@@ -166,15 +174,23 @@ fn write_stack(home: &Household, desk: &Computer) -> String {
 /// Stops the stack, and returns the id of its last snapshot.
 fn stop(desk: &Computer) -> String {
     desk.node.cli_ok(&["stop", "wiki"]);
-    desk.node.await_agent("wiki", "has stopped", |agent| agent.node.is_none());
+    desk.node
+        .await_agent("wiki", "has stopped", |agent| agent.node.is_none());
 
     let history: DataHistory = desk.node.cli_as(&["data", "ls", "wiki"]);
-    history.snapshots.into_iter().find(|row| row.standing == SnapshotStanding::Newest).unwrap().id
+    history
+        .snapshots
+        .into_iter()
+        .find(|row| row.standing == SnapshotStanding::Newest)
+        .unwrap()
+        .id
 }
 
 /// Runs a script as root among the user's files, and returns its output.
 fn shell(home: &Household, desk: &Computer, script: &str) -> String {
-    let (is_ok, output) = desk.node.shell(&home.path(""), &format!("set -e; exec 2>&1; {script}"));
+    let (is_ok, output) = desk
+        .node
+        .shell(&home.path(""), &format!("set -e; exec 2>&1; {script}"));
     assert!(is_ok, "{script}: {output}");
     output
 }

@@ -42,7 +42,9 @@ on_each_engine! {
 }
 
 fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind) {
-    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let Some((home, mut desk)) = household_with_stack(engine) else {
+        return;
+    };
     let runs = ["web", "clock"].map(|name| run_of(&desk, name));
     let writer = desk.site(8080).writer();
     let restart = |desk: &mut Computer, signal| {
@@ -79,7 +81,9 @@ fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind
 }
 
 fn time_without_covey_is_unknown_and_no_outage(engine: EngineKind) {
-    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let Some((home, mut desk)) = household_with_stack(engine) else {
+        return;
+    };
     let attic = home.pair_second(&desk);
     let request = GetAvailability { name: Some(named("wiki")), span_s: None };
     let report = || attic.node.await_reply(&request).agents.remove(0);
@@ -105,10 +109,13 @@ fn time_without_covey_is_unknown_and_no_outage(engine: EngineKind) {
 }
 
 fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
-    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let Some((home, mut desk)) = household_with_stack(engine) else {
+        return;
+    };
     let text = "services: { main: { image: 'REGISTRY/web:1', container_name: bound, \
                 volumes: ['/proc:/host:ro'], ports: ['8081:80'] } }";
-    desk.node.cli_ok(&["apply", "--yes", &home.write("bound/compose.yaml", text)]);
+    desk.node
+        .cli_ok(&["apply", "--yes", &home.write("bound/compose.yaml", text)]);
     let bound_run = run_of(&desk, "bound");
     let attic = home.pair_second(&desk);
 
@@ -143,7 +150,9 @@ fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
 }
 
 fn one_service_is_stopped_restarted_and_updated_alone(engine: EngineKind) {
-    let Some((home, desk)) = household_with_stack(engine) else { return };
+    let Some((home, desk)) = household_with_stack(engine) else {
+        return;
+    };
     let [web_run, clock_run] = ["web", "clock"].map(|name| run_of(&desk, name));
     let writer = desk.site(8080).writer();
     let update_web = |image: &str| {
@@ -169,14 +178,17 @@ fn one_service_is_stopped_restarted_and_updated_alone(engine: EngineKind) {
     assert_eq!(run_of(&desk, "clock"), clock_run);
     assert_each_tick_is_logged_once(&desk);
 
-    home.registry.publish_version("web:3", Image::Busybox, "3", "rm -f /data/rows; exit 1");
+    home.registry
+        .publish_version("web:3", Image::Busybox, "3", "rm -f /data/rows; exit 1");
     assert_eq!(update_web("web:3"), Some(1));
     desk.site(8080).await_page("/", "2");
     writer.stop().assert_kept(&desk.site(8080));
 }
 
 fn stop_by_hand_is_respected_and_reported(engine: EngineKind) {
-    let Some((_home, mut desk)) = household_with_stack(engine) else { return };
+    let Some((_home, mut desk)) = household_with_stack(engine) else {
+        return;
+    };
     let row = desk.site(8080).add_row();
 
     desk.engine.run(&["stop", "web", "clock"]);
@@ -221,7 +233,9 @@ fn stop_by_hand_is_respected_and_reported(engine: EngineKind) {
 }
 
 fn crashing_service_restarts_alone_and_stays_stopped_after_a_failover(engine: EngineKind) {
-    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let Some((home, mut desk)) = household_with_stack(engine) else {
+        return;
+    };
     let web_run = run_of(&desk, "web");
 
     run_in_clock(&desk, "touch /broken");
@@ -250,14 +264,17 @@ fn household_with_stack(engine: EngineKind) -> Option<(Household, Computer)> {
     home.registry.publish("web:1", Image::Busybox);
     home.registry.publish("clock:1", Image::Busybox);
 
-    desk.node.cli_ok(&["apply", "--yes", &home.write("wiki/compose.yaml", COMPOSE_FILE)]);
+    desk.node
+        .cli_ok(&["apply", "--yes", &home.write("wiki/compose.yaml", COMPOSE_FILE)]);
     desk.node.await_running_on("wiki", &desk.node);
     Some((home, desk))
 }
 
 /// Returns a text that changes when a container is stopped, restarted or replaced.
 fn run_of(computer: &Computer, container: &str) -> String {
-    computer.engine.run(&["inspect", "--format", "{{.State.Pid}} {{.State.StartedAt}}", container])
+    computer
+        .engine
+        .run(&["inspect", "--format", "{{.State.Pid}} {{.State.StartedAt}}", container])
 }
 
 /// Runs a script in `clock`. The engine refuses that while a snapshot pauses the container.
@@ -266,14 +283,22 @@ fn run_in_clock(computer: &Computer, script: &str) {
 }
 
 fn is_running(computer: &Computer, container: &str) -> bool {
-    computer.engine.run(&["ps", "--format", "{{.Names}}"]).lines().any(|name| name == container)
+    computer
+        .engine
+        .run(&["ps", "--format", "{{.Names}}"])
+        .lines()
+        .any(|name| name == container)
 }
 
 fn await_phases(computer: &Computer, phase: ServicePhase) {
     await_ok(&format!("both services are {phase:?}"), || {
         let services = computer.node.try_request(&GetAgentServices { name: named("wiki") })?;
         let phases = services.iter().map(|service| service.status.phase);
-        if phases.eq([phase; 2]) { Ok(()) } else { Err(format!("{services:?}")) }
+        if phases.eq([phase; 2]) {
+            Ok(())
+        } else {
+            Err(format!("{services:?}"))
+        }
     });
 }
 
@@ -284,6 +309,10 @@ fn assert_each_tick_is_logged_once(computer: &Computer) {
     await_ok("the log has the output of the container", || {
         let lines = computer.node.agent_log("wiki", "tick");
         let logged: Vec<String> = lines.into_iter().map(|line| line.text).collect();
-        if logged.starts_with(&printed) { Ok(()) } else { Err(logged) }
+        if logged.starts_with(&printed) {
+            Ok(())
+        } else {
+            Err(logged)
+        }
     });
 }

@@ -16,7 +16,9 @@ services:
 
 #[test]
 fn class_decides_snapshots_and_failover() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     let node = &desk.node;
     home.registry.publish("web:1", Image::Busybox);
     let file = home.write("tv/compose.yaml", COMPOSE_FILE);
@@ -28,7 +30,8 @@ fn class_decides_snapshots_and_failover() {
     let plug_in = || run("mount", "--bind", &[&home.path("disk"), &home.path("usb")]);
     plug_in();
     let image = format!("{}/web:1", home.registry.address());
-    desk.engine.run(&["create", "--name", "player", "-v", &format!("{films}:/films:ro"), &image]);
+    desk.engine
+        .run(&["create", "--name", "player", "-v", &format!("{films}:/films:ro"), &image]);
 
     node.cli_ok(&["apply", "--yes", &file]);
     let row = desk.site(8080).add_row();
@@ -39,7 +42,10 @@ fn class_decides_snapshots_and_failover() {
     run("umount", "--lazy", &[&home.path("usb")]);
     node.cli_ok(&["restart", "tv", "--wait", "0s"]);
     node.await_status("a problem names the disk", |status| {
-        status.problems.iter().any(|problem| problem.detail.contains("/usb is not mounted"))
+        status
+            .problems
+            .iter()
+            .any(|problem| problem.detail.contains("/usb is not mounted"))
     });
     plug_in();
     node.await_running_on("tv", node);
@@ -59,9 +65,22 @@ fn class_decides_snapshots_and_failover() {
 
 fn mount(node: &Node, source: &str) -> Value {
     let mounts = &node.cli_ok(&["show", "tv"])["mounts"];
-    mounts.as_array().unwrap().iter().find(|mount| mount["source"] == source).unwrap().clone()
+    mounts
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|mount| mount["source"] == source)
+        .unwrap()
+        .clone()
 }
 
 fn run(program: &str, option: &str, paths: &[&Path]) {
-    assert!(Command::new(program).arg(option).args(paths).status().unwrap().success());
+    assert!(
+        Command::new(program)
+            .arg(option)
+            .args(paths)
+            .status()
+            .unwrap()
+            .success()
+    );
 }

@@ -19,8 +19,11 @@ chmod +x /www/cgi-bin/client";
 
 #[test]
 fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
-    home.registry.publish_version("web:1", Image::Busybox, "wiki", SHOW_CLIENT);
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    home.registry
+        .publish_version("web:1", Image::Busybox, "wiki", SHOW_CLIENT);
     home.registry.publish_version("other:1", Image::Busybox, "other", "");
     let attic = home.pair_second(&desk);
     add_outsider(&home);
@@ -31,11 +34,14 @@ fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
     };
 
     let other = format!("{}/other:1", home.registry.address());
-    attic.engine.run(&["create", "--name", "other", "--publish", "8081:80", &other]);
+    attic
+        .engine
+        .run(&["create", "--name", "other", "--publish", "8081:80", &other]);
     let text =
         "services: { web: { image: 'REGISTRY/web:1', ports: ['8080:80', '8081:80', '80:80'] } }";
     desk.node.cli_ok(&["setting", "set", "gateway.allow=0.0.0.0/0"]);
-    desk.node.cli_ok(&["apply", &home.write("wiki/compose.yaml", text), "--yes"]);
+    desk.node
+        .cli_ok(&["apply", &home.write("wiki/compose.yaml", text), "--yes"]);
 
     desk.node.await_running_on("wiki", &desk.node);
     sees_client(&desk, 80, &device);
@@ -61,14 +67,17 @@ fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
     }
 
     // A new container takes a port back from the gateway.
-    desk.engine.run(&["create", "--name", "other", "--publish", "8081:80", &other]);
+    desk.engine
+        .run(&["create", "--name", "other", "--publish", "8081:80", &other]);
     await_ok("the port is free", || desk.engine.try_run(&["start", "other"]));
     desk.site(8_081).await_page("/", "other");
 }
 
 #[test]
 fn stacks_that_share_a_network_or_a_container_stay_together() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     home.registry.publish("web:1", Image::Busybox);
     let vpn = "services: { vpn: { image: 'REGISTRY/web:1', container_name: tunnel } }";
     let client = "
@@ -83,8 +92,10 @@ networks: { vpn_default: { external: true } }";
         }
     };
 
-    desk.node.cli_ok(&["apply", &home.write("vpn/compose.yaml", vpn), "--yes"]);
-    desk.node.cli_ok(&["apply", &home.write("client/compose.yaml", client), "--yes"]);
+    desk.node
+        .cli_ok(&["apply", &home.write("vpn/compose.yaml", vpn), "--yes"]);
+    desk.node
+        .cli_ok(&["apply", &home.write("client/compose.yaml", client), "--yes"]);
     reach_vpn();
     desk.node.cli_ok(&["restart", "vpn"]);
     reach_vpn();
@@ -97,9 +108,11 @@ networks: { vpn_default: { external: true } }";
 /// Gives the device the address [`OUTSIDER`], as if the router forwarded ports to the computers.
 fn add_outsider(home: &Household) {
     let device = Lan::address(Household::DEVICE);
-    home.lan.configure_interfaces(Household::DEVICE, &format!("addr add {OUTSIDER}/32 dev lo\n"));
+    home.lan
+        .configure_interfaces(Household::DEVICE, &format!("addr add {OUTSIDER}/32 dev lo\n"));
     for host in [1, 2] {
-        home.lan.configure_interfaces(host, &format!("route add {OUTSIDER} via {device}\n"));
+        home.lan
+            .configure_interfaces(host, &format!("route add {OUTSIDER} via {device}\n"));
     }
 }
 
@@ -112,7 +125,9 @@ fn url(computer: &Computer, port: u16, path: &str) -> String {
 fn curl(home: &Household, client: &str, arguments: &[&str]) -> (u16, String) {
     let mut command = Command::new("curl");
     command.args(["--silent", "--insecure", "--noproxy", "*", "--max-time", "20"]);
-    command.args(["--interface", client, "--write-out", "\n%{http_code}"]).args(arguments);
+    command
+        .args(["--interface", client, "--write-out", "\n%{http_code}"])
+        .args(arguments);
 
     let output = home.lan.inside(Household::DEVICE, || command.output()).unwrap();
     let output = String::from_utf8_lossy(&output.stdout);

@@ -47,7 +47,9 @@ fn parsers_of(target: &str) -> Option<Vec<Parser>> {
 
 /// Writes the seeds beside the inputs of earlier runs, before libFuzzer reads the folder.
 fn write_seeds() {
-    let Some(folder) = env::var_os("COVEY_FUZZ_CORPUS").map(PathBuf::from) else { return };
+    let Some(folder) = env::var_os("COVEY_FUZZ_CORPUS").map(PathBuf::from) else {
+        return;
+    };
     for (number, input) in PARSERS.iter().flat_map(Parser::corpus).enumerate() {
         must(fs::write(folder.join(format!("seed-{number}")), input));
     }

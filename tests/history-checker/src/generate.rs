@@ -150,10 +150,12 @@ impl Generator {
     /// Lets a computer that may have been replaced work alone for more than an hour.
     fn hour_alone(&mut self) {
         let holder = Target::Offset(0);
-        self.steps.extend([Step::Recover, Step::Event(holder, Event::PowerOff)]);
+        self.steps
+            .extend([Step::Recover, Step::Event(holder, Event::PowerOff)]);
         self.pass_time();
         self.pass_time();
-        self.steps.extend([Step::Outage(DAY), Step::Event(holder, Event::PowerOn)]);
+        self.steps
+            .extend([Step::Outage(DAY), Step::Event(holder, Event::PowerOn)]);
         self.steps.push(Step::Wait(Duration::from_mins(65)));
     }
 
@@ -184,7 +186,8 @@ impl Generator {
         if self.chance(50) {
             self.steps.push(Step::Outage(Duration::ZERO));
         }
-        self.steps.extend([Event::PowerOff, Event::Destroy].map(|e| Step::Event(computer, e)));
+        self.steps
+            .extend([Event::PowerOff, Event::Destroy].map(|e| Step::Event(computer, e)));
         self.pass_time();
     }
 
@@ -249,7 +252,11 @@ impl Generator {
     }
 
     fn target(&mut self) -> Target {
-        if self.chance(30) { Target::Holder } else { Target::Offset(self.below(self.computers)) }
+        if self.chance(30) {
+            Target::Holder
+        } else {
+            Target::Offset(self.below(self.computers))
+        }
     }
 
     /// Returns a target that stays the same computer until the next recovery.

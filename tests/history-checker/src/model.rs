@@ -70,7 +70,10 @@ pub(crate) struct Observation {
 
 impl Observation {
     fn snapshots_of(&self, kind: SnapshotKind) -> impl Iterator<Item = &Vec<WriteId>> {
-        self.snapshots.iter().filter(move |(each, _)| *each == kind).map(|(_, writes)| writes)
+        self.snapshots
+            .iter()
+            .filter(move |(each, _)| *each == kind)
+            .map(|(_, writes)| writes)
     }
 }
 
@@ -97,7 +100,8 @@ impl Model {
     pub(crate) fn lose_disk(&mut self, computer: Computer) {
         self.round.causes.insert(Cause::LostDisk);
         self.updates.clear();
-        self.owed.retain(|_, copies| ![Copies::One, Copies::On(computer)].contains(copies));
+        self.owed
+            .retain(|_, copies| ![Copies::One, Copies::On(computer)].contains(copies));
         for (id, copies) in self.owed.iter_mut().filter(|(_, copies)| **copies == Copies::Two) {
             *copies = Copies::One;
             self.round.promised.insert(*id);
@@ -163,7 +167,11 @@ impl Model {
         let missing = self.resolve(self.owed.keys().filter(|id| !listed.contains(id)).copied());
         let Some(first) = missing.first() else { return Ok(()) };
         let was_safe = self.round.promised.contains(&first.id);
-        let rule = if was_safe { Rule::SafeDataSurvives } else { Rule::WriteIsKept };
+        let rule = if was_safe {
+            Rule::SafeDataSurvives
+        } else {
+            Rule::WriteIsKept
+        };
         let place = match seen.snapshots.iter().find(|(_, writes)| writes.contains(&first.id)) {
             Some((kind, _)) => format!("only in a snapshot of the kind {kind:?}"),
             None => "nowhere".to_owned(),
@@ -191,7 +199,9 @@ impl Model {
     fn check_ways_back(&self, seen: &Observation) -> Result<(), Violation> {
         for version in &self.updates {
             let is_new = |id| self.writes.get(id).is_some_and(|write| write.version == *version);
-            let Some(first_new) = seen.data.iter().position(is_new) else { continue };
+            let Some(first_new) = seen.data.iter().position(is_new) else {
+                continue;
+            };
             let (before, _) = seen.data.split_at(first_new);
             if !before.is_empty() && !seen.snapshots.iter().any(|(_, writes)| writes == before) {
                 let evidence = format!("no snapshot has the data before an update: to {version}");
@@ -210,7 +220,10 @@ impl Model {
 pub(crate) fn describe(writes: &[Write]) -> String {
     let mut ranges: BTreeMap<(Computer, u32), (WriteId, WriteId)> = BTreeMap::new();
     for write in writes {
-        ranges.entry((write.computer, write.version)).or_insert((write.id, write.id)).1 = write.id;
+        ranges
+            .entry((write.computer, write.version))
+            .or_insert((write.id, write.id))
+            .1 = write.id;
     }
     let parts = ranges.iter().map(|((computer, version), (first, last))| {
         format!("{first} to {last} by version {version} on computer {computer}")

@@ -38,7 +38,9 @@ pub fn run(history: &History, driver: &mut dyn Driver) -> Result<String, Failure
         log: vec![format!("{:?}", history.home)],
     };
     let mut steps = history.steps.iter().chain([&Step::Recover]);
-    let result = run.start_agents().and_then(|()| steps.try_for_each(|step| run.take(step)));
+    let result = run
+        .start_agents()
+        .and_then(|()| steps.try_for_each(|step| run.take(step)));
 
     let log = run.log.join("\n");
     match result {
@@ -129,7 +131,8 @@ impl Run<'_> {
     fn wait(&mut self, duration: Duration) {
         let end = self.driver.now() + duration;
         while self.driver.now() < end {
-            self.driver.wait(end.saturating_sub(self.driver.now()).min(SECOND), self.load);
+            self.driver
+                .wait(end.saturating_sub(self.driver.now()).min(SECOND), self.load);
         }
         self.collect_writes();
     }
@@ -145,9 +148,11 @@ impl Run<'_> {
     fn note(&mut self, text: &str) {
         self.collect_writes();
         if !self.unlogged.is_empty() {
-            self.log.push(format!("{:12}  writes {}", "", describe(&self.unlogged)));
+            self.log
+                .push(format!("{:12}  writes {}", "", describe(&self.unlogged)));
             self.unlogged.clear();
         }
-        self.log.push(format!("{:8.3} s  {text}", self.driver.now().as_secs_f64()));
+        self.log
+            .push(format!("{:8.3} s  {text}", self.driver.now().as_secs_f64()));
     }
 }

@@ -56,7 +56,9 @@ impl SimulatedHome {
             world.trace = Trace::none();
         }
         world.snapshot_interval = Duration::from_secs(DataFolder::default().copy_every_s);
-        world.crashing.extend(home.broken.map(|computer| (computer, name(Agent::Notes.name()))));
+        world
+            .crashing
+            .extend(home.broken.map(|computer| (computer, name(Agent::Notes.name()))));
         world.rest();
         world.boot(0);
 
@@ -86,7 +88,8 @@ impl SimulatedHome {
     fn edit_original(&mut self) -> bool {
         let id = self.world.edit_original(0, &name(Agent::Notes.name()));
         let at = self.world.now();
-        self.writes.extend(id.map(|id| Write { id: id as u64, computer: 0, version: 0, at }));
+        self.writes
+            .extend(id.map(|id| Write { id: id as u64, computer: 0, version: 0, at }));
         id.is_some()
     }
 
@@ -123,7 +126,11 @@ impl SimulatedHome {
         if !self.is_awake_member(computer) {
             self.pair(computer, admin);
         }
-        if self.world.node_view(admin, computer).is_some_and(|view| view.scheduling.is_some()) {
+        if self
+            .world
+            .node_view(admin, computer)
+            .is_some_and(|view| view.scheduling.is_some())
+        {
             drop(self.world.ask(admin, Command::Cordon { node, on: false }));
         }
     }
@@ -132,7 +139,10 @@ impl SimulatedHome {
         let is_portable = self.home.portable.contains(&computer);
         if is_portable {
             let before = HandOverReason::Sleep;
-            drop(self.world.ask(computer, Command::HandOver { before, limit: SLEEP_DELAY }));
+            drop(
+                self.world
+                    .ask(computer, Command::HandOver { before, limit: SLEEP_DELAY }),
+            );
         }
         self.world.sleep(computer, is_portable);
     }
@@ -153,16 +163,23 @@ impl SimulatedHome {
                 let _count = self.world.call(computer, &name);
             }
             if self.world.writes().len() > id {
-                self.writes.push(Write { id: id as u64, computer, version, at: self.world.now() });
+                self.writes
+                    .push(Write { id: id as u64, computer, version, at: self.world.now() });
             }
         }
     }
 
     /// Returns computer, specification and epoch of each running instance of an agent.
     fn running(&self, agent: Agent) -> impl Iterator<Item = (Computer, &AgentSpec, u64)> {
-        let members = self.world.live().filter(|(computer, _)| self.is_awake_member(*computer));
+        let members = self
+            .world
+            .live()
+            .filter(|(computer, _)| self.is_awake_member(*computer));
         let instances = members.flat_map(|(computer, process)| {
-            process.host.running().map(move |(spec, epoch)| (computer, spec, epoch.0))
+            process
+                .host
+                .running()
+                .map(move |(spec, epoch)| (computer, spec, epoch.0))
         });
         instances.filter(move |(_, spec, _)| spec.name.as_str().starts_with(agent.name()))
     }
@@ -183,8 +200,12 @@ impl Driver for SimulatedHome {
     }
 
     fn wait(&mut self, duration: Duration, load: Load) {
-        let is_busy = self.operation.as_ref().is_some_and(|operation| operation.outcome.is_none());
-        self.world.run_for(if is_busy { duration.min(POLL_INTERVAL) } else { duration });
+        let is_busy = self
+            .operation
+            .as_ref()
+            .is_some_and(|operation| operation.outcome.is_none());
+        self.world
+            .run_for(if is_busy { duration.min(POLL_INTERVAL) } else { duration });
         if let Some(operation) = &mut self.operation {
             operation.advance(&mut self.world);
         }
@@ -265,7 +286,10 @@ impl Driver for SimulatedHome {
     }
 
     fn snapshots(&mut self, from: Computer) -> Vec<Snapshot> {
-        listed_snapshots(&self.world, from).into_iter().map(|(row, _)| row).collect()
+        listed_snapshots(&self.world, from)
+            .into_iter()
+            .map(|(row, _)| row)
+            .collect()
     }
 
     fn read(&mut self, from: Computer, id: &str) -> Option<Vec<WriteId>> {
@@ -274,21 +298,35 @@ impl Driver for SimulatedHome {
     }
 
     fn is_called_safe(&mut self, from: Computer) -> bool {
-        self.node(from).status().summary.contains("All data has a snapshot on a second computer")
+        self.node(from)
+            .status()
+            .summary
+            .contains("All data has a snapshot on a second computer")
     }
 
     fn status(&mut self, from: Computer) -> String {
         let status = self.node(from).status();
-        let problems = status.problems.iter().map(|each| format!("{}. {}", each.text, each.detail));
+        let problems = status
+            .problems
+            .iter()
+            .map(|each| format!("{}. {}", each.text, each.detail));
         let agents = self.node(from).agents().into_iter();
         let agents = agents.map(|each| format!("{}: {:?} {:?}", each.id, each.phase, each.waiting));
-        let lines = [status.headline, status.summary].into_iter().chain(problems).chain(agents);
+        let lines = [status.headline, status.summary]
+            .into_iter()
+            .chain(problems)
+            .chain(agents);
         lines.collect::<Vec<_>>().join(" | ")
     }
 
     fn apply_remedies(&mut self, from: Computer) -> Vec<String> {
         let mut lines = Vec::new();
-        for remedy in self.node(from).problems().into_iter().flat_map(|problem| problem.remedies) {
+        for remedy in self
+            .node(from)
+            .problems()
+            .into_iter()
+            .flat_map(|problem| problem.remedies)
+        {
             let command = match remedy.action {
                 Some(RemedyAction::RestartAgent { name }) => Command::RestartAgent { name },
                 Some(RemedyAction::AcceptLoss { name }) => Command::AcceptDataLoss { name },
@@ -313,7 +351,9 @@ pub(super) fn find_snapshot(
     from: Computer,
     id: &str,
 ) -> Option<(Snapshot, DataSnapshot)> {
-    listed_snapshots(world, from).into_iter().find(|(row, _)| row.id == id)
+    listed_snapshots(world, from)
+        .into_iter()
+        .find(|(row, _)| row.id == id)
 }
 
 /// Returns the snapshots in the catalogs of the members that are present for a computer.
@@ -334,8 +374,10 @@ fn listed_snapshots(world: &World, from: Computer) -> Vec<(Snapshot, DataSnapsho
     };
 
     let present = node.members().filter(|(_, _, state)| state.is_present());
-    let computers: BTreeSet<Computer> =
-        present.filter_map(|(member, ..)| world.index(member)).chain([from]).collect();
+    let computers: BTreeSet<Computer> = present
+        .filter_map(|(member, ..)| world.index(member))
+        .chain([from])
+        .collect();
     let mut rows = BTreeMap::new();
     for computer in computers {
         for snapshot in &world.catalog(computer, &notes).snapshots {

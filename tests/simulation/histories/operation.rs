@@ -109,7 +109,9 @@ impl Operation {
             }
             Stage::AwaitReply(ticket) => {
                 let reply = world.reply(*ticket).transpose();
-                reply.map(|outcome| outcome.is_some()).map_err(|error| error.to_string())
+                reply
+                    .map(|outcome| outcome.is_some())
+                    .map_err(|error| error.to_string())
             }
             Stage::AwaitTrial(name) => has_passed_trial(node, name),
             Stage::AwaitArrival(name) => Ok(node.agent(name).is_some_and(|agent| {
@@ -149,7 +151,12 @@ impl Operation {
 }
 
 fn has_passed_trial(node: &Node, name: &Name) -> Result<bool, String> {
-    match node.spec_versions(name).into_iter().next().map(|version| version.state) {
+    match node
+        .spec_versions(name)
+        .into_iter()
+        .next()
+        .map(|version| version.state)
+    {
         Some(SpecVersionState::Failed { reason, .. }) => Err(reason),
         Some(SpecVersionState::Updating { .. }) => {
             Ok(node.agent(name).is_some_and(|agent| !agent.should_run))
@@ -241,7 +248,10 @@ fn agent_stages(
     let name = name(agent.name());
     let Some(spec) = node.spec(&name) else {
         let data = (agent == Agent::Notes).then(DataFolder::default);
-        let pin = home.preferred.filter(|_| data.is_some()).map(|computer| world.id(computer));
+        let pin = home
+            .preferred
+            .filter(|_| data.is_some())
+            .map(|computer| world.id(computer));
         let spec = Box::new(AgentSpec { data, ..AgentSpec::new(name, program("serve", 0)) });
         let create = Stage::Send(Command::StartAgent { spec, pin, replace: false });
         return (action == Action::Start).then(|| vec![create]);
@@ -289,6 +299,8 @@ pub(super) fn version_of(spec: &AgentSpec) -> u32 {
         return project.services["app"].command[1].parse().unwrap();
     }
 
-    let Runtime::Program(program) = &spec.runtime else { panic!("{} is no program", spec.name) };
+    let Runtime::Program(program) = &spec.runtime else {
+        panic!("{} is no program", spec.name)
+    };
     program.command[1].parse().unwrap()
 }

@@ -56,7 +56,9 @@ fn remove_admin_during_a_split(seed: u64) {
 
     let is_undone = |world: &World| {
         let is_kept = |spec: &AgentSpec| {
-            node(world, 3).spec(&spec.name).is_some_and(|stored| **stored == *spec)
+            node(world, 3)
+                .spec(&spec.name)
+                .is_some_and(|stored| **stored == *spec)
                 && world.instances(&spec.name).len() == 1
         };
         agree(world, [0, 1, 3])

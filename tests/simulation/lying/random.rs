@@ -103,7 +103,8 @@ impl Liar {
         let [me, admin, victim] = [LIAR, 0, VICTIM].map(|index| world.id(index));
         let issued = fresh_stamp(world, LIAR).wall;
         let issue = |holder: NodeId, role: Role| {
-            self.certificate.issue(world.machine(LIAR).key(), holder, role, 7, issued, None)
+            self.certificate
+                .issue(world.machine(LIAR).key(), holder, role, 7, issued, None)
         };
         let member = |certificate: Certificate| SharedValue::Member(Arc::new(certificate));
         let limit =

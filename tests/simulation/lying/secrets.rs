@@ -30,8 +30,11 @@ fn operator_that_deletes_or_replaces_a_secret_cannot_read_its_next_value() {
         run(&mut world, 0, set(Some(readers)));
         assert!(world.run_until(TIMEOUT, |world| agree(world, [0, 1, 2])));
         let own_secret = SealedSecret { owner: liar, at: Wall(1), version: 1, sealed: Vec::new() };
-        let lie =
-            if replaces { SharedValue::Secret(Arc::new(own_secret)) } else { SharedValue::Deleted };
+        let lie = if replaces {
+            SharedValue::Secret(Arc::new(own_secret))
+        } else {
+            SharedValue::Deleted
+        };
         let own_list = SharedValue::SecretReaders(Arc::new(Audience::Operators));
         let (key, stamp) = (SharedKey::Secret(name.clone()), fresh_stamp(&world, 1));
         let writes = [(key.clone(), lie), (SharedKey::SecretReaders(name.clone(), liar), own_list)]

@@ -47,7 +47,9 @@ impl MarketWorld {
             3 => {
                 let holds = self.committed.market_state().ledger().holds().map(|(hold, _)| hold);
                 let holds: Vec<u64> = holds.collect();
-                let Some(hold) = self.rng.pick(&holds).copied() else { return };
+                let Some(hold) = self.rng.pick(&holds).copied() else {
+                    return;
+                };
                 let command = if self.rng.chance(500) {
                     ledger::LedgerCommand::Release { hold, by: Party::Owner }
                 } else {
@@ -56,10 +58,16 @@ impl MarketWorld {
                 self.submit(node, command.into());
             }
             4 if self.rng.chance(200) => {
-                let open_auctions =
-                    self.committed.market_state().auctions().open().map(|(number, _)| number);
+                let open_auctions = self
+                    .committed
+                    .market_state()
+                    .auctions()
+                    .open()
+                    .map(|(number, _)| number);
                 let open_auctions: Vec<u64> = open_auctions.collect();
-                let Some(auction) = self.rng.pick(&open_auctions).copied() else { return };
+                let Some(auction) = self.rng.pick(&open_auctions).copied() else {
+                    return;
+                };
                 let seller = Party::Owner;
                 let reason = String::new();
                 self.submit(
@@ -68,10 +76,16 @@ impl MarketWorld {
                 );
             }
             _ => {
-                let open_auctions =
-                    self.committed.market_state().auctions().open().map(|(number, _)| number);
+                let open_auctions = self
+                    .committed
+                    .market_state()
+                    .auctions()
+                    .open()
+                    .map(|(number, _)| number);
                 let open_auctions: Vec<u64> = open_auctions.collect();
-                let Some(auction) = self.rng.pick(&open_auctions).copied() else { return };
+                let Some(auction) = self.rng.pick(&open_auctions).copied() else {
+                    return;
+                };
                 self.bid(node, auction, amount);
             }
         }
@@ -80,8 +94,13 @@ impl MarketWorld {
     /// Takes a step of the single auction: the first node opens the auction, and the others bid
     /// once it is open.
     fn step_single_auction(&mut self, kind: &'static str) {
-        let open_auction =
-            self.committed.market_state().auctions().open().next().map(|(number, _)| number);
+        let open_auction = self
+            .committed
+            .market_state()
+            .auctions()
+            .open()
+            .next()
+            .map(|(number, _)| number);
         if let Some(auction) = open_auction {
             self.single_auction_kind = None;
             for bidder in 1..NODES {
@@ -101,7 +120,9 @@ impl MarketWorld {
     }
 
     fn bid(&mut self, bidder: usize, auction: u64, amount: Credits) {
-        let Some(state) = self.committed.market_state().auctions().get(auction) else { return };
+        let Some(state) = self.committed.market_state().auctions().get(auction) else {
+            return;
+        };
         let offer = match state.rules.mechanism().kind().name {
             "english" => AuctionOffer::Bid(amount),
             "dutch" => AuctionOffer::Accept(amount),
@@ -128,7 +149,10 @@ impl MarketWorld {
             kind: kind.to_owned(),
             lot: "an hour".to_owned(),
             duration: Duration::from_millis(1_000 + self.rng.below(2_000)),
-            options: options.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
+            options: options
+                .iter()
+                .map(|(name, value)| ((*name).to_owned(), *value))
+                .collect(),
             qualification: AuctionQualification::default(),
             solicits: false,
         }

@@ -389,7 +389,9 @@ impl MarketWorld {
         else {
             return;
         };
-        let Some((_, AuctionOffer::Commit(_))) = offers.first() else { return };
+        let Some((_, AuctionOffer::Commit(_))) = offers.first() else {
+            return;
+        };
         let committed = response.as_ref().is_some_and(had_effect);
         // Some bidders never reveal.
         if committed && !self.rng.chance(150) {
@@ -406,8 +408,14 @@ impl MarketWorld {
     /// Makes an offer some time after the auction has reached `phase`.
     fn offer_when(&mut self, by: usize, auction: u64, phase: AuctionPhase, offer: AuctionOffer) {
         let market_state = self.committed.market_state();
-        let Some(state) = market_state.auctions().get(auction) else { return };
-        let due = if state.phase == phase { self.now } else { state.due().max(self.now) };
+        let Some(state) = market_state.auctions().get(auction) else {
+            return;
+        };
+        let due = if state.phase == phase {
+            self.now
+        } else {
+            state.due().max(self.now)
+        };
         let delay = due - self.now + self.rng.micros(1_000, 900_000) * 1_000;
         let offers = vec![(Party::Owner, offer)];
         self.submit_after(delay, by, auction::AuctionCommand::Offer { auction, offers }.into());
@@ -512,13 +520,15 @@ impl MarketWorld {
 
     pub(super) fn submit_after(&mut self, delay: u64, by: usize, command: MarketCommand) {
         let number = self.requests.len();
-        self.requests.push(Request { by, command, attempts: 0, response: None });
+        self.requests
+            .push(Request { by, command, attempts: 0, response: None });
         self.schedule(delay, Turn::SendRequest(number));
     }
 
     pub(super) fn schedule(&mut self, delay: u64, turn: Turn) {
         self.turn_count += 1;
-        self.turns.push(std::cmp::Reverse((self.now + delay, self.turn_count, turn)));
+        self.turns
+            .push(std::cmp::Reverse((self.now + delay, self.turn_count, turn)));
     }
 }
 

@@ -27,7 +27,9 @@ fn leave_shows_as_left_everywhere_within_a_second_and_alarms_nobody() {
 
         let has_left = |world: &World| {
             (0..machines).filter(|index| *index != leaver).all(|index| {
-                world.node_view(index, leaver).is_some_and(|view| view.state == NodeState::Left)
+                world
+                    .node_view(index, leaver)
+                    .is_some_and(|view| view.state == NodeState::Left)
             })
         };
         let is_known_everywhere =
@@ -122,5 +124,11 @@ fn connections(world: &World) -> Vec<usize> {
 }
 
 fn events(world: &World) -> Vec<EventKind> {
-    world.machine(0).disk.events.iter().map(|event| event.payload.clone()).collect()
+    world
+        .machine(0)
+        .disk
+        .events
+        .iter()
+        .map(|event| event.payload.clone())
+        .collect()
 }

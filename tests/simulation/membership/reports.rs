@@ -74,7 +74,10 @@ fn differing_views_are_shown_with_their_reporters() {
         );
         let reported_state = |index: usize, other: usize| {
             let views = world.node_view(index, other).unwrap().seen_by;
-            views.into_iter().map(|view| (view.node, view.state)).collect::<Vec<_>>()
+            views
+                .into_iter()
+                .map(|view| (view.node, view.state))
+                .collect::<Vec<_>>()
         };
         assert_eq!(reported_state(0, 2), [(world.id(1), NodeState::Alive)], "seed {seed}");
         assert_eq!(reported_state(1, 2), [(world.id(0), NodeState::Down)], "seed {seed}");

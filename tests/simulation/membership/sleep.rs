@@ -69,7 +69,9 @@ fn node_returns_after_a_cancelled_sleep() {
 
         let is_reported_sleeping = |world: &World| {
             [0, 2].iter().all(|index| {
-                world.node_view(*index, 1).is_some_and(|view| view.state == NodeState::Sleeping)
+                world
+                    .node_view(*index, 1)
+                    .is_some_and(|view| view.state == NodeState::Sleeping)
             })
         };
         expect(&sees(&world, 1), world.run_until(Duration::from_secs(1), is_reported_sleeping))?;
@@ -104,7 +106,10 @@ fn sleep_and_wake(seed: u64, span: Duration) -> Result<(), Violation> {
                 state == Some(NodeState::Alive) || is_sleeping_or_resuming(state),
             )?;
         }
-        let early_start = world.starts.iter().find(|s| s.machine == sleeper && s.at >= resumed_at);
+        let early_start = world
+            .starts
+            .iter()
+            .find(|s| s.machine == sleeper && s.at >= resumed_at);
         expect(&early_start, early_start.is_none())?;
         expect(&"a claim", world.reply(ticket).is_none())?;
     }

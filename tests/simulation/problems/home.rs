@@ -132,11 +132,15 @@ impl Home {
         let subject = Subject::Node(self.world.id(index));
         let breach = Breach { rule: AlertRule::Cpu, subject, since: Wall(1_000), value: 97 };
         let is_busy = self.busy_machine == Some(index) && *uptime > 40;
-        self.world.send_input(index, Input::Measured(Vec::from_iter(is_busy.then_some(breach))));
+        self.world
+            .send_input(index, Input::Measured(Vec::from_iter(is_busy.then_some(breach))));
     }
 
     fn deliver(&mut self, index: usize) {
-        let questions = self.questions.iter().map(|id| QuestionReceipt { id: *id, asked: Wall(1) });
+        let questions = self
+            .questions
+            .iter()
+            .map(|id| QuestionReceipt { id: *id, asked: Wall(1) });
         let questions: Vec<_> = questions.collect();
 
         for notification in self.world.node(index).unwrap().due_notifications(&questions) {

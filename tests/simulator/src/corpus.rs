@@ -45,8 +45,9 @@ pub fn check<T: Debug>(
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     let lines = values.into_iter();
     let lines = lines.map(|(kind, value)| format!("{name} {kind} {}", hex(&write(&value))));
-    let missing_lines: Vec<_> =
-        lines.filter(|line| corpus.lines().all(|stored_line| stored_line != line)).collect();
+    let missing_lines: Vec<_> = lines
+        .filter(|line| corpus.lines().all(|stored_line| stored_line != line))
+        .collect();
     assert!(
         missing_lines.is_empty(),
         "corpus.txt lacks these lines:\n{}\n",
@@ -57,7 +58,10 @@ pub fn check<T: Debug>(
 /// Returns the bytes of all lines of the corpus `name`.
 pub(crate) fn encodings(name: &str) -> Vec<Vec<u8>> {
     let corpus = fs::read_to_string(CORPUS_PATH).unwrap_or_default();
-    stored_lines(&corpus, name).into_iter().map(|(_, bytes)| bytes).collect()
+    stored_lines(&corpus, name)
+        .into_iter()
+        .map(|(_, bytes)| bytes)
+        .collect()
 }
 
 /// Returns one value for each variant of each enum that is nested in `T`, as far as the generator
@@ -73,7 +77,9 @@ fn stored_lines<'c>(corpus: &'c str, name: &str) -> Vec<(&'c str, Vec<u8>)> {
     let parse_byte = |pair: &[u8; 2]| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok();
     let mut lines = Vec::new();
     for line in corpus.lines().filter(|line| line.split(' ').next() == Some(name)) {
-        let [_, kind, digits] = *line.split(' ').collect::<Vec<_>>() else { continue };
+        let [_, kind, digits] = *line.split(' ').collect::<Vec<_>>() else {
+            continue;
+        };
         let digits = digits.as_bytes().as_chunks::<2>().0.iter();
         lines.push((kind, digits.filter_map(parse_byte).collect()));
     }
@@ -101,7 +107,9 @@ fn generate_every_kind<T>(
                 continue;
             }
         };
-        let first = visited_enums.first().and_then(|(_, variants)| variants.first().copied());
+        let first = visited_enums
+            .first()
+            .and_then(|(_, variants)| variants.first().copied());
         let kind = kind.or(first).unwrap_or_default();
         for (position, (name, variants)) in visited_enums.into_iter().enumerate().skip(script.len())
         {
@@ -199,8 +207,10 @@ impl Maker<'_> {
         if self.next == self.choices.len() {
             self.choices.push((0, alternatives.len()));
         }
-        let alternative =
-            self.choices.get(self.next).and_then(|(choice, _)| alternatives.get(*choice));
+        let alternative = self
+            .choices
+            .get(self.next)
+            .and_then(|(choice, _)| alternatives.get(*choice));
         self.next += 1;
         alternative.copied().unwrap_or_default()
     }
@@ -322,7 +332,11 @@ impl Deserializer<'static> for &mut Maker<'_> {
     }
 
     fn deserialize_seq<V: Visitor<'static>>(self, visitor: V) -> Result<V::Value, GenerateError> {
-        let remaining = if self.is_at_max_depth() { 0 } else { self.choose(&LENGTHS) };
+        let remaining = if self.is_at_max_depth() {
+            0
+        } else {
+            self.choose(&LENGTHS)
+        };
         self.nested(|maker| visitor.visit_seq(Parts { maker, remaining }))
     }
 
@@ -385,7 +399,9 @@ impl SeqAccess<'static> for Parts<'_, '_> {
         &mut self,
         seed: S,
     ) -> Result<Option<S::Value>, GenerateError> {
-        let Some(remaining) = self.remaining.checked_sub(1) else { return Ok(None) };
+        let Some(remaining) = self.remaining.checked_sub(1) else {
+            return Ok(None);
+        };
         self.remaining = remaining;
         seed.deserialize(&mut *self.maker).map(Some)
     }

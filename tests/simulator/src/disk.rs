@@ -126,7 +126,10 @@ impl Disk {
     /// `from` has been deleted.
     pub(crate) fn load(&self, origin: NodeId, from: u64, limit: u32) -> Vec<Arc<EventRecord>> {
         let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-        let is_stored = self.event_extents.get(&origin).is_some_and(|range| range.first <= from);
+        let is_stored = self
+            .event_extents
+            .get(&origin)
+            .is_some_and(|range| range.first <= from);
         let is_requested =
             |event: &&Arc<EventRecord>| is_stored && event.origin == origin && event.seq >= from;
         self.events.iter().filter(is_requested).take(limit).cloned().collect()
@@ -225,7 +228,8 @@ impl Disk {
             }
             StoreRecord::EventsFrom { origin, first } => {
                 self.event_extents.insert(origin, SeqRange { first, last: first - 1 });
-                self.events.retain(|event| event.origin != origin || event.seq >= first);
+                self.events
+                    .retain(|event| event.origin != origin || event.seq >= first);
                 self.event_bytes = self.events.iter().map(size).sum();
             }
         }

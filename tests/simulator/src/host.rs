@@ -92,8 +92,9 @@ impl Host {
 
     /// Completes the start of an instance.
     pub(crate) fn complete_start(&mut self, name: &Name, epoch: Epoch) -> StartOutcome {
-        let Some(agent) =
-            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Starting)
+        let Some(agent) = self
+            .agent(name, epoch)
+            .filter(|agent| agent.state == InstanceState::Starting)
         else {
             return StartOutcome::Cancelled;
         };
@@ -102,7 +103,11 @@ impl Host {
             return StartOutcome::Warm;
         }
         agent.state = InstanceState::Running;
-        let count = agent.pending_state.take().flatten().map_or(0, |state| count_of(&state));
+        let count = agent
+            .pending_state
+            .take()
+            .flatten()
+            .map_or(0, |state| count_of(&state));
         (agent.count, agent.snapshot_count) = (count, count);
         StartOutcome::Running
     }
@@ -115,7 +120,9 @@ impl Host {
         epoch: Epoch,
         state: Option<AgentState>,
     ) -> bool {
-        let Some(agent) = self.agent(name, epoch) else { return false };
+        let Some(agent) = self.agent(name, epoch) else {
+            return false;
+        };
         agent.pending_state = Some(state);
         let was_waiting = agent.state == InstanceState::Warm;
         if was_waiting {
@@ -126,8 +133,9 @@ impl Host {
 
     /// Suspends an instance and returns the number of the suspension.
     pub(crate) fn suspend(&mut self, name: &Name, epoch: Epoch) -> Option<u64> {
-        let agent =
-            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Running)?;
+        let agent = self
+            .agent(name, epoch)
+            .filter(|agent| agent.state == InstanceState::Running)?;
         agent.state = InstanceState::Suspended;
         agent.suspensions += 1;
         Some(agent.suspensions)
@@ -148,8 +156,9 @@ impl Host {
 
     /// Resumes a suspended instance.
     pub(crate) fn resume(&mut self, name: &Name, epoch: Epoch) {
-        if let Some(agent) =
-            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Suspended)
+        if let Some(agent) = self
+            .agent(name, epoch)
+            .filter(|agent| agent.state == InstanceState::Suspended)
         {
             agent.state = InstanceState::Running;
         }
@@ -166,8 +175,9 @@ impl Host {
     /// Delivers a message to an instance and returns its count; `None` if the instance handles no
     /// messages.
     pub(crate) fn call(&mut self, name: &Name, epoch: Epoch) -> Option<u64> {
-        let agent =
-            self.agent(name, epoch).filter(|agent| agent.state == InstanceState::Running)?;
+        let agent = self
+            .agent(name, epoch)
+            .filter(|agent| agent.state == InstanceState::Running)?;
         agent.count += 1;
         Some(agent.count)
     }
@@ -177,8 +187,10 @@ impl Host {
     pub(crate) fn stop(&mut self, name: &Name, epoch: Epoch) -> (bool, Option<AgentState>) {
         let has_live_state =
             |agent: &&mut Agent| agent.needs_state && agent.state == InstanceState::Running;
-        let final_state =
-            self.agent(name, epoch).filter(has_live_state).map(|agent| state_of(agent.count));
+        let final_state = self
+            .agent(name, epoch)
+            .filter(has_live_state)
+            .map(|agent| state_of(agent.count));
         match self.agent(name, epoch) {
             Some(agent) if agent.state != InstanceState::Stopping => {
                 agent.state = InstanceState::Stopping;
@@ -195,13 +207,17 @@ impl Host {
 
     /// Instances that have not ended.
     pub fn instances(&self) -> impl Iterator<Item = (&Name, Epoch, InstanceState)> {
-        self.instances.iter().map(|((name, epoch), agent)| (name, *epoch, agent.state))
+        self.instances
+            .iter()
+            .map(|((name, epoch), agent)| (name, *epoch, agent.state))
     }
 
     /// Returns the specifications and epochs of the instances that handle messages.
     pub fn running(&self) -> impl Iterator<Item = (&AgentSpec, Epoch)> {
-        let running =
-            self.instances.iter().filter(|(_, agent)| agent.state == InstanceState::Running);
+        let running = self
+            .instances
+            .iter()
+            .filter(|(_, agent)| agent.state == InstanceState::Running);
         running.map(|((_, epoch), agent)| (&agent.spec, *epoch))
     }
 
@@ -211,9 +227,13 @@ impl Host {
         let is_active = |agent: &Agent| {
             matches!(agent.state, InstanceState::Running | InstanceState::Suspended)
         };
-        let mut instances =
-            self.instances.iter().filter(|((instance_name, _), _)| instance_name == name);
-        instances.find(|(_, agent)| is_active(agent)).map(|(_, agent)| agent.count)
+        let mut instances = self
+            .instances
+            .iter()
+            .filter(|((instance_name, _), _)| instance_name == name);
+        instances
+            .find(|(_, agent)| is_active(agent))
+            .map(|(_, agent)| agent.count)
     }
 
     fn agent(&mut self, name: &Name, epoch: Epoch) -> Option<&mut Agent> {

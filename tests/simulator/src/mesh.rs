@@ -42,10 +42,15 @@ impl Meshes {
 
     /// Returns the mesh of a machine: the peers that it selected, and those that selected it.
     pub(crate) fn members_of(&self, machine: usize) -> Vec<usize> {
-        let Some(mesh) = self.0.get(machine) else { return Vec::new() };
+        let Some(mesh) = self.0.get(machine) else {
+            return Vec::new();
+        };
         let selected_peers: Vec<usize> = mesh.chosen().collect();
-        let selecting_peers =
-            mesh.chosen_by.iter().copied().filter(|peer| !selected_peers.contains(peer));
+        let selecting_peers = mesh
+            .chosen_by
+            .iter()
+            .copied()
+            .filter(|peer| !selected_peers.contains(peer));
         selecting_peers.chain(selected_peers.iter().copied()).collect()
     }
 
@@ -79,7 +84,10 @@ impl Meshes {
 
 impl Mesh {
     fn chosen(&self) -> impl Iterator<Item = usize> + '_ {
-        self.connected.iter().take(Meshes::SELECTED_PEERS).map(|(_, peer)| *peer)
+        self.connected
+            .iter()
+            .take(Meshes::SELECTED_PEERS)
+            .map(|(_, peer)| *peer)
     }
 }
 

@@ -214,7 +214,11 @@ impl Network {
     /// Latency of the next transmission.
     pub(crate) fn latency(&mut self, from: usize, to: usize) -> u64 {
         let base = self.link(from, to).map_or(1_000, |link| link.latency);
-        let spike = if self.rng.chance(self.link_quality.spikes) { Self::DELAY_MICROS } else { 0 };
+        let spike = if self.rng.chance(self.link_quality.spikes) {
+            Self::DELAY_MICROS
+        } else {
+            0
+        };
         let jitter = match self.link_quality.jitter_ms {
             0 => 0,
             max_ms => self.rng.below(u64::from(max_ms) * 1_000),
@@ -241,15 +245,20 @@ impl Network {
     /// Creates a connection with both ends closed.
     pub(crate) fn connect(&mut self, dialer: usize, listener: usize) -> ConnectionId {
         self.last_connection_id += 1;
-        self.connections.insert(self.last_connection_id, Connection::new(dialer, listener));
+        self.connections
+            .insert(self.last_connection_id, Connection::new(dialer, listener));
         self.last_connection_id
     }
 
     /// Opens one end of a connection.
     pub(crate) fn open_end(&mut self, connection: ConnectionId, machine: usize) {
-        let Some(entry) = self.connections.get_mut(&connection) else { return };
+        let Some(entry) = self.connections.get_mut(&connection) else {
+            return;
+        };
         let peer = entry.peer_of(machine);
-        let Some(end) = entry.end_mut(machine).filter(|end| !end.open) else { return };
+        let Some(end) = entry.end_mut(machine).filter(|end| !end.open) else {
+            return;
+        };
         end.open = true;
         if let Some(by_peer) = self.open.get_mut(machine) {
             by_peer.entry(peer).or_default().push(connection);
@@ -300,6 +309,8 @@ impl Network {
     /// Returns `true` if gossip passes directly between two machines.
     pub(crate) fn is_adjacent(&self, from: usize, to: usize) -> bool {
         let open_at_receiver = self.open(to, from);
-        self.open(from, to).iter().any(|connection| open_at_receiver.contains(connection))
+        self.open(from, to)
+            .iter()
+            .any(|connection| open_at_receiver.contains(connection))
     }
 }

@@ -56,7 +56,10 @@ impl Oracle {
     pub fn undisputed(&self) -> impl Iterator<Item = (&Name, (usize, u64))> {
         self.claims.iter().filter_map(|(name, claims)| {
             let is_undisputed = claims.claimants.len() == 1 && !claims.is_release_requested;
-            claims.grantee.filter(|_| is_undisputed).map(|process| (name, process))
+            claims
+                .grantee
+                .filter(|_| is_undisputed)
+                .map(|process| (name, process))
         })
     }
 
@@ -81,8 +84,10 @@ impl Oracle {
                 self.claims.entry(name.clone()).or_default().is_release_requested = true;
             }
         } else if let Command::Name(NameCommand::CleanUp { namespace }) = &command {
-            for (_, claims) in
-                self.claims.iter_mut().filter(|(name, _)| name.namespace() == namespace)
+            for (_, claims) in self
+                .claims
+                .iter_mut()
+                .filter(|(name, _)| name.namespace() == namespace)
             {
                 claims.is_release_requested = true;
             }
@@ -97,7 +102,9 @@ impl Oracle {
         machines: &[Machine],
         wall: Wall,
     ) {
-        let Some((process, command)) = self.pending_commands.remove(&ticket) else { return };
+        let Some((process, command)) = self.pending_commands.remove(&ticket) else {
+            return;
+        };
         let Ok(outcome) = result else {
             self.rejected_count += 1;
             return;
@@ -127,7 +134,9 @@ impl Oracle {
         machines: &[Machine],
         wall: Wall,
     ) {
-        let CommandOutcome::Reported(receipt) = outcome else { return };
+        let CommandOutcome::Reported(receipt) = outcome else {
+            return;
+        };
         let last = receipt.first + u64::from(receipt.count) - 1;
         let has_batch = |machine: &Machine| {
             let range = machine.disk.event_extents.get(&receipt.origin);
@@ -153,7 +162,9 @@ impl Oracle {
         command: &Command,
         outcome: &CommandOutcome,
     ) {
-        let CommandOutcome::Names(results) = outcome else { return };
+        let CommandOutcome::Names(results) = outcome else {
+            return;
+        };
         if let Command::Register { names } = command {
             for ((name, _), result) in names.iter().zip(results) {
                 if result.is_ok() {
@@ -202,9 +213,10 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::BeginGeneration { .. } => vec![SharedKey::Generation],
         // The key of the readers names the owner, which the command does not state.
         Command::ShareSecret { .. } => Vec::new(),
-        Command::UpdateAgentWithSecrets { secrets, .. } => {
-            secrets.iter().map(|(name, _)| SharedKey::Secret(name.clone())).collect()
-        }
+        Command::UpdateAgentWithSecrets { secrets, .. } => secrets
+            .iter()
+            .map(|(name, _)| SharedKey::Secret(name.clone()))
+            .collect(),
         Command::SetSecret { name, .. } | Command::RemoveSecret { name } => {
             vec![SharedKey::Secret(name.clone())]
         }

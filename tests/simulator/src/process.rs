@@ -59,6 +59,8 @@ impl Process {
 
 impl std::fmt::Debug for Process {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Process").field("started", &self.started).finish_non_exhaustive()
+        f.debug_struct("Process")
+            .field("started", &self.started)
+            .finish_non_exhaustive()
     }
 }

@@ -190,12 +190,17 @@ impl World {
     #[must_use]
     pub fn new(setup: Setup) -> Self {
         let mut rng = SimRng::new(setup.seed, 0);
-        let machines: Vec<_> =
-            (0..setup.machines).map(|index| Machine::new(index, &mut rng)).collect();
+        let machines: Vec<_> = (0..setup.machines)
+            .map(|index| Machine::new(index, &mut rng))
+            .collect();
         let ids = machines.iter().map(|machine| (machine.id, machine.index)).collect();
         let network = Network::new(setup.machines, SimRng::new(setup.seed, 1), setup.link_quality);
         let mut world = Self {
-            trace: if setup.measured { Trace::none() } else { Trace::new(setup.verbose) },
+            trace: if setup.measured {
+                Trace::none()
+            } else {
+                Trace::new(setup.verbose)
+            },
             meters: vec![meter::Meter::default(); if setup.measured { setup.machines } else { 0 }],
             network,
             starts: Vec::new(),
@@ -329,11 +334,15 @@ impl World {
     #[must_use]
     pub fn instances(&self, name: &Name) -> Vec<(usize, Epoch)> {
         let instances_on = |index: usize, process: &Process| {
-            let instances =
-                process.host.instances().filter(|(instance_name, _, _)| *instance_name == name);
+            let instances = process
+                .host
+                .instances()
+                .filter(|(instance_name, _, _)| *instance_name == name);
             instances.map(|(_, epoch, _)| (index, epoch)).collect::<Vec<_>>()
         };
-        self.live().flat_map(|(index, process)| instances_on(index, process)).collect()
+        self.live()
+            .flat_map(|(index, process)| instances_on(index, process))
+            .collect()
     }
 
     /// Names of all agents with an instance.
@@ -377,7 +386,8 @@ impl World {
         let ticket = Ticket(self.last_ticket);
         let boot_count = self.machine(index).boot_count;
         let actor = self.id(index);
-        self.oracle.record_command(ticket, (index, boot_count), command.clone());
+        self.oracle
+            .record_command(ticket, (index, boot_count), command.clone());
         let input = covey_node_logic::Input::Command { ticket, actor, command };
         self.after(0, SimEvent::Deliver { machine: index, boot_count, input });
         ticket
@@ -418,7 +428,9 @@ impl World {
 
     /// Executes the next scheduled step.
     pub fn step(&mut self) {
-        let Some(((at, _), event)) = self.queue.pop_first() else { return };
+        let Some(((at, _), event)) = self.queue.pop_first() else {
+            return;
+        };
         self.now = at;
         self.handle_event(event);
     }

@@ -93,8 +93,10 @@ pub(crate) fn pack(packing: &Packing<'_>, architecture: Architecture) -> Result<
 
     // Without entries for folders, unpacking leaves the modes and links of `/usr/local` unchanged.
     let paths = files::below(&prefix, "")?;
-    let relative_paths: Vec<&Path> =
-        paths.iter().filter_map(|path| path.strip_prefix(&prefix).ok()).collect();
+    let relative_paths: Vec<&Path> = paths
+        .iter()
+        .filter_map(|path| path.strip_prefix(&prefix).ok())
+        .collect();
     let archive = output.join(format!("covey-{version}-linux-{machine}.tar.gz"));
     let gzip = if packing.is_for_check { "gzip -1" } else { "gzip -9" };
     cmd("tar")
@@ -141,7 +143,11 @@ fn stage_prefix(
 
     let share = prefix.join("share");
     let pages = files::below(&staging.join("man1"), ".1")?;
-    install("644").arg("-t").arg(share.join("man/man1")).args(&pages).read()?;
+    install("644")
+        .arg("-t")
+        .arg(share.join("man/man1"))
+        .args(&pages)
+        .read()?;
     for (name, place) in HELP_PLACES {
         install("644").arg(staging.join(name)).arg(share.join(place)).read()?;
     }
@@ -161,10 +167,18 @@ fn stage_prefix(
 fn stage_debian(root: &Path, version: &str, architecture: &str) -> Result<(), Failure> {
     let sources = places::root().join("packaging/debian");
     let units = root.join("lib/systemd/system");
-    install("644").arg("-t").arg(units).arg(sources.join("covey.service")).read()?;
+    install("644")
+        .arg("-t")
+        .arg(units)
+        .arg(sources.join("covey.service"))
+        .read()?;
 
     let scripts = ["postinst", "prerm", "postrm"].map(|name| sources.join(name));
-    install("755").arg("-t").arg(root.join("DEBIAN")).args(&scripts).read()?;
+    install("755")
+        .arg("-t")
+        .arg(root.join("DEBIAN"))
+        .args(&scripts)
+        .read()?;
 
     let usage = cmd("du").arg("-sk").arg(root).read()?;
     let size_kib = usage.split_whitespace().next().unwrap_or_default();

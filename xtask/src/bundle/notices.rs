@@ -73,8 +73,10 @@ fn crates(packages: &str, triple: &str) -> Result<Sources, Failure> {
         .words("metadata --locked --format-version 1 --filter-platform")
         .arg(triple)
         .read()?;
-    let folders: Vec<&str> =
-        metadata.split('"').filter_map(|text| text.strip_suffix("/Cargo.toml")).collect();
+    let folders: Vec<&str> = metadata
+        .split('"')
+        .filter_map(|text| text.strip_suffix("/Cargo.toml"))
+        .collect();
     let tree = cargo()
         .words("tree --locked --edges normal,no-proc-macro --prefix none")
         .words("--format {p}|{l}| --target")
@@ -85,7 +87,9 @@ fn crates(packages: &str, triple: &str) -> Result<Sources, Failure> {
     let mut sources = Sources::new();
     for line in tree.lines() {
         let fields: Vec<&str> = line.split('|').collect();
-        let [package, licence, _] = fields.as_slice() else { continue };
+        let [package, licence, _] = fields.as_slice() else {
+            continue;
+        };
         // A member of the workspace ends with its path in parentheses.
         if package.ends_with(')') {
             continue;
@@ -106,12 +110,19 @@ fn crates(packages: &str, triple: &str) -> Result<Sources, Failure> {
 fn npm_packages(lock: &str) -> Sources {
     let mut sources = Sources::new();
     for entry in lock.split("\"node_modules/").skip(1) {
-        if ["dev", "devOptional", "optional"].iter().any(|flag| has_flag(entry, flag)) {
+        if ["dev", "devOptional", "optional"]
+            .iter()
+            .any(|flag| has_flag(entry, flag))
+        {
             continue;
         }
 
-        let Some((name, fields)) = entry.split_once('"') else { continue };
-        let Some(version) = string_field(fields, "version") else { continue };
+        let Some((name, fields)) = entry.split_once('"') else {
+            continue;
+        };
+        let Some(version) = string_field(fields, "version") else {
+            continue;
+        };
         let licence = string_field(fields, "license").unwrap_or("see the text");
 
         let folder = places::root().join("ui/node_modules").join(name);
@@ -142,7 +153,11 @@ fn notices(source: &Path) -> Result<Vec<String>, Failure> {
         }
 
         // A hidden folder, such as `.licenses`, is listed in place of its files.
-        let paths = if path.is_dir() { files::below(&path, "")? } else { vec![path] };
+        let paths = if path.is_dir() {
+            files::below(&path, "")?
+        } else {
+            vec![path]
+        };
         for path in paths {
             let bytes = fs::read(&path).map_err(|source| io_failure(&path, source))?;
             texts.push(String::from_utf8_lossy(&bytes).trim().replace('\r', ""));
@@ -161,7 +176,9 @@ fn notices(source: &Path) -> Result<Vec<String>, Failure> {
 
 fn is_notice(path: &Path) -> bool {
     let name = path.to_string_lossy().to_lowercase();
-    let is_code = [".rs", ".js", ".ts", ".svelte"].iter().any(|ending| name.ends_with(ending));
+    let is_code = [".rs", ".js", ".ts", ".svelte"]
+        .iter()
+        .any(|ending| name.ends_with(ending));
     !is_code && NOTICE_NAMES.iter().any(|part| name.contains(part))
 }
 
@@ -173,7 +190,11 @@ mod tests {
     fn panel_lists_its_runtime_and_fonts_but_no_tools() {
         let packages = npm_packages(&read(&places::root().join("ui/package-lock.json")).unwrap());
 
-        let has = |name| packages.keys().any(|title| title.starts_with(&format!("npm {name} v")));
+        let has = |name| {
+            packages
+                .keys()
+                .any(|title| title.starts_with(&format!("npm {name} v")))
+        };
         assert!(["svelte", "clsx", "@fontsource-variable/inter"].into_iter().all(has));
         assert!(!has("eslint"));
     }

@@ -29,7 +29,11 @@ pub(crate) fn pack(packing: &Packing<'_>) -> Result<(), Failure> {
 
     cmd("makensis")
         .words("-V2 -WX")
-        .arg(if *is_for_check { "-XSetCompress off" } else { "-XSetCompressor /SOLID lzma" })
+        .arg(if *is_for_check {
+            "-XSetCompress off"
+        } else {
+            "-XSetCompressor /SOLID lzma"
+        })
         .arg(format!("-DVERSION={version}"))
         .arg(format!("-DPROGRAMS={}", programs.display()))
         .arg(format!("-DINSTALLER={}", installer.display()))

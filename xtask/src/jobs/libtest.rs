@@ -91,7 +91,9 @@ impl Binary {
 
         let mut jobs = Vec::new();
         for line in String::from_utf8_lossy(&output.stdout).lines() {
-            let Some(test) = line.strip_suffix(": test") else { continue };
+            let Some(test) = line.strip_suffix(": test") else {
+                continue;
+            };
 
             let mut command = self.command();
             command.args(["--exact", test, "--nocapture"]);

@@ -259,7 +259,10 @@ mod tests {
     }
 
     fn apply(names: &[&str], depth: Depth) -> Result<Vec<String>, Failure> {
-        let jobs = names.iter().map(|name| Job::new(name, cmd("true"), CLUSTER_LOAD)).collect();
+        let jobs = names
+            .iter()
+            .map(|name| Job::new(name, cmd("true"), CLUSTER_LOAD))
+            .collect();
         Ok(PLAN.apply(jobs, depth)?.into_iter().map(|job| job.name).collect())
     }
 }

@@ -15,8 +15,12 @@ const RULES: &[(&str, &[&str])] = &[
 
 /// Returns the banned dependencies in a manifest; nothing for other files.
 pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
-    let rule = RULES.iter().find(|(folder, _)| path == format!("node-core/{folder}/Cargo.toml"));
-    let Some((folder, banned)) = rule else { return Vec::new() };
+    let rule = RULES
+        .iter()
+        .find(|(folder, _)| path == format!("node-core/{folder}/Cargo.toml"));
+    let Some((folder, banned)) = rule else {
+        return Vec::new();
+    };
 
     let mut findings = Vec::new();
     for (number, line) in (1..).zip(content.lines()) {

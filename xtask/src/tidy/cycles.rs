@@ -71,7 +71,9 @@ pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
             findings.push(describe_cycle(folder, &cycle));
         }
 
-        let Some((_, groups)) = GROUPS.iter().find(|(owner, _)| owner == folder) else { continue };
+        let Some((_, groups)) = GROUPS.iter().find(|(owner, _)| owner == folder) else {
+            continue;
+        };
         for group in *groups {
             if let Some(cycle) = find_cycle(&graph_below(&[group], &imports)) {
                 findings.push(describe_cycle(&format!("{folder}{group}/"), &cycle));
@@ -88,7 +90,10 @@ fn describe_cycle(folder: &str, cycle: &[String]) -> String {
 
 /// Returns the folder of the root file of a crate; `None` for other files.
 fn crate_folder(path: &str) -> Option<&str> {
-    ROOTS.iter().find_map(|root| path.strip_suffix(root)).filter(|folder| folder.ends_with('/'))
+    ROOTS
+        .iter()
+        .find_map(|root| path.strip_suffix(root))
+        .filter(|folder| folder.ends_with('/'))
 }
 
 /// Returns the finding for an import of the node that runs against the order of its layers.
@@ -176,12 +181,16 @@ fn exports_of(folder: &str, contents: &BTreeMap<String, String>) -> BTreeMap<Str
 
     let mut exports = BTreeMap::new();
     for root in ROOTS {
-        let Some(text) = contents.get(&format!("{folder}{root}")) else { continue };
+        let Some(text) = contents.get(&format!("{folder}{root}")) else {
+            continue;
+        };
 
         for (_, path) in imports(text) {
             let path = path.trim_start_matches("crate::").trim_start_matches("self::");
             let parts: Vec<String> = path.split_terminator("::").map(str::to_owned).collect();
-            let (Some(first), Some(item)) = (parts.first(), parts.last()) else { continue };
+            let (Some(first), Some(item)) = (parts.first(), parts.last()) else {
+                continue;
+            };
 
             if is_module(first) && !is_module(item) {
                 exports.insert(item.clone(), parts);
@@ -214,7 +223,9 @@ fn resolve(from: &[&str], path: &str) -> Option<Vec<String>> {
 /// Returns the modules of a cycle in the order of their imports; the first is repeated at the end.
 fn find_cycle(graph: &Graph<'_>) -> Option<Vec<String>> {
     let mut finished = BTreeSet::new();
-    graph.keys().find_map(|module| visit(module, graph, &mut Vec::new(), &mut finished))
+    graph
+        .keys()
+        .find_map(|module| visit(module, graph, &mut Vec::new(), &mut finished))
 }
 
 /// Searches depth-first for a cycle from `module`. `path` holds the modules that lead to `module`,

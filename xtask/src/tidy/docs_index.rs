@@ -51,7 +51,9 @@ fn row_target(line: &str) -> Option<&str> {
 
 /// Returns `true` if the folder of `path` has an index that is a chapter, and links to `path`.
 fn is_in_folder_index(path: &str, contents: &BTreeMap<String, String>) -> bool {
-    let Some((folder, name)) = path.rsplit_once('/') else { return false };
+    let Some((folder, name)) = path.rsplit_once('/') else {
+        return false;
+    };
     let index = format!("{folder}/README.md");
     let Some(text) = contents.get(&index) else { return false };
 

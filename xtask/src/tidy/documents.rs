@@ -86,7 +86,9 @@ fn link_resolves(
     }
 
     let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
-    let Some(path) = resolve_path(page, path) else { return false };
+    let Some(path) = resolve_path(page, path) else {
+        return false;
+    };
 
     if anchor.is_empty() {
         let as_folder = format!("{path}/");
@@ -140,7 +142,11 @@ fn anchors(page: &str) -> BTreeSet<String> {
             .collect();
 
         let count = counts.entry(anchor.clone()).or_default();
-        anchors.insert(if *count == 0 { anchor } else { format!("{anchor}-{count}") });
+        anchors.insert(if *count == 0 {
+            anchor
+        } else {
+            format!("{anchor}-{count}")
+        });
         *count += 1;
     }
 
@@ -175,7 +181,8 @@ fn item_exists(file: &str, item: &str, contents: &BTreeMap<String, String>) -> b
 
 /// Returns `true` if the last whole components of `path` are `ending`.
 fn ends_with_path(path: &str, ending: &str) -> bool {
-    path.strip_suffix(ending).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
+    path.strip_suffix(ending)
+        .is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
 }
 
 /// Returns `true` if `word` is empty, or occurs in `text` outside a longer identifier.
@@ -206,10 +213,15 @@ mod tests {
             ("README.md", "# Covey\n\n## Two `commands`, one-way\n\n## Two commands one-way\n"),
             ("src/store/writer.rs", "//! Writer.\n\nconst ROOM: u64 = 8;\n"),
         ];
-        let contents: BTreeMap<String, String> =
-            contents.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned())).collect();
-        let files: Vec<String> =
-            contents.keys().cloned().chain(["docs/panel.png".to_owned()]).collect();
+        let contents: BTreeMap<String, String> = contents
+            .iter()
+            .map(|(path, text)| ((*path).to_owned(), (*text).to_owned()))
+            .collect();
+        let files: Vec<String> = contents
+            .keys()
+            .cloned()
+            .chain(["docs/panel.png".to_owned()])
+            .collect();
         findings(&files, &contents)
     }
 

@@ -199,7 +199,8 @@ fn expand_use_tree<'c>(
 
 /// Returns `true` for files in the folder and for the module file beside it.
 fn covers(folder: &str, path: &str) -> bool {
-    path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/') || rest == ".rs")
+    path.strip_prefix(folder)
+        .is_some_and(|rest| rest.starts_with('/') || rest == ".rs")
 }
 
 #[cfg(test)]

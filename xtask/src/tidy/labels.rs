@@ -38,7 +38,9 @@ fn labels_in_scope<'c>(path: &str, contents: &'c BTreeMap<String, String>) -> BT
             }
         }
 
-        let Some((parent, _)) = ancestor.rsplit_once('/') else { return labels };
+        let Some((parent, _)) = ancestor.rsplit_once('/') else {
+            return labels;
+        };
         ancestor = parent;
     }
 }
@@ -47,7 +49,10 @@ fn labels_in_scope<'c>(path: &str, contents: &'c BTreeMap<String, String>) -> BT
 fn opening_label(line: &str) -> Option<&str> {
     let line = line.trim_start();
     let comment = line.strip_prefix("/// ").or_else(|| line.strip_prefix("//! "))?;
-    comment.split([' ', ':', ',', '.']).next().filter(|word| is_label(word))
+    comment
+        .split([' ', ':', ',', '.'])
+        .next()
+        .filter(|word| is_label(word))
 }
 
 /// Path of a module: `a/b` for `a/b.rs` and for the root file `a/b/lib.rs`.
@@ -73,7 +78,9 @@ fn labels_of(text: &str) -> BTreeSet<&str> {
 
 /// Returns `true` for a capital letter with a number.
 fn is_label(word: &str) -> bool {
-    let Some(number) = word.strip_prefix(|c: char| c.is_ascii_uppercase()) else { return false };
+    let Some(number) = word.strip_prefix(|c: char| c.is_ascii_uppercase()) else {
+        return false;
+    };
     matches!(number.len(), 1..=3) && number.chars().all(|c| c.is_ascii_digit())
 }
 

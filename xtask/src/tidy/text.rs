@@ -68,7 +68,9 @@ fn has_head(path: &str, content: &str) -> bool {
 }
 
 fn is_product_code(path: &str) -> bool {
-    let is_test = path.split('/').any(|part| ["tests", "tests.rs", "examples"].contains(&part));
+    let is_test = path
+        .split('/')
+        .any(|part| ["tests", "tests.rs", "examples"].contains(&part));
     path.ends_with(".rs") && !is_test
 }
 

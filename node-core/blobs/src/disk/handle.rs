@@ -65,7 +65,9 @@ impl FolderHandle {
     /// if a link on the way leads out of this folder.
     pub(crate) fn place(&self, path: &TreePath) -> io::Result<Place> {
         let relative = path.to_path();
-        let Some(name) = relative.file_name() else { return Ok(self.root()) };
+        let Some(name) = relative.file_name() else {
+            return Ok(self.root());
+        };
 
         let parent = match relative.parent() {
             Some(parent) if !parent.as_os_str().is_empty() => {
@@ -117,12 +119,17 @@ impl Place {
 
     /// Opens an existing file for writing.
     pub(crate) fn open_for_writing(&self) -> io::Result<File> {
-        Ok(self.parent.open_with(&self.name, OpenOptions::new().write(true))?.into_std())
+        Ok(self
+            .parent
+            .open_with(&self.name, OpenOptions::new().write(true))?
+            .into_std())
     }
 
     /// Creates a folder; fails if the name exists.
     pub(crate) fn create_folder(&self) -> io::Result<()> {
-        self.parent.create_dir(&self.name).map_err(|error| self.detect_collision(error))
+        self.parent
+            .create_dir(&self.name)
+            .map_err(|error| self.detect_collision(error))
     }
 
     /// Creates a hard link to the file `source`.
@@ -142,9 +149,12 @@ impl Place {
             return error;
         }
 
-        let Ok(entries) = self.parent.entries() else { return error };
-        let has_exact_name =
-            entries.flatten().any(|entry| entry.file_name().as_os_str() == self.name.as_os_str());
+        let Ok(entries) = self.parent.entries() else {
+            return error;
+        };
+        let has_exact_name = entries
+            .flatten()
+            .any(|entry| entry.file_name().as_os_str() == self.name.as_os_str());
         if has_exact_name {
             return error;
         }

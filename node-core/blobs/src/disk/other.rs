@@ -24,7 +24,9 @@ pub(super) fn mode(_: &Metadata) -> u32 {
 /// Returns the time of the last modification in nanoseconds since 1970; 0 for an earlier time.
 pub(super) fn modified(metadata: &Metadata) -> i64 {
     let Ok(time) = metadata.modified() else { return 0 };
-    let Ok(since_epoch) = time.into_std().duration_since(UNIX_EPOCH) else { return 0 };
+    let Ok(since_epoch) = time.into_std().duration_since(UNIX_EPOCH) else {
+        return 0;
+    };
 
     i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX)
 }
@@ -52,7 +54,11 @@ pub(crate) fn open_file(place: &Place) -> io::Result<File> {
 /// Fills `bytes` from `offset` in a file.
 pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<()> {
     let is_filled = file.seek_read(bytes, offset)? == bytes.len();
-    if is_filled { Ok(()) } else { Err(ErrorKind::UnexpectedEof.into()) }
+    if is_filled {
+        Ok(())
+    } else {
+        Err(ErrorKind::UnexpectedEof.into())
+    }
 }
 
 /// Fails, because symbolic links need a special privilege on Windows.
@@ -82,7 +88,9 @@ pub(crate) fn set_mode_and_time(place: &Place, _: u32, modified: Option<i64>) ->
         && let Ok(nanos) = u64::try_from(modified)
         && place.parent.is_file(&place.name)
     {
-        place.open_for_writing()?.set_modified(UNIX_EPOCH + Duration::from_nanos(nanos))?;
+        place
+            .open_for_writing()?
+            .set_modified(UNIX_EPOCH + Duration::from_nanos(nanos))?;
     }
 
     Ok(())

@@ -37,7 +37,10 @@ pub(super) fn mode(metadata: &Metadata) -> u32 {
 
 /// Returns the time of the last modification in nanoseconds since 1970.
 pub(super) fn modified(metadata: &Metadata) -> i64 {
-    metadata.mtime().saturating_mul(NANOS_PER_SECOND).saturating_add(metadata.mtime_nsec())
+    metadata
+        .mtime()
+        .saturating_mul(NANOS_PER_SECOND)
+        .saturating_add(metadata.mtime_nsec())
 }
 
 /// Returns a file's id, change time (`ctime`), number of hard links and owner.
@@ -60,7 +63,10 @@ pub(crate) fn is_media_error(error: &io::Error) -> bool {
 
 /// Returns `true` if a socket is at this place.
 pub(crate) fn is_socket(place: &Place) -> bool {
-    place.parent.symlink_metadata(&place.name).is_ok_and(|file| file.file_type().is_socket())
+    place
+        .parent
+        .symlink_metadata(&place.name)
+        .is_ok_and(|file| file.file_type().is_socket())
 }
 
 /// Opens a regular file for reading. Fails with `NotFound` if it was replaced with a link, a pipe
@@ -73,7 +79,11 @@ pub(crate) fn open_file(place: &Place) -> io::Result<File> {
         result => File::from(result?),
     };
 
-    if file.metadata()?.is_file() { Ok(file) } else { Err(ErrorKind::NotFound.into()) }
+    if file.metadata()?.is_file() {
+        Ok(file)
+    } else {
+        Err(ErrorKind::NotFound.into())
+    }
 }
 
 /// Fills `bytes` from `offset` in a file.
@@ -141,7 +151,11 @@ pub(crate) fn set_owner_and_extended(place: &Place, attributes: &Attributes) -> 
         }
     }
 
-    if stat.kind == StatKind::Link { Ok(()) } else { set_extended(place, &attributes.extended) }
+    if stat.kind == StatKind::Link {
+        Ok(())
+    } else {
+        set_extended(place, &attributes.extended)
+    }
 }
 
 /// Gives a file, folder or link to `owner`.
@@ -159,7 +173,9 @@ fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
     }
 
     // Setting user attributes needs write access.
-    place.parent.set_permissions(&place.name, Permissions::from_mode(0o700))?;
+    place
+        .parent
+        .set_permissions(&place.name, Permissions::from_mode(0o700))?;
 
     for (name, _) in &current {
         let is_desired = desired.iter().any(|(desired_name, _)| desired_name == name);
@@ -195,7 +211,9 @@ fn tolerate_refusal(name: &Bytes, result: Result<(), Errno>) -> Result<(), Errno
 pub(crate) fn set_mode_and_time(place: &Place, mode: u32, modified: Option<i64>) -> io::Result<()> {
     let stat = place.stat()?;
     if stat.mode != mode {
-        place.parent.set_permissions(&place.name, Permissions::from_mode(mode & 0o7777))?;
+        place
+            .parent
+            .set_permissions(&place.name, Permissions::from_mode(mode & 0o7777))?;
     }
 
     if let Some(time) = modified

@@ -112,7 +112,9 @@ impl OutsideFiles {
     /// I/O errors. A missing path is not an error.
     pub fn probe(&self, path: &Path, max_files: u64) -> io::Result<PathProbe> {
         let (response, _) = self.call(OutsideRequest::Probe { path: path.into(), max_files })?;
-        let Response::Probed(probe) = response else { return Err(ErrorKind::InvalidInput.into()) };
+        let Response::Probed(probe) = response else {
+            return Err(ErrorKind::InvalidInput.into());
+        };
         Ok(probe)
     }
 

@@ -56,8 +56,10 @@ impl PlaceUpdate<'_> {
         let Some(on_disk) = on_disk else { return is_written };
 
         // Comparing `kind` also compares a file's bytes and a link's target.
-        let equals_a_version =
-            [first, second].iter().flatten().any(|version| version.kind == on_disk.kind);
+        let equals_a_version = [first, second]
+            .iter()
+            .flatten()
+            .any(|version| version.kind == on_disk.kind);
         if on_disk.kind == EntryKind::Folder || equals_a_version {
             return true;
         }
@@ -74,7 +76,9 @@ impl PlaceUpdate<'_> {
         let has_source_file = first_content.is_some() || second_content.is_some();
         is_written
             && has_source_file
-            && self.is_mixture(content, first_content, second_content).unwrap_or(false)
+            && self
+                .is_mixture(content, first_content, second_content)
+                .unwrap_or(false)
     }
 
     /// Returns `true` if each byte of a file is zero, or equals the byte at the same offset in
@@ -116,6 +120,8 @@ impl PlaceUpdate<'_> {
 /// Reads the next block of a file; the block is empty at the end of the file.
 fn read_block(reader: impl Read) -> io::Result<Vec<u8>> {
     let mut block = Vec::new();
-    reader.take(ContentStore::MAX_OBJECT_LEN as u64).read_to_end(&mut block)?;
+    reader
+        .take(ContentStore::MAX_OBJECT_LEN as u64)
+        .read_to_end(&mut block)?;
     Ok(block)
 }

@@ -78,7 +78,10 @@ fn snapshot_confers_no_privileges_and_changes_no_other_hard_link() {
     fs::hard_link(computer.path("secret/key"), &program).unwrap();
     let capability = [0x0200_0001_u32, 1 << 7, 0, 0, 0].map(u32::to_le_bytes).concat();
     let mut entry = file("mounts/db/run", None);
-    entry.attributes.extended.push((Bytes(b"security.capability".into()), Bytes(capability)));
+    entry
+        .attributes
+        .extended
+        .push((Bytes(b"security.capability".into()), Bytes(capability)));
 
     computer.update(in_place(vec![entry]), &|| Ok(())).unwrap();
 
@@ -131,7 +134,13 @@ fn file_that_is_swapped_in_for_a_folder_gets_no_privileges() {
     let path = computer.path("home/db/new");
     let mut entry = folder("mounts/db/new");
     entry.attributes.mode = 0o6755;
-    let swap = || if fs::remove_dir(&path).is_ok() { fs::write(&path, "program") } else { Ok(()) };
+    let swap = || {
+        if fs::remove_dir(&path).is_ok() {
+            fs::write(&path, "program")
+        } else {
+            Ok(())
+        }
+    };
 
     assert!(computer.update(in_place(vec![entry]), &swap).is_err());
     assert_eq!(fs::metadata(&path).unwrap().mode() & Attributes::SET_ID_BITS, 0);
@@ -154,7 +163,9 @@ fn files_that_no_snapshot_has_are_kept() {
         fs::write(computer.path("home/db").join(name), "unsaved").unwrap();
     }
 
-    computer.update(in_place(vec![file("mounts/db/b.tmp", None)]), &|| Ok(())).unwrap();
+    computer
+        .update(in_place(vec![file("mounts/db/b.tmp", None)]), &|| Ok(()))
+        .unwrap();
 
     assert!(!computer.path("home/db/sub/key").exists());
     assert_eq!(computer.read("home/db/sub/a.tmp"), "unsaved");
@@ -194,7 +205,12 @@ fn probe_resolves_links_also_to_missing_paths() {
     let computer = Computer::new();
     symlink(computer.path("home/db"), computer.path("absolute")).unwrap();
     symlink("absolute/../gone", computer.path("relative")).unwrap();
-    let probe = |path| OutsideFiles::new(None).unwrap().probe(&computer.path(path), 9).unwrap();
+    let probe = |path| {
+        OutsideFiles::new(None)
+            .unwrap()
+            .probe(&computer.path(path), 9)
+            .unwrap()
+    };
 
     let (found, missing) = (probe("absolute"), probe("relative/file"));
 
@@ -226,10 +242,16 @@ impl Computer {
         let (store, folder) = (&self.store, self.path("files"));
         let (places, exclude) = (std::slice::from_ref(&self.place), &["**/*.tmp".to_owned()]);
         let source = ScanSource { places, exclude, ..ScanSource::new(&folder) };
-        let present = store.scan_data(&Name::new("db").unwrap(), source, None).unwrap().content;
+        let present = store
+            .scan_data(&Name::new("db").unwrap(), source, None)
+            .unwrap()
+            .content;
 
         let mut tree = TreeBuilder::new(store, Class::Data);
-        entries.into_iter().try_for_each(|entry| tree.push(entry, None)).unwrap();
+        entries
+            .into_iter()
+            .try_for_each(|entry| tree.push(entry, None))
+            .unwrap();
         let target = tree.finish(None, None).unwrap().0.content;
 
         let (files, origin) = (&OutsideFiles::new(None).unwrap(), TreeOrigin::Snapshot);
@@ -239,7 +261,10 @@ impl Computer {
 
     fn assert_secret_is_intact(&self) {
         let key = fs::metadata(self.path("secret/key")).unwrap();
-        let secret = OutsideFiles::new(None).unwrap().probe(&self.path("secret"), 99).unwrap();
+        let secret = OutsideFiles::new(None)
+            .unwrap()
+            .probe(&self.path("secret"), 99)
+            .unwrap();
 
         assert_eq!(self.read("secret/key"), "key");
         assert_eq!((key.nlink(), key.mode() & 0o111, secret.files), (1, 0, 4));
@@ -255,7 +280,10 @@ impl Computer {
 }
 
 fn in_place(entries: Vec<Entry>) -> Vec<Entry> {
-    [folder("mounts"), folder("mounts/db")].into_iter().chain(entries).collect()
+    [folder("mounts"), folder("mounts/db")]
+        .into_iter()
+        .chain(entries)
+        .collect()
 }
 
 fn tree_path(path: &str) -> TreePath {

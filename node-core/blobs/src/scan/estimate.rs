@@ -37,7 +37,11 @@ impl ContentStore {
         let mut new_chunks = BTreeSet::new();
         let mut size = 0;
 
-        for file in scan.disk_entries.iter().filter(|file| file.stat.kind == StatKind::File) {
+        for file in scan
+            .disk_entries
+            .iter()
+            .filter(|file| file.stat.kind == StatKind::File)
+        {
             let previous = reader.entry(file)?;
 
             // A small file has no chunks to look up, so it counts in full if its time has changed.

@@ -146,7 +146,9 @@ impl ScannedPlaces {
         let place = self.places.iter().find(|place| place.key.contains(&file.path))?;
 
         let kind = file.stat.kind;
-        let result = self.files.operate(place, PlaceOperation::Open(file.path.clone(), kind));
+        let result = self
+            .files
+            .operate(place, PlaceOperation::Open(file.path.clone(), kind));
         Some(result.and_then(|(response, handle)| response.into_entry(kind, handle)))
     }
 

@@ -26,7 +26,9 @@ fn damaged_tree_is_not_restored_but_salvaged() {
     let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     let target = tempdir().unwrap();
-    (1..).zip(["a", "b", "c"]).for_each(|(seed, name)| write(&source, name, bytes(seed, 10_000)));
+    (1..)
+        .zip(["a", "b", "c"])
+        .for_each(|(seed, name)| write(&source, name, bytes(seed, 10_000)));
     let id = store.put_tree(source.path()).unwrap();
     fs::write(store.path(&chunks(&store, id, "b")[0]), "damaged").unwrap();
 

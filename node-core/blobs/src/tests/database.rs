@@ -17,7 +17,9 @@ fn database_is_restored_with_its_own_journals_alone() {
         let paths = store.file_group(old, Path::new(path)).unwrap();
         let result = store.graft(Some(new), old, &paths).unwrap().content;
         let files = store.list(result, Path::new("")).unwrap();
-        let rows = files.iter().map(|file| format!("{}:{}", file.path.display(), file.size));
+        let rows = files
+            .iter()
+            .map(|file| format!("{}:{}", file.path.display(), file.size));
         rows.collect::<Vec<_>>().join(" ")
     };
 
@@ -35,7 +37,12 @@ fn file_of_a_database_folder_leads_to_the_whole_folder() {
     let marks =
         ["pg/PG_VERSION", "pg/base/1/PG_VERSION", "kv/CURRENT", "kv/MANIFEST-2", "news/CURRENT"];
     let id = tree(&store, &marks, "");
-    let around = |path| store.database_around(id, Path::new(path)).unwrap().and_then(Path::to_str);
+    let around = |path| {
+        store
+            .database_around(id, Path::new(path))
+            .unwrap()
+            .and_then(Path::to_str)
+    };
 
     assert_eq!(["pg/base/1/7", "pg/pg_wal", "kv/5.ldb"].map(around), ["pg", "pg", "kv"].map(Some));
     assert_eq!(["pg", "pg/pg_hba.conf", "news/today"].map(around), [None; 3]);

@@ -44,7 +44,10 @@ pub(super) fn varied_folder() -> TempDir {
     for (name, mode) in [("bin/run", 0o4750), ("bin/shared", 0o3777), ("bin-notes", 0o444)] {
         fs::set_permissions(path(name), Permissions::from_mode(mode)).unwrap();
     }
-    for path in ["bin/run", "bin/shared", "bin-notes", "bin"].map(path).iter().chain([&latin1_path])
+    for path in ["bin/run", "bin/shared", "bin-notes", "bin"]
+        .map(path)
+        .iter()
+        .chain([&latin1_path])
     {
         set_modified(path, 1_000_000_000);
     }
@@ -104,8 +107,10 @@ fn archive_of_a_path_has_only_the_files_below_it() {
     let part = store.put_archive(&archive[..]).unwrap();
     let files = store.list(part, "".as_ref()).unwrap();
     assert_eq!(files, store.list(id, "bin".as_ref()).unwrap());
-    let paths_and_sizes: Vec<_> =
-        files.iter().map(|file| (file.path.to_str().unwrap(), file.size)).collect();
+    let paths_and_sizes: Vec<_> = files
+        .iter()
+        .map(|file| (file.path.to_str().unwrap(), file.size))
+        .collect();
     assert_eq!(
         paths_and_sizes,
         [("bin", 0), ("bin/link", 0), ("bin/run", 500_000), ("bin/shared", 0)]
@@ -315,7 +320,11 @@ memory[0] = 2";
     write(&source, "db", bytes(1, 8_192));
     let is_in_memory = i128::from(rustix::fs::statfs(&path).unwrap().f_type) == i128::from(TMPFS);
     let mut python = Command::new("python3");
-    python.args(["-c", PROGRAM]).arg(&path).stdin(Stdio::piped()).stdout(Stdio::piped());
+    python
+        .args(["-c", PROGRAM])
+        .arg(&path)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped());
     let Some(Ok(mut program)) = (!is_in_memory).then(|| python.spawn()) else {
         return println!(
             "not checked: mapped memory takes Python, and a temporary folder on a disk"
@@ -328,7 +337,9 @@ memory[0] = 2";
     let first = scan.finish().unwrap();
     assert!(program.wait().unwrap().success());
 
-    let second = store.put_data(&agent(), source.path(), &[], Some(first.content)).unwrap();
+    let second = store
+        .put_data(&agent(), source.path(), &[], Some(first.content))
+        .unwrap();
 
     assert_ne!(second.digest, first.digest);
 }
@@ -376,7 +387,9 @@ fn path_that_leaves_the_folder_is_refused() {
     let (_folder, store) = store(AMPLE_QUOTA);
     let outside = tempdir().unwrap();
     let path = |names: &[&str]| {
-        names.iter().fold(TreePath::default(), |path, name| path.join(name.as_ref()))
+        names
+            .iter()
+            .fold(TreePath::default(), |path, name| path.join(name.as_ref()))
     };
     let folder = |names: &[&str]| Entry::folder(path(names));
     let target = Bytes(outside.path().as_os_str().as_bytes().to_vec());
@@ -416,7 +429,9 @@ fn files_of_a_data_folder_keep_their_owner() {
         drop(chown(source.path().join(name), Some(1_234), Some(5_678)));
     }
 
-    store.update_folder(snapshot(&store, source.path()).content, target.path()).unwrap();
+    store
+        .update_folder(snapshot(&store, source.path()).content, target.path())
+        .unwrap();
 
     let owner = |path: PathBuf| fs::metadata(path).map(|stat| (stat.uid(), stat.gid())).unwrap();
     for name in ["", "database"] {
@@ -459,7 +474,9 @@ fn downloaded_files_inherit_the_owners_of_those_that_they_replace() {
     };
 
     let history = [tree_of(&[0]), tree_of(&[5, 999])];
-    let tree = store.inherit_owners(tree_of(&[7, 7, 7, 33]), &history, Some(7)).unwrap();
+    let tree = store
+        .inherit_owners(tree_of(&[7, 7, 7, 33]), &history, Some(7))
+        .unwrap();
 
     assert_eq!(tree.content, tree_of(&[7, 999, 999, 33]));
 }

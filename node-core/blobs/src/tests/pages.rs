@@ -45,7 +45,9 @@ fn changed_line_among_50_000_files_sends_less_than_100_kb() {
 fn tree_that_repeats_a_branch_is_refused() {
     let (_folder, store) = store(AMPLE_QUOTA);
     let root = store.root(many_files(&store, 1, |_| Some(Vec::new()))).unwrap();
-    let id = store.put(&Page::Branch(root.children.clone()).encode(), Class::Data).unwrap();
+    let id = store
+        .put(&Page::Branch(root.children.clone()).encode(), Class::Data)
+        .unwrap();
     let branch = Child { id, first: TreePath::default(), has_references: true };
 
     let leaves = store.leaves(&Root { depth: 1, children: vec![branch; 2], ..root });
@@ -60,7 +62,9 @@ fn file_whose_pages_multiply_beyond_the_limit_is_refused() {
         let parts = |id| vec![Part { id, length: 1 }; width];
         let section = PartList { depth: 0, parts: parts(store::hash(b"a")) };
         let id = store.put(&Page::Parts(section).encode(), Class::Data).unwrap();
-        store.chunks(&PartList { depth: 1, parts: parts(id) }).map(|chunks| chunks.len())
+        store
+            .chunks(&PartList { depth: 1, parts: parts(id) })
+            .map(|chunks| chunks.len())
     };
 
     assert_eq!(nested(100).unwrap(), 10_000);

@@ -12,12 +12,20 @@ fn eviction_spares_kept_and_recently_used_content() {
     let new_id = put(4).unwrap();
 
     assert!(!is_complete(&store, old_id));
-    assert!([kept_id, recent_id, new_id].into_iter().all(|id| is_complete(&store, id)));
+    assert!(
+        [kept_id, recent_id, new_id]
+            .into_iter()
+            .all(|id| is_complete(&store, id))
+    );
     store.keep("job/2", &[recent_id, new_id]).unwrap();
     let reopened_store = reopen(&folder, 1 << 20);
     let result = reopened_store.put_bytes("a", &bytes(5, 300 << 10));
     assert!(matches!(result, Err(ContentError::NoSpace { .. })), "{result:?}");
-    assert!([kept_id, recent_id, new_id].into_iter().all(|id| is_complete(&reopened_store, id)));
+    assert!(
+        [kept_id, recent_id, new_id]
+            .into_iter()
+            .all(|id| is_complete(&reopened_store, id))
+    );
     reopened_store.release("job/1").unwrap();
     reopened_store.put_bytes("a", &bytes(5, 300 << 10)).unwrap();
     assert!(!is_complete(&reopened_store, kept_id));
@@ -57,7 +65,10 @@ fn chunks_of_old_snapshots_are_freed_and_the_cache_stays() {
 
     for (folder, store) in [(holder_folder, holder), (standby_folder, standby)] {
         store.trim().unwrap();
-        let size: u64 = objects(&folder).iter().map(|path| fs::metadata(path).unwrap().len()).sum();
+        let size: u64 = objects(&folder)
+            .iter()
+            .map(|path| fs::metadata(path).unwrap().len())
+            .sum();
         assert!((600_000..620_000).contains(&size), "{size}");
         assert!(is_complete(&store, input));
     }
@@ -71,7 +82,10 @@ fn guard_protects_what_a_new_tree_shares_with_a_released_one() {
     let old_id = snapshot(&store, source.path()).content;
     store.keep("data/db", &[old_id]).unwrap();
     let _guard = store.guard();
-    let new_id = store.put_as_data(&Name::new("other").unwrap(), old_id).unwrap().content;
+    let new_id = store
+        .put_as_data(&Name::new("other").unwrap(), old_id)
+        .unwrap()
+        .content;
     assert!(is_complete(&store, new_id));
 
     store.release("data/db").unwrap();
@@ -86,7 +100,9 @@ fn released_history_makes_room_under_a_guard() {
     let source = tempdir().unwrap();
     let put = |seed| {
         write(&source, "db", bytes(seed, 400_000));
-        store.put_data(&agent(), source.path(), &[], None).map(|stored| stored.content)
+        store
+            .put_data(&agent(), source.path(), &[], None)
+            .map(|stored| stored.content)
     };
     let history = [put(1).unwrap(), put(2).unwrap()];
     store.keep("data/db", &history).unwrap();
@@ -127,7 +143,9 @@ fn incomplete_tree_gets_no_owner() {
     let [first, second] = [1, 2].map(|seed| holder.put_bytes("a", &bytes(seed, 10_000)).unwrap());
     transfer(first, &holder, &standby);
     standby.keep("data/db", &[first]).unwrap();
-    standby.put_object(&second.into(), &holder.object(&second.into()).unwrap().unwrap()).unwrap();
+    standby
+        .put_object(&second.into(), &holder.object(&second.into()).unwrap().unwrap())
+        .unwrap();
 
     let result = standby.keep("data/db", &[second]);
 

@@ -59,7 +59,9 @@ fn update_reads_and_writes_only_the_change() {
     let [standby, live] = ["standby", "live"].map(|name| work_folder.path().join(name));
     (0..300).for_each(|number| write(&source, &format!("mail/{number}"), bytes(number, 2_000)));
     write(&source, "db", bytes(1, 3 << 20));
-    store.update_folder(snapshot(&store, source.path()).content, &standby).unwrap();
+    store
+        .update_folder(snapshot(&store, source.path()).content, &standby)
+        .unwrap();
     write(&source, "mail/150", "changed");
     let database = File::options().write(true).open(source.path().join("db")).unwrap();
     database.write_all_at(&[7; 4_096], 1 << 20).unwrap();
@@ -86,7 +88,9 @@ fn interrupted_update_is_completed_after_a_restart() {
     let (folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     let standby = tempdir().unwrap();
-    (1..).zip(["a", "b", "c"]).for_each(|(seed, name)| write(&source, name, bytes(seed, 1 << 20)));
+    (1..)
+        .zip(["a", "b", "c"])
+        .for_each(|(seed, name)| write(&source, name, bytes(seed, 1 << 20)));
     let summary = snapshot(&store, source.path());
     store.update_folder(summary.content, standby.path()).unwrap();
     let torn_file = File::options().write(true).open(standby.path().join("b")).unwrap();
@@ -112,7 +116,9 @@ fn update_punches_holes_and_spares_outside_links() {
     for name in ["image", "linked"] {
         write(&source, name, bytes(1, 2 << 20));
     }
-    store.update_folder(snapshot(&store, source.path()).content, &standby).unwrap();
+    store
+        .update_folder(snapshot(&store, source.path()).content, &standby)
+        .unwrap();
     fs::hard_link(standby.join("linked"), work_folder.path().join("outside")).unwrap();
     for name in ["image", "linked"] {
         write(&source, name, vec![0; 2 << 20]);

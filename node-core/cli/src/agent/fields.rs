@@ -81,7 +81,9 @@ fn with_value(spec: &AgentSpec, field: &str, value: Value) -> Result<AgentSpec, 
     let is_removal = value.is_null();
 
     let mut tree = serde_json::to_value(spec).map_err(|error| error.to_string())?;
-    let Some(slot) = value_at(&mut tree, field) else { return Err(unknown_field) };
+    let Some(slot) = value_at(&mut tree, field) else {
+        return Err(unknown_field);
+    };
     *slot = value;
     let changed: AgentSpec =
         serde_json::from_value(tree).map_err(|error| format!("{field}: {error}"))?;

@@ -35,7 +35,9 @@ pub(super) async fn run(client: &Client, out: &Out, args: ImagesArgs) -> CliResu
     let ImagesArgs { name, check, updates, without_rollback } = args;
     if let Some(mode) = updates {
         let policy = UpdatePolicy { mode, without_rollback };
-        client.request(&SetAgentUpdates { name: name.clone(), policy }).await?;
+        client
+            .request(&SetAgentUpdates { name: name.clone(), policy })
+            .await?;
     }
 
     let request = GetAgentImages { name: name.clone() };

@@ -57,7 +57,9 @@ pub(super) async fn run(client: &Client, out: &Out, args: LogsArgs) -> CliResult
     if args.follow && args.until.is_none_or(|until| until > now) {
         let feeds =
             try_join_all(agents.iter().map(|agent| follow(client, out, agent, &args, &names)));
-        let limit = args.until.map_or(Duration::MAX, |until| until.since(now) + DELIVERY_TIME);
+        let limit = args
+            .until
+            .map_or(Duration::MAX, |until| until.since(now) + DELIVERY_TIME);
         return match timeout(limit, feeds).await {
             Ok(result) => result.map(drop),
             // The time given by `--until` has passed, which is a normal end.
@@ -67,7 +69,8 @@ pub(super) async fn run(client: &Client, out: &Out, args: LogsArgs) -> CliResult
 
     let mut log = MergedLog::default();
     for agent in &agents {
-        log.add_earlier(client, agent, &args, args.until.map(position_at)).await?;
+        log.add_earlier(client, agent, &args, args.until.map(position_at))
+            .await?;
     }
     log.keep_newest(line_limit(&args));
 
@@ -202,7 +205,11 @@ impl<'a> MergedLog<'a> {
 }
 
 fn line_limit(args: &LogsArgs) -> usize {
-    args.lines.unwrap_or(if args.since.is_some() { usize::MAX } else { DEFAULT_LINES })
+    args.lines.unwrap_or(if args.since.is_some() {
+        usize::MAX
+    } else {
+        DEFAULT_LINES
+    })
 }
 
 /// Returns the prefix, such as `[db] `, that marks the selected service's lines in a stack's log.
@@ -272,7 +279,11 @@ fn log_line(line: &LogLine, with_millis: bool) -> String {
         LogStream::Stdout | LogStream::Stderr | LogStream::Log => "",
         LogStream::Host => "covey: ",
     };
-    let times = if line.times > 1 { format!("  ({} times)", line.times) } else { String::new() };
+    let times = if line.times > 1 {
+        format!("  ({} times)", line.times)
+    } else {
+        String::new()
+    };
     format!("{time}  {prefix}{}{times}", line.text)
 }
 

@@ -59,7 +59,9 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
     }
 
     if later {
-        return client.show(out, &SubmitCall { call }, |handle| handle.handle.to_string()).await;
+        return client
+            .show(out, &SubmitCall { call }, |handle| handle.handle.to_string())
+            .await;
     }
 
     let response = client.request_within(&call, limit).await?;
@@ -175,11 +177,15 @@ pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliRes
         }
         TopicVerb::Subscribe { topic, agent } => {
             let request = Subscribe { topic: topic.clone(), agent: Some(agent.clone()) };
-            client.change(out, &request, &format!("subscribed {agent} to {topic}")).await?;
+            client
+                .change(out, &request, &format!("subscribed {agent} to {topic}"))
+                .await?;
         }
         TopicVerb::Unsubscribe { topic, agent } => {
             let request = Unsubscribe { topic: topic.clone(), agent: Some(agent.clone()) };
-            client.change(out, &request, &format!("unsubscribed {agent} from {topic}")).await?;
+            client
+                .change(out, &request, &format!("unsubscribed {agent} from {topic}"))
+                .await?;
         }
         TopicVerb::Subscribers { topic } => subscribers(client, out, &topic).await?,
     }
@@ -188,7 +194,9 @@ pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliRes
 
 /// Publishes a message, and fails if any subscriber did not get it.
 async fn publish(client: &Client, out: &Out, request: &Publish) -> CliResult<()> {
-    let report = client.request_within(request, CallAgent::MAX_TIMEOUT + RESPONSE_TIMEOUT).await?;
+    let report = client
+        .request_within(request, CallAgent::MAX_TIMEOUT + RESPONSE_TIMEOUT)
+        .await?;
 
     out.result(&report, || {
         let mut lines = vec![format!("delivered to {} subscribers", report.delivered)];

@@ -16,7 +16,11 @@ pub(super) fn network_table(runtime: &Runtime) -> Option<String> {
     let mut rows = Vec::new();
     for (name, service) in &project.services {
         let bindings: Vec<String> = service.bindings.iter().map(ToString::to_string).collect();
-        let ports = if bindings.is_empty() { "-".to_owned() } else { bindings.join(", ") };
+        let ports = if bindings.is_empty() {
+            "-".to_owned()
+        } else {
+            bindings.join(", ")
+        };
         rows.push(vec![project.container_name(NO_PREFIX, name), networks(project, service), ports]);
     }
 

@@ -48,7 +48,10 @@ pub(super) async fn run(client: &Client, out: &Out, args: &RollbackArgs) -> CliR
 /// Returns the update of images that a rollback would undo, if its data can be restored too.
 async fn image_update_with_data(client: &Client, name: &Name) -> CliResult<Option<UndoView>> {
     let agents = instances(client, name).await?;
-    if !agents.iter().any(|agent| matches!(agent.runtime, Runtime::Project(_))) {
+    if !agents
+        .iter()
+        .any(|agent| matches!(agent.runtime, Runtime::Project(_)))
+    {
         return Ok(None);
     }
 
@@ -58,7 +61,9 @@ async fn image_update_with_data(client: &Client, name: &Name) -> CliResult<Optio
     };
 
     let images = client.request(&GetAgentImages { name: name.clone() }).await?;
-    Ok(images.undo.filter(|undo| undo.with_data && undo.version == previous.number))
+    Ok(images
+        .undo
+        .filter(|undo| undo.with_data && undo.version == previous.number))
 }
 
 /// Returns `true` if the user wants the data restored. Fails if the user makes no choice.

@@ -115,7 +115,9 @@ async fn services_of(client: &Client, out: &Out, agent: &AgentView) -> Vec<Servi
 
 /// Fetches the mounts of an agent with containers.
 async fn mounts_of(client: &Client, out: &Out, agent: &AgentView) -> Option<Vec<MountView>> {
-    let Runtime::Project(_) = agent.runtime else { return None };
+    let Runtime::Project(_) = agent.runtime else {
+        return None;
+    };
 
     match client.request(&ListMounts { name: agent.id.clone() }).await {
         Ok(mounts) => Some(mounts),
@@ -164,7 +166,10 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
     fields.push(("addresses", addresses.join(" ")));
 
     fields.retain(|(_, value)| !value.is_empty());
-    let lines: Vec<_> = fields.iter().map(|(name, value)| format!("{name:<10} {value}")).collect();
+    let lines: Vec<_> = fields
+        .iter()
+        .map(|(name, value)| format!("{name:<10} {value}"))
+        .collect();
     lines.join("\n")
 }
 

@@ -62,7 +62,11 @@ pub(super) fn total_line(replicas: &[AgentView]) -> Option<String> {
 
 /// Returns a remark that direct clients are not counted; empty if the figures are complete.
 fn partial_remark(traffic: AgentTraffic) -> &'static str {
-    if traffic.is_partial { ", without direct clients of its ports" } else { "" }
+    if traffic.is_partial {
+        ", without direct clients of its ports"
+    } else {
+        ""
+    }
 }
 
 fn add(first: AgentTraffic, second: AgentTraffic) -> AgentTraffic {

@@ -138,7 +138,10 @@ pub(super) async fn follow(
     if version.number == old_version {
         out.note(&format!("the specification of {name} is unchanged"));
     } else {
-        version.changes.iter().for_each(|change| out.note(&change.to_string()));
+        version
+            .changes
+            .iter()
+            .for_each(|change| out.note(&change.to_string()));
     }
 
     wait_for_update(client, out, name, limit).await
@@ -154,7 +157,10 @@ pub(super) fn needs_new_instance(agent: &AgentView, pin: Option<NodeId>) -> bool
 /// Returns the latest version of an agent.
 async fn latest(client: &Client, name: &Name) -> CliResult<SpecVersionView> {
     let versions = client.request(&GetAgentHistory { name: name.clone() }).await?;
-    versions.into_iter().next().ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))
+    versions
+        .into_iter()
+        .next()
+        .ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))
 }
 
 /// Waits until the latest update of an agent has ended; fails if the update does.

@@ -160,7 +160,11 @@ fn duration(ms: u64) -> String {
         _ => (format!("{}d", seconds / 86_400), format!("{}h", seconds / 3_600 % 24)),
     };
 
-    if small.starts_with('0') { large } else { format!("{large} {small}") }
+    if small.starts_with('0') {
+        large
+    } else {
+        format!("{large} {small}")
+    }
 }
 
 #[cfg(test)]

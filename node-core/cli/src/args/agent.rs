@@ -348,7 +348,8 @@ fn parse_port(text: &str) -> Result<PortArg, String> {
 
 /// Parses the value of `--publish`, which users of Docker know as the long form of `-p`.
 fn parse_published_number(text: &str) -> Result<u16, &'static str> {
-    text.parse().map_err(|_| "expected one port number; for a pair of ports, use `-p 8081:80`")
+    text.parse()
+        .map_err(|_| "expected one port number; for a pair of ports, use `-p 8081:80`")
 }
 
 /// Parses a number of lines, or `all`.
@@ -365,7 +366,11 @@ fn require_runtime(argument: Arg) -> Arg {
     let id = argument.get_id().as_str();
     let stands_alone =
         ["name", "wait", "detach", "service"].contains(&id) || RUNTIME_ARGUMENTS.contains(&id);
-    if stands_alone { argument } else { argument.requires(RUNTIME) }
+    if stands_alone {
+        argument
+    } else {
+        argument.requires(RUNTIME)
+    }
 }
 
 #[derive(Debug, Args)]

@@ -207,7 +207,9 @@ impl LedgerFormat {
 
 /// Parses a whole number of credits.
 pub(crate) fn credits(text: &str) -> Result<Credits, String> {
-    let Ok(amount) = text.parse() else { return Err("expected whole credits".to_owned()) };
+    let Ok(amount) = text.parse() else {
+        return Err("expected whole credits".to_owned());
+    };
     Credits::new(amount).map_err(|error| error.to_string())
 }
 

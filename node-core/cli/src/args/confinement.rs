@@ -35,6 +35,8 @@ fn absolute_path(text: &str) -> Result<String, String> {
         return Ok(text.to_owned());
     }
 
-    let path = PathBuf::from(text).canonicalize().map_err(|error| error.to_string())?;
+    let path = PathBuf::from(text)
+        .canonicalize()
+        .map_err(|error| error.to_string())?;
     Ok(path.display().to_string())
 }

@@ -186,7 +186,8 @@ pub(crate) enum NamespaceVerb {
 /// Parses `field=number`, the value of `--min` and `--max`.
 fn parse_bound(text: &str) -> Result<(String, i64), String> {
     let (field, number) = pair(text)?;
-    let number =
-        number.parse().map_err(|error| format!("{number:?} is no whole number: {error}"))?;
+    let number = number
+        .parse()
+        .map_err(|error| format!("{number:?} is no whole number: {error}"))?;
     Ok((field, number))
 }

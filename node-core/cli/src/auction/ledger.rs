@@ -43,7 +43,9 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
             let to = resolve_account(client, to).await?;
             let request = SetAllowance { to, amount, interval_ms: text::millis(every) };
             let state = if amount.is_zero() { "has ended" } else { "is set" };
-            client.show(out, &request, |()| format!("the allowance {state}")).await?;
+            client
+                .show(out, &request, |()| format!("the allowance {state}"))
+                .await?;
         }
         LedgerVerb::Allowances => {
             let allowances = client.request(&ListAllowances { stale: false }).await?;
@@ -58,8 +60,9 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
         LedgerVerb::Hold { to, amount, span } => {
             let to = resolve_account(client, to).await?;
             let duration_ms = text::millis(span);
-            let new_hold =
-                client.request(&HoldCredits { to, amount, duration_ms, key: None }).await?;
+            let new_hold = client
+                .request(&HoldCredits { to, amount, duration_ms, key: None })
+                .await?;
             out.result(&new_hold, || format!("held, as hold {}", new_hold.hold));
         }
         LedgerVerb::Capture { hold, amount } => {
@@ -122,7 +125,9 @@ async fn export(client: &Client, out: &Out, format: LedgerFormat) -> CliResult<(
     let mut after = 0;
     let mut with_header = true;
     loop {
-        let page = client.request(&ExportLedger { after, limit: Some(PAGE_SIZE) }).await?;
+        let page = client
+            .request(&ExportLedger { after, limit: Some(PAGE_SIZE) })
+            .await?;
         print_page(out, format, &page, with_header);
         with_header = false;
 

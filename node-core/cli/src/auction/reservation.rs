@@ -42,8 +42,10 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: ReservationVerb) -> Cl
                 client.request(&ReleaseReservation { reservation }).await?;
             }
 
-            let lines: Vec<_> =
-                numbers.iter().map(|number| format!("reservation {number} is released")).collect();
+            let lines: Vec<_> = numbers
+                .iter()
+                .map(|number| format!("reservation {number} is released"))
+                .collect();
             out.result(&numbers, || lines.join("\n"));
         }
     }
@@ -62,10 +64,15 @@ pub(crate) async fn reserve(client: &Client, out: &Out, args: ReserveArgs) -> Cl
     let me = client.request(&GetStatus {}).await?.node;
     let name = target_name(&target, &names);
 
-    let reply = client.request(&Reserve { target, start, length_ms: millis(length), bid }).await?;
+    let reply = client
+        .request(&Reserve { target, start, length_ms: millis(length), bid })
+        .await?;
 
-    let mut lines: Vec<_> =
-        reply.auctions.iter().filter_map(|view| contest_text(view, me, &names)).collect();
+    let mut lines: Vec<_> = reply
+        .auctions
+        .iter()
+        .filter_map(|view| contest_text(view, me, &names))
+        .collect();
     for reservation in &reply.reservations {
         lines.push(format!("{name} is yours {}", time_text(reservation)));
     }
@@ -76,7 +83,9 @@ pub(crate) async fn reserve(client: &Client, out: &Out, args: ReserveArgs) -> Cl
 /// Tells the user of node `me` who leads a contest; `None` unless the auction is a running contest.
 fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option<String> {
     let lot = view.reservation.as_ref()?;
-    let Some(Account::Owner(leader)) = view.leader else { return None };
+    let Some(Account::Owner(leader)) = view.leader else {
+        return None;
+    };
     let number = view.auction;
     let min_bid = view.min_bid?;
     // The lowest acceptable bid is one credit above the leading one.
@@ -133,7 +142,11 @@ fn list(reservations: &[ReservationView], names: &NodeNameTable) -> String {
 
     let mut rows = Vec::new();
     for view in reservations {
-        let state = if view.contests.is_empty() { view.phase.as_str() } else { "contested" };
+        let state = if view.contests.is_empty() {
+            view.phase.as_str()
+        } else {
+            "contested"
+        };
         let price = match view.price {
             Some(price) => price.to_string(),
             None => "free".to_owned(),

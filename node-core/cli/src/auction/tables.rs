@@ -93,7 +93,11 @@ fn solicitations_text(view: &AuctionView) -> Option<String> {
         .flat_map(|tally| &tally.silent)
         .map(|name| name.as_str())
         .collect();
-    let silent_text = if silent.is_empty() { "none".to_owned() } else { silent.join(", ") };
+    let silent_text = if silent.is_empty() {
+        "none".to_owned()
+    } else {
+        silent.join(", ")
+    };
     Some(format!("{asked} agents were asked; without an answer: {silent_text}."))
 }
 
@@ -178,7 +182,11 @@ fn outcome_text(outcome: &AuctionOutcome, names: &NodeNameTable) -> String {
         return summary;
     }
 
-    let rows: Vec<_> = outcome.payments.iter().map(|payment| payment_row(payment, names)).collect();
+    let rows: Vec<_> = outcome
+        .payments
+        .iter()
+        .map(|payment| payment_row(payment, names))
+        .collect();
     format!("{summary}\n\n{}", table(&["FOR", "FROM", "TO", "CREDITS"], &rows))
 }
 
@@ -202,7 +210,10 @@ fn leader_text(view: &AuctionView, names: &NodeNameTable) -> String {
         return format!("{} for {}", account(&sale.winner, names), sale.price);
     }
 
-    view.leader.as_ref().map(|leader| account(leader, names)).unwrap_or_default()
+    view.leader
+        .as_ref()
+        .map(|leader| account(leader, names))
+        .unwrap_or_default()
 }
 
 fn bid_state_text(state: BidState) -> &'static str {

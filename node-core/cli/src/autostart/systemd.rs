@@ -41,7 +41,9 @@ impl UserUnit {
             return Err(CliError::Failed(text.to_owned()));
         }
 
-        let folder = env::home_dir().ok_or(OptionsError::NoHome)?.join(".config/systemd/user");
+        let folder = env::home_dir()
+            .ok_or(OptionsError::NoHome)?
+            .join(".config/systemd/user");
         Ok(Self { service, user: run_tool("id", &["-un"])?, folder })
     }
 
@@ -79,7 +81,8 @@ impl Launcher for UserUnit {
         // it is not, and we want to fail before anything is written.
         systemctl(&["daemon-reload"])?;
 
-        self.write_file().map_err(|source| CliError::Io { what: "write the unit", source })?;
+        self.write_file()
+            .map_err(|source| CliError::Io { what: "write the unit", source })?;
         systemctl(&["enable", &self.name()])?;
 
         // Lingering may need root. The service also works without it, while the user is logged in.
@@ -114,8 +117,11 @@ fn systemctl(arguments: &[&str]) -> CliResult<()> {
 }
 
 fn unit_text(service: &Service) -> String {
-    let variables: Vec<String> =
-        service.variables.iter().map(|(name, value)| quote(&format!("{name}={value}"))).collect();
+    let variables: Vec<String> = service
+        .variables
+        .iter()
+        .map(|(name, value)| quote(&format!("{name}={value}")))
+        .collect();
 
     format!(
         "# `covey autostart install` replaces this file; use `systemctl --user edit` for changes.\n\

@@ -43,14 +43,20 @@ impl Launcher for LoginEntry {
     fn start(&self) -> CliResult<()> {
         let mut command = Command::new(&self.service.program);
         command.arg("node").arg(self.service.profile_option());
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
 
         // Windows cannot delete the working folder of a process, so the node must not inherit ours.
         command.current_dir(env::home_dir().unwrap_or_else(env::temp_dir));
         #[cfg(windows)]
         std::os::windows::process::CommandExt::creation_flags(&mut command, CREATE_NO_WINDOW);
 
-        command.spawn().map(drop).map_err(|source| CliError::Io { what: "start Covey", source })
+        command
+            .spawn()
+            .map(drop)
+            .map_err(|source| CliError::Io { what: "start Covey", source })
     }
 
     fn uninstall(&self) -> CliResult<()> {

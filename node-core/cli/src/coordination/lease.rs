@@ -33,7 +33,9 @@ pub(super) async fn lock(client: &Client, out: &Out, verb: LockVerb) -> CliResul
         LockVerb::Renew { name, token } => renew(client, out, LockKey::lock(name), token).await,
         LockVerb::Release { name, token } => {
             let lock = LockKey::lock(name);
-            client.change(out, &ReleaseLease { lock, token, key: None }, "lock released").await
+            client
+                .change(out, &ReleaseLease { lock, token, key: None }, "lock released")
+                .await
         }
         LockVerb::Revoke { name, token } => {
             let lock = LockKey::lock(name);
@@ -52,11 +54,15 @@ pub(super) async fn election(client: &Client, out: &Out, verb: ElectionVerb) -> 
         }
         ElectionVerb::Resign { name, term } => {
             let request = ReleaseLease { lock: LockKey::election(name), token: term, key: None };
-            client.change(out, &request, "resigned; the next candidate leads").await
+            client
+                .change(out, &request, "resigned; the next candidate leads")
+                .await
         }
         ElectionVerb::Depose { name, term } => {
             let lock = LockKey::election(name);
-            client.change(out, &RevokeLease { lock, token: term }, "leader deposed").await
+            client
+                .change(out, &RevokeLease { lock, token: term }, "leader deposed")
+                .await
         }
         ElectionVerb::Observe { name, once } => {
             observe(client, out, LockKey::election(name), once).await
@@ -74,11 +80,15 @@ pub(super) async fn semaphore(client: &Client, out: &Out, verb: SemaphoreVerb) -
         }
         SemaphoreVerb::Release { name, token } => {
             let lock = LockKey::semaphore(name);
-            client.change(out, &ReleaseLease { lock, token, key: None }, "permit released").await
+            client
+                .change(out, &ReleaseLease { lock, token, key: None }, "permit released")
+                .await
         }
         SemaphoreVerb::Revoke { name, token } => {
             let lock = LockKey::semaphore(name);
-            client.change(out, &RevokeLease { lock, token }, "permit revoked").await
+            client
+                .change(out, &RevokeLease { lock, token }, "permit revoked")
+                .await
         }
     }
 }
@@ -123,8 +133,9 @@ async fn observe(client: &Client, out: &Out, lock: LockKey, once: bool) -> CliRe
     while !out.closed() {
         let request =
             WatchLease { lock: lock.clone(), known: last_token, wait_ms: Some(text::millis(wait)) };
-        let response =
-            client.request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT)).await?;
+        let response = client
+            .request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT))
+            .await?;
 
         let token = leader_token(response.found.as_ref());
         let is_first_request = wait.is_zero();

@@ -93,8 +93,11 @@ fn lease_rows(view: &LockView, names: &NodeNameTable) -> Vec<Vec<String>> {
     let mut rows = Vec::new();
     for lease in &view.leases {
         let holder = format!("{} on {}", lease.holder.session, names.of(lease.holder.node));
-        let queue_length =
-            if rows.is_empty() { view.queue.len().to_string() } else { String::new() };
+        let queue_length = if rows.is_empty() {
+            view.queue.len().to_string()
+        } else {
+            String::new()
+        };
         rows.push(vec![name.clone(), kind.clone(), holder, lease.token.to_string(), queue_length]);
     }
     rows

@@ -76,8 +76,9 @@ async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliRes
         let variable = variable.clone();
         let wait_ms = text::millis(WATCH_TIMEOUT);
         let request = WatchVariable { variable, scope: None, known: last_version, wait_ms };
-        let response =
-            client.request_within(&request, WATCH_TIMEOUT.saturating_add(RESPONSE_TIMEOUT)).await?;
+        let response = client
+            .request_within(&request, WATCH_TIMEOUT.saturating_add(RESPONSE_TIMEOUT))
+            .await?;
 
         if !response.complete {
             out.note("some writes are missing: only recent ones are stored");
@@ -110,8 +111,11 @@ fn history_text(view: &VariableView, names: &NodeNameTable) -> String {
         return format!("{definition}\n{history}");
     }
 
-    let conflict_rows: Vec<_> =
-        view.conflict.iter().map(|write| vec![names.of(write.by), write.value.clone()]).collect();
+    let conflict_rows: Vec<_> = view
+        .conflict
+        .iter()
+        .map(|write| vec![names.of(write.by), write.value.clone()])
+        .collect();
     let conflicts = table(&["CONCURRENT WRITE BY", "VALUE"], &conflict_rows);
     format!("{definition}\n{history}\n\n{conflicts}")
 }
@@ -135,8 +139,11 @@ fn definition_text(view: &VariableView, names: &NodeNameTable) -> String {
     };
 
     let writer_names: Vec<_> = view.terms.writers.iter().map(|node| names.of(*node)).collect();
-    let writers =
-        if writer_names.is_empty() { "any computer".to_owned() } else { writer_names.join(", ") };
+    let writers = if writer_names.is_empty() {
+        "any computer".to_owned()
+    } else {
+        writer_names.join(", ")
+    };
 
     format!("{scope}: {rule}, written by {writers}")
 }
@@ -147,7 +154,11 @@ fn value_text(view: &VariableView) -> String {
         return value.clone();
     }
 
-    view.conflict.iter().map(|write| write.value.as_str()).collect::<Vec<_>>().join("\n")
+    view.conflict
+        .iter()
+        .map(|write| write.value.as_str())
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn missing_error(variable: &Name) -> CliError {

@@ -34,7 +34,10 @@ impl PlannedEdits {
             }
 
             let name = step.name.clone();
-            match client.request_within(&ListEdits { name: name.clone() }, MAX_TIMEOUT).await {
+            match client
+                .request_within(&ListEdits { name: name.clone() }, MAX_TIMEOUT)
+                .await
+            {
                 Ok(Some(files)) => stacks.push((name, files)),
                 Ok(None) => {}
                 Err(error) => out.note(&format!("cannot look for edited files of {name}: {error}")),
@@ -80,7 +83,9 @@ impl PlannedEdits {
 
 /// Implements `covey data send`.
 pub(super) async fn send(client: &Client, out: &Out, name: Name) -> CliResult<()> {
-    let files = client.request_within(&SendEdits { name: name.clone() }, MAX_TIMEOUT).await?;
+    let files = client
+        .request_within(&SendEdits { name: name.clone() }, MAX_TIMEOUT)
+        .await?;
     out.result(&files, || format!("{}\n{}", confirmation(&name, &files), path_list(&files)));
     Ok(())
 }

@@ -20,7 +20,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: LeftoverVerb) -> CliRe
         LeftoverVerb::Ls { agent, job } => {
             let names = node::names_for(client, out).await?;
             let request = ListLeftovers { agent, job, node: None };
-            client.show(out, &request, |leftovers| leftover_table(leftovers, &names)).await
+            client
+                .show(out, &request, |leftovers| leftover_table(leftovers, &names))
+                .await
         }
         LeftoverVerb::Get { id, folder } => {
             let request = DownloadLeftover { id, folder: absolute_path(&folder)? };

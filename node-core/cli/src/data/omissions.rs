@@ -57,7 +57,8 @@ impl Omissions {
                 .iter()
                 .any(|snapshot| snapshot.standing == SnapshotStanding::Conflict);
             if has_conflict {
-                self.notes.push(format!("not exported: the other side of the conflict of {name}"));
+                self.notes
+                    .push(format!("not exported: the other side of the conflict of {name}"));
             }
         } else {
             self.without_data.push(name.to_string());
@@ -97,7 +98,9 @@ impl Omissions {
 
 /// Returns the suffix ", without …" that lists `places`; an empty string if there are none.
 pub(super) fn omitted_suffix(places: &[UnprotectedPlace]) -> String {
-    UnprotectedPlace::list(places).map(|list| format!(", without {list}")).unwrap_or_default()
+    UnprotectedPlace::list(places)
+        .map(|list| format!(", without {list}"))
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -125,7 +128,9 @@ mod tests {
         assert!(omissions.check().is_ok());
         omissions.add(&name, None, &[UnprotectedPlace::Path("/srv/db".to_owned())]);
 
-        let Err(CliError::Failed(text)) = omissions.check() else { panic!() };
+        let Err(CliError::Failed(text)) = omissions.check() else {
+            panic!()
+        };
         assert!(text.contains("/srv/db of wiki"), "{text}");
     }
 }

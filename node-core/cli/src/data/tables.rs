@@ -47,10 +47,18 @@ fn agent_notes(data: &DataHistory) -> String {
     if data.risk.is_some() {
         notes.push("at risk");
     }
-    if data.snapshots.iter().any(|snapshot| snapshot.standing == SnapshotStanding::Conflict) {
+    if data
+        .snapshots
+        .iter()
+        .any(|snapshot| snapshot.standing == SnapshotStanding::Conflict)
+    {
         notes.push("conflict");
     }
-    if data.snapshots.iter().any(|snapshot| snapshot.standing == SnapshotStanding::Removed) {
+    if data
+        .snapshots
+        .iter()
+        .any(|snapshot| snapshot.standing == SnapshotStanding::Removed)
+    {
         notes.push("data of a removed agent or volume");
     }
 
@@ -252,7 +260,11 @@ fn omitted_line(total: u64, shown_count: usize) -> String {
 
 fn join_node_names(nodes: &[NodeId], names: &NodeNameTable, separator: &str) -> String {
     let nodes: Vec<String> = nodes.iter().map(|node| names.of(*node)).collect();
-    if nodes.is_empty() { "no computer".to_owned() } else { nodes.join(separator) }
+    if nodes.is_empty() {
+        "no computer".to_owned()
+    } else {
+        nodes.join(separator)
+    }
 }
 
 /// Formats a size in KiB, from 10 MiB on in MiB, and from 10 GiB on in GiB.

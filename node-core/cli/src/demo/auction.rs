@@ -56,7 +56,10 @@ impl Rivals {
         let target = ReservationTarget::Computer(node);
         let mut auctions = user_computer.call::<ListAuctions>(json!({})).await?;
         auctions.retain(|auction| {
-            auction.reservation.as_ref().is_some_and(|terms| terms.target == target)
+            auction
+                .reservation
+                .as_ref()
+                .is_some_and(|terms| terms.target == target)
         });
 
         if let Some(price) = auctions.iter().find_map(|auction| self.price_paid_by_user(auction)) {
@@ -102,7 +105,9 @@ impl Rivals {
     ) -> CliResult<()> {
         let is_new = auction.bids < OPENING_BIDS;
         let user_leads = auction.leader == user_computer.account();
-        let ends_soon = auction.remaining_ms.is_some_and(|remaining_ms| remaining_ms < RAISE_AT_MS);
+        let ends_soon = auction
+            .remaining_ms
+            .is_some_and(|remaining_ms| remaining_ms < RAISE_AT_MS);
         let is_due = is_new || user_leads || ends_soon;
 
         let Some(amount) = auction.min_bid else { return Ok(()) };
@@ -114,7 +119,9 @@ impl Rivals {
         };
 
         self.prepare_account(rival).await?;
-        rival.call::<BidInAuction>(json!({ "auction": auction.auction, "amount": amount })).await?;
+        rival
+            .call::<BidInAuction>(json!({ "auction": auction.auction, "amount": amount }))
+            .await?;
         Ok(())
     }
 
@@ -149,7 +156,9 @@ impl Rivals {
                 let text = "The next auction begins when the computer of the last winner is on.";
                 return Ok(Step::open(TITLE, text, cluster.switch_on_action()));
             };
-            holder.call::<ReleaseReservation>(json!({ "reservation": view.reservation })).await?;
+            holder
+                .call::<ReleaseReservation>(json!({ "reservation": view.reservation }))
+                .await?;
         }
 
         // The first rival gets the reservation, and Covey defends it automatically up to the limit.
@@ -177,7 +186,9 @@ impl Rivals {
             .iter()
             .any(|view| view.account == account && view.balance < amount.cast_signed());
         if is_low {
-            rival.call::<IssueCredits>(json!({ "to": account, "amount": amount })).await?;
+            rival
+                .call::<IssueCredits>(json!({ "to": account, "amount": amount }))
+                .await?;
         }
 
         Ok(())

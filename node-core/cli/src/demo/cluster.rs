@@ -58,7 +58,10 @@ impl Cluster {
     }
 
     pub(super) fn running(&self) -> Vec<&Computer> {
-        self.computers().into_iter().filter(|computer| computer.is_on()).collect()
+        self.computers()
+            .into_iter()
+            .filter(|computer| computer.is_on())
+            .collect()
     }
 
     pub(super) fn named(&self, name: &str) -> Option<&Computer> {
@@ -66,7 +69,9 @@ impl Cluster {
     }
 
     pub(super) fn with_id(&self, id: NodeId) -> Option<&Computer> {
-        self.computers().into_iter().find(|computer| computer.id() == Some(id))
+        self.computers()
+            .into_iter()
+            .find(|computer| computer.id() == Some(id))
     }
 
     /// Returns the computer that serves the user's requests; `None` while all are off.

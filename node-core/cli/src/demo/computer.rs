@@ -65,7 +65,11 @@ impl Computer {
 
     /// Returns the port of the control interface; `None` while the computer is off.
     pub(super) fn port(&self) -> Option<u16> {
-        if self.has_process() { self.power.lock().port } else { None }
+        if self.has_process() {
+            self.power.lock().port
+        } else {
+            None
+        }
     }
 
     pub(super) fn is_on(&self) -> bool {
@@ -75,7 +79,9 @@ impl Computer {
     /// Whether the process of the node has been started, and has not exited.
     fn has_process(&self) -> bool {
         let mut power = self.power.lock();
-        let Some(process) = power.process.as_mut() else { return false };
+        let Some(process) = power.process.as_mut() else {
+            return false;
+        };
         matches!(process.try_wait(), Ok(None))
     }
 
@@ -146,7 +152,9 @@ impl Computer {
 pub(super) async fn run_node(demo_folder: &Path, name: String) -> CliResult<()> {
     logging::to_stderr();
     let demo = Endpoint::find(demo_folder).map_err(cannot("read the access token"))?;
-    let token = demo.and_then(|demo| Token::read(&demo.token)).ok_or(CliError::NoDemo)?;
+    let token = demo
+        .and_then(|demo| Token::read(&demo.token))
+        .ok_or(CliError::NoDemo)?;
 
     // The nodes stay off the LAN, and find each other through a shared folder instead.
     let data_dir = demo_folder.join(&name);
@@ -166,7 +174,10 @@ pub(super) async fn run_node(demo_folder: &Path, name: String) -> CliResult<()> 
         let node = covey_node::start(options).await?;
         let control = Control::new(node.clone());
         let endpoint = HttpEndpoint::open(control, address, token).await?;
-        let _file = endpoint.endpoint().write_to(&data_dir).map_err(cannot("write the address"))?;
+        let _file = endpoint
+            .endpoint()
+            .write_to(&data_dir)
+            .map_err(cannot("write the address"))?;
         Err(CliError::Stopped(node.stopped().await))
     };
 

@@ -58,7 +58,9 @@ pub(super) async fn await_copy(cluster: &Cluster, computer: &Computer) -> CliRes
 
 /// Fails if `computer` serves the guest book, and the other running computers lack an entry.
 async fn check_copy(cluster: &Cluster, computer: &Computer) -> CliResult<()> {
-    let Ok(view) = guestbook_agent(computer).await else { return Ok(()) };
+    let Ok(view) = guestbook_agent(computer).await else {
+        return Ok(());
+    };
     let is_host = serving_host(cluster, &view).is_some_and(|host| host.name == computer.name);
     if !is_host {
         return Ok(());
@@ -72,8 +74,10 @@ async fn check_copy(cluster: &Cluster, computer: &Computer) -> CliResult<()> {
     // file only grows, so a snapshot is complete if it is at least as large as the file.
     for other in &others {
         let is_copied = guestbook_agent(other).await?.data.is_some_and(|data| {
-            let has_copy =
-                others.iter().filter_map(|other| other.id()).any(|id| data.nodes.contains(&id));
+            let has_copy = others
+                .iter()
+                .filter_map(|other| other.id())
+                .any(|id| data.nodes.contains(&id));
             has_copy && data.size >= book.size_bytes
         });
         if !is_copied {
@@ -95,7 +99,11 @@ pub(super) async fn observe(cluster: &Cluster, user_computer: &Computer) -> CliR
 
     if serving_host(cluster, agent).is_none() {
         let text = "The guest book is down. Covey is looking for a computer that has its data.";
-        let action = if cluster.running().len() < 2 { cluster.switch_on_action() } else { None };
+        let action = if cluster.running().len() < 2 {
+            cluster.switch_on_action()
+        } else {
+            None
+        };
         return Ok(Step::open(TITLE, text, action));
     }
 
@@ -103,7 +111,9 @@ pub(super) async fn observe(cluster: &Cluster, user_computer: &Computer) -> CliR
     let Book { computer: host, entries, .. } = read(user_computer).await?;
     let surviving_entry = entries.iter().find(|entry| {
         entry.computer != host
-            && cluster.named(&entry.computer).is_some_and(|computer| !computer.is_on())
+            && cluster
+                .named(&entry.computer)
+                .is_some_and(|computer| !computer.is_on())
     });
     if let Some(entry) = surviving_entry {
         let text = format!(

@@ -110,7 +110,9 @@ pub(super) fn port() -> CliResult<u16> {
 
 /// Returns the port from the endpoint file, `control.json`, in `folder`.
 pub(super) fn port_in(folder: &Path) -> Option<u16> {
-    let Ok(Some(endpoint)) = Endpoint::find(folder) else { return None };
+    let Ok(Some(endpoint)) = Endpoint::find(folder) else {
+        return None;
+    };
     let port = endpoint.url.rsplit(':').next()?;
     port.parse().ok()
 }

@@ -67,8 +67,11 @@ type HttpResult<T> = Result<T, (StatusCode, String)>;
 impl BookFile {
     fn read(&self) -> HttpResult<Book> {
         let text = fs::read_to_string(&self.path).map_err(|error| disk_error(&error))?;
-        let entries =
-            text.lines().rev().filter_map(|line| serde_json::from_str(line).ok()).collect();
+        let entries = text
+            .lines()
+            .rev()
+            .filter_map(|line| serde_json::from_str(line).ok())
+            .collect();
 
         Ok(Book { computer: self.computer.clone(), entries, size_bytes: text.len() as u64 })
     }
@@ -84,11 +87,16 @@ impl BookFile {
         }
 
         let entry = Entry { text: text.to_owned(), computer: self.computer.clone() };
-        self.append(&format!("{}\n", serde_json::json!(entry))).map_err(|error| disk_error(&error))
+        self.append(&format!("{}\n", serde_json::json!(entry)))
+            .map_err(|error| disk_error(&error))
     }
 
     fn append(&self, text: &str) -> io::Result<()> {
-        OpenOptions::new().create(true).append(true).open(&self.path)?.write_all(text.as_bytes())
+        OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(&self.path)?
+            .write_all(text.as_bytes())
     }
 }
 
@@ -125,7 +133,9 @@ pub(super) async fn serve() -> CliResult<()> {
 
     let address = format!("127.0.0.1:{}", variable("PORT")?);
     let listener = TcpListener::bind(address).await.map_err(cannot("listen"))?;
-    axum::serve(listener, routes).await.map_err(cannot("serve the guest book"))
+    axum::serve(listener, routes)
+        .await
+        .map_err(cannot("serve the guest book"))
 }
 
 /// Returns an environment variable that the node sets for its agents.
@@ -167,8 +177,13 @@ async fn add_entry(
 
 /// Returns the field `text` of a submitted form.
 fn form_text(form: &str) -> String {
-    let value = form.split('&').find_map(|field| field.strip_prefix("text=")).unwrap_or_default();
-    percent_decode_str(&value.replace('+', " ")).decode_utf8_lossy().into_owned()
+    let value = form
+        .split('&')
+        .find_map(|field| field.strip_prefix("text="))
+        .unwrap_or_default();
+    percent_decode_str(&value.replace('+', " "))
+        .decode_utf8_lossy()
+        .into_owned()
 }
 
 fn page(book: &Book) -> String {
@@ -217,8 +232,9 @@ async fn request(port: u16, method: Method, text: &str) -> CliResult<Book> {
         .map_err(CliError::malformed)?;
 
     let connections = TaskSet::default();
-    let response =
-        http::send(port, request, &connections).await.map_err(cannot("reach the guest book"))?;
+    let response = http::send(port, request, &connections)
+        .await
+        .map_err(cannot("reach the guest book"))?;
     let (head, body) = response.into_parts();
 
     let body = body.collect().await.map_err(|_lost| CliError::Lost)?.to_bytes();
@@ -250,7 +266,10 @@ mod tests {
     fn full_book_takes_no_entry() {
         let folder = tempfile::tempdir().unwrap();
         let file = BookFile { path: folder.path().join("entries"), computer: "attic".to_owned() };
-        fs::File::create(&file.path).unwrap().set_len(MAX_BOOK_LEN - 1).unwrap();
+        fs::File::create(&file.path)
+            .unwrap()
+            .set_len(MAX_BOOK_LEN - 1)
+            .unwrap();
 
         file.sign("last").unwrap();
 
@@ -262,7 +281,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = BookFile { path: folder.path().join("entries"), computer: "attic".to_owned() };
 
-        file.sign(&form_text("text=%3Cb%3EZo%C3%AB+%26+%7Bmax%7D%2B")).unwrap();
+        file.sign(&form_text("text=%3Cb%3EZo%C3%AB+%26+%7Bmax%7D%2B"))
+            .unwrap();
         file.sign(" ").unwrap_err();
         file.sign(&"a".repeat(MAX_ENTRY_LEN + 1)).unwrap_err();
 

@@ -19,8 +19,9 @@ pub(super) async fn send(
 ) -> io::Result<Response> {
     let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
     stream.set_nodelay(true)?;
-    let (mut sender, connection) =
-        http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
+    let (mut sender, connection) = http1::handshake(TokioIo::new(stream))
+        .await
+        .map_err(io::Error::other)?;
 
     // The result can be ignored: if the connection fails, the request fails too.
     connections.spawn(async move {
@@ -35,7 +36,9 @@ pub(super) async fn send(
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
         let node_upgrade = upgrade::on(&mut response);
         connections.spawn(async move {
-            let Ok((client, node)) = tokio::try_join!(client_upgrade, node_upgrade) else { return };
+            let Ok((client, node)) = tokio::try_join!(client_upgrade, node_upgrade) else {
+                return;
+            };
             // An error ends the WebSocket, which both sides notice.
             let _ = copy_bidirectional(&mut TokioIo::new(client), &mut TokioIo::new(node)).await;
         });

@@ -36,12 +36,16 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs a demo until its end, or shows the one that is running.
 pub(super) async fn run(out: &Out, is_attached: bool) -> CliResult<()> {
-    let Some(folder) = retry(LOCK_TIMEOUT, || lock_or_show(out)).await? else { return Ok(()) };
+    let Some(folder) = retry(LOCK_TIMEOUT, || lock_or_show(out)).await? else {
+        return Ok(());
+    };
 
     // The cleanup process waits for this process to exit, and then deletes the folder. That covers
     // a kill, a closed terminal, and each early return below.
     let program = env::current_exe().map_err(cannot("find the program covey"))?;
-    let mut cleanup = process::command(&program, "cleanup").spawn().map_err(cannot("start"))?;
+    let mut cleanup = process::command(&program, "cleanup")
+        .spawn()
+        .map_err(cannot("start"))?;
 
     // An earlier demo may have left files behind.
     folder.clear().await?;
@@ -52,7 +56,10 @@ pub(super) async fn run(out: &Out, is_attached: bool) -> CliResult<()> {
     let address = listener.local_addr().map_err(cannot("listen"))?;
     let token = Token::new(entropy::bytes().map_err(|error| CliError::Failed(error.to_string()))?);
     let endpoint = Endpoint::new(address, token);
-    let _file = endpoint.clone().write_to(&folder.path).map_err(cannot("write the address"))?;
+    let _file = endpoint
+        .clone()
+        .write_to(&folder.path)
+        .map_err(cannot("write the address"))?;
 
     let proxy = Arc::new(Proxy::new(Cluster::new(program, &folder.path), token, address.port()));
     let server = Task::spawn(Arc::clone(&proxy).serve(listener));
@@ -134,7 +141,9 @@ async fn show_running(out: &Out) -> CliResult<()> {
 async fn wait_until_idle(proxy: &Proxy) {
     loop {
         let idle_time = proxy.last_request.lock().elapsed();
-        let Some(rest) = IDLE_TIMEOUT.checked_sub(idle_time) else { return };
+        let Some(rest) = IDLE_TIMEOUT.checked_sub(idle_time) else {
+            return;
+        };
         sleep(rest).await;
     }
 }

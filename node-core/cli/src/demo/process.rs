@@ -23,7 +23,10 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) fn command(program: &Path, role: &str) -> Command {
     let mut command = Command::new(program);
     command.args(["demo", "process", role]);
-    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
 
     for (name, _) in env::vars_os() {
         if name.to_string_lossy().starts_with("COVEY_") {

@@ -153,7 +153,10 @@ impl Proxy {
                     let _ = sender.send(proxy.switch(switch).await);
                 });
 
-                response.await.map_err(|_ended| ApiError::from(ErrorCode::Stopping)).into_response()
+                response
+                    .await
+                    .map_err(|_ended| ApiError::from(ErrorCode::Stopping))
+                    .into_response()
             }
             "demo.end" => {
                 self.enter(Phase::Ending);
@@ -280,7 +283,11 @@ async fn route(
 
 /// Returns the value of a header, or an empty string if it is missing or not text.
 fn header<'r>(request: &'r Request, name: &HeaderName) -> &'r str {
-    request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+    request
+        .headers()
+        .get(name)
+        .and_then(|value| value.to_str().ok())
+        .unwrap_or_default()
 }
 
 /// Builds an error response from its cause and the user's next step.

@@ -20,7 +20,9 @@ pub(super) fn introduce(out: &Out, endpoint: &Endpoint, steps: &[Step]) {
         return out.json_line(&DemoStarted { url });
     }
 
-    let guestbook = endpoint.url.replace("127.0.0.1", &format!("{}.localhost", guestbook::NAME));
+    let guestbook = endpoint
+        .url
+        .replace("127.0.0.1", &format!("{}.localhost", guestbook::NAME));
     out.line(&format!(
         "This is a demo: three computers (desk, attic, studio) that all run on this one.\n\
          It doesn't touch your own cluster, and everything is deleted when it ends.\n\n  \
@@ -56,7 +58,11 @@ pub(super) async fn guide(
     }
 
     let has_prompt = is_in_foreground();
-    let place = if has_prompt { "here, or in another terminal" } else { "in another terminal" };
+    let place = if has_prompt {
+        "here, or in another terminal"
+    } else {
+        "in another terminal"
+    };
     out.line(&format!("\nType the commands {place}. Ctrl-C ends the demo too."));
     out.line("In another terminal, always write `covey demo`: plain `covey` is your own cluster.");
 
@@ -136,7 +142,10 @@ fn words_of(line: &str) -> Vec<String> {
     // A line with an unbalanced quote, such as an apostrophe, is split at whitespace instead.
     let words =
         shlex::split(line).unwrap_or_else(|| line.split_whitespace().map(str::to_owned).collect());
-    words.into_iter().skip_while(|word| word == "covey" || word == "demo").collect()
+    words
+        .into_iter()
+        .skip_while(|word| word == "covey" || word == "demo")
+        .collect()
 }
 
 /// Whether this process may read from its terminal. A background job, as in `covey demo &`, would

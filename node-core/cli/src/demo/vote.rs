@@ -53,7 +53,9 @@ pub(super) async fn advance(cluster: &Cluster, user_computer: &Computer) -> CliR
 
     // A vote is a session, and asks the user by means of a question that belongs to the session.
     let questions = user_computer.call::<ListQuestions>(json!({})).await?;
-    let question = questions.into_iter().find(|question| question.session == Some(vote.id));
+    let question = questions
+        .into_iter()
+        .find(|question| question.session == Some(vote.id));
     if let Some(answer) = question.as_ref().and_then(|question| question.answer.as_ref()) {
         let is_approved = answer == "approve" || answer.as_bool() == Some(true);
         if !is_approved {
@@ -64,7 +66,9 @@ pub(super) async fn advance(cluster: &Cluster, user_computer: &Computer) -> CliR
             ));
         }
 
-        user_computer.call::<RunJobs>(json!({ "jobs": vec![primes::job(cluster); 3] })).await?;
+        user_computer
+            .call::<RunJobs>(json!({ "jobs": vec![primes::job(cluster); 3] }))
+            .await?;
         return Ok(Step::done(TITLE, "You approved, so three more jobs were started.", None));
     }
 

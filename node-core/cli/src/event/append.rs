@@ -8,8 +8,14 @@ use covey_types::event::EventClass;
 use crate::{CliError, CliResult, args::AppendArgs, client::Client, out::Out};
 
 pub(super) async fn append(client: &Client, out: &Out, args: AppendArgs) -> CliResult<()> {
-    let class = if args.replicated { EventClass::Replicated } else { EventClass::Local };
-    let receipt = client.request(&AppendEvents { events: read_events(args)?, class }).await?;
+    let class = if args.replicated {
+        EventClass::Replicated
+    } else {
+        EventClass::Local
+    };
+    let receipt = client
+        .request(&AppendEvents { events: read_events(args)?, class })
+        .await?;
 
     out.result(&receipt, || {
         let copies = match receipt.copies {

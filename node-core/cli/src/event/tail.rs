@@ -90,7 +90,11 @@ async fn follow_live_feed(client: &Client, out: &Out, lines: usize) -> CliResult
 
     while let Some(rows) = feed.next_rows(out).await? {
         // The first frame carries past events, of which only the last `lines` are wanted.
-        let skipped_rows = if is_first_frame { rows.len().saturating_sub(lines) } else { 0 };
+        let skipped_rows = if is_first_frame {
+            rows.len().saturating_sub(lines)
+        } else {
+            0
+        };
         is_first_frame = false;
 
         for row in rows.into_iter().skip(skipped_rows) {

@@ -44,7 +44,9 @@ const ADOPTION_ADVICE: [&str; 4] = [
 
 /// Adopts the named stack after consent. Without a name, lists the stacks that Compose runs.
 pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliResult<()> {
-    let Some(stack) = &args.stack else { return list(client, out).await };
+    let Some(stack) = &args.stack else {
+        return list(client, out).await;
+    };
 
     let preview = request_plan(client, stack, args).await?;
     let (Some(plan), Some(comparison)) = (preview.plan, preview.comparison) else {
@@ -149,7 +151,11 @@ async fn request_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResu
             && path.is_file()
             && let Ok(text) = fs::read_to_string(path)
         {
-            request.files.get_or_insert_default().entry(path.display().to_string()).or_insert(text);
+            request
+                .files
+                .get_or_insert_default()
+                .entry(path.display().to_string())
+                .or_insert(text);
         }
 
         if request == sent {
@@ -199,8 +205,9 @@ pub(super) fn describe(agent: &ImportedAgent) -> Option<String> {
 /// Releases a stack after consent.
 pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> CliResult<()> {
     let name = &args.name;
-    let preview =
-        client.request_within(&PreviewRelease { name: name.clone() }, MAX_TIMEOUT).await?;
+    let preview = client
+        .request_within(&PreviewRelease { name: name.clone() }, MAX_TIMEOUT)
+        .await?;
 
     if args.consent.dry_run || (!out.json && preview.obstacles.is_empty()) {
         out.result(&preview, || describe_release(args, &preview));
@@ -241,10 +248,19 @@ fn describe_release(args: &ReleaseArgs, preview: &ReleasePreview) -> String {
             "Your files get these changes, with a backup of each, unless you add `--keep-files`:"
         };
         lines.push(heading.to_owned());
-        lines.extend(text::diff_lines(&preview.diffs).iter().map(|line| format!("  {line}")));
+        lines.extend(
+            text::diff_lines(&preview.diffs)
+                .iter()
+                .map(|line| format!("  {line}")),
+        );
     }
     if args.consent.dry_run {
-        lines.extend(preview.obstacles.iter().map(|text| format!("Cannot be released: {text}")));
+        lines.extend(
+            preview
+                .obstacles
+                .iter()
+                .map(|text| format!("Cannot be released: {text}")),
+        );
     }
 
     lines.join("\n")

@@ -15,7 +15,9 @@ pub(super) const NO_SERVER_MESSAGE: &str = "found no new model server on this co
 /// computer, and that is not shared yet.
 pub(super) async fn plan(client: &Client) -> CliResult<ImportPlan> {
     let offers = client.request(&ListModels {}).await?.offers;
-    let agents =
-        offers.into_iter().map(|offer| ImportedAgent::new(offer.software, offer.spec)).collect();
+    let agents = offers
+        .into_iter()
+        .map(|offer| ImportedAgent::new(offer.software, offer.spec))
+        .collect();
     ImportPlan::new(agents, ImportNotes::default()).map_err(CliError::Failed)
 }

@@ -50,7 +50,9 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
             change(text.stack, consent).edit(text.file.as_deref(), draft).await
         }
         StackTextVerb::Env { text, set, unset, consent } => {
-            change(text.stack, consent).variables(text.file.as_deref(), &set, &unset).await
+            change(text.stack, consent)
+                .variables(text.file.as_deref(), &set, &unset)
+                .await
         }
         StackTextVerb::Diff { stack, number } => diff(client, out, stack, number).await,
         StackTextVerb::Load(FileTransfer { stack, consent }) => {
@@ -81,7 +83,13 @@ async fn diff(client: &Client, out: &Out, name: Name, version: Option<u32>) -> C
     };
 
     let lines = text::diff_lines(&diffs).join("\n");
-    out.result(&diffs, || if lines.is_empty() { "no differences".to_owned() } else { lines });
+    out.result(&diffs, || {
+        if lines.is_empty() {
+            "no differences".to_owned()
+        } else {
+            lines
+        }
+    });
     Ok(())
 }
 
@@ -92,7 +100,9 @@ async fn print(
     selector: TextSelector,
     version: Option<u32>,
 ) -> CliResult<()> {
-    let stored = client.request(&GetStackText { name: selector.stack, version }).await?;
+    let stored = client
+        .request(&GetStackText { name: selector.stack, version })
+        .await?;
     let file = select_file(&stored, selector.file.as_deref())?;
     if out.json {
         out.result(&stored, String::new);
@@ -113,7 +123,9 @@ impl StackChange<'_> {
     /// Fetches the current stored text. Drafts quote its `revision`, so that the node can reject
     /// them if somebody else has changed the text meanwhile.
     async fn fetch_stored_text(&self) -> CliResult<StackText> {
-        self.client.request(&GetStackText { name: self.name.clone(), version: None }).await
+        self.client
+            .request(&GetStackText { name: self.name.clone(), version: None })
+            .await
     }
 
     /// Opens a copy of a stored file in the user's editor, and applies the result. If that fails,
@@ -172,7 +184,10 @@ impl StackChange<'_> {
         // stays in its file. A new one goes into `file`; an empty name stands for `.env`.
         let variable_edit = |name: &str, value| {
             let known = stored.iter().find(|variable| variable.name == name);
-            let file = known.map(|variable| variable.file.as_str()).or(file).unwrap_or_default();
+            let file = known
+                .map(|variable| variable.file.as_str())
+                .or(file)
+                .unwrap_or_default();
             StackVariable { file: file.to_owned(), name: name.to_owned(), value }
         };
 
@@ -183,7 +198,8 @@ impl StackChange<'_> {
         }
 
         let base = DraftBase::Stored { revision };
-        self.apply(StackDraft { base, variables: Some(variables), ..StackDraft::default() }).await
+        self.apply(StackDraft { base, variables: Some(variables), ..StackDraft::default() })
+            .await
     }
 
     /// Shows the plan of a draft, and applies it after consent.
@@ -232,7 +248,10 @@ impl StackChange<'_> {
     async fn save(&self) -> CliResult<()> {
         // The differences are sent back with the request to save, so that the node overwrites only
         // what the user has seen.
-        let seen = self.client.request(&CompareStackFile { name: self.name.clone() }).await?;
+        let seen = self
+            .client
+            .request(&CompareStackFile { name: self.name.clone() })
+            .await?;
         if seen.is_empty() && self.consent.dry_run {
             self.out.done("nothing to change");
             return Ok(());
@@ -245,7 +264,9 @@ impl StackChange<'_> {
         );
 
         if seen.is_empty() || self.confirm(&description, "Overwrite these files?")? {
-            self.client.request(&SaveStackFile { name: self.name.clone(), seen }).await?;
+            self.client
+                .request(&SaveStackFile { name: self.name.clone(), seen })
+                .await?;
             self.out.done(&format!("the text of {} is saved", self.name));
         }
         Ok(())
@@ -254,7 +275,8 @@ impl StackChange<'_> {
     /// Shows a change, and returns `true` if the user consents to it.
     fn confirm(&self, description: &str, question: &str) -> CliResult<bool> {
         if self.consent.dry_run {
-            self.out.result(&json!({ "description": description }), || description.to_owned());
+            self.out
+                .result(&json!({ "description": description }), || description.to_owned());
             return Ok(false);
         }
 

@@ -118,7 +118,9 @@ volumes:
 
     let plan = plan(file.to_str().unwrap(), &[]).unwrap();
 
-    let Runtime::Project(project) = &plan.agents[0].spec.runtime else { panic!("{plan:?}") };
+    let Runtime::Project(project) = &plan.agents[0].spec.runtime else {
+        panic!("{plan:?}")
+    };
     let web = &project.services["web"];
     assert_eq!(web.memory_mib, None, "no limit");
     assert_eq!(web.volumes, ["library:/data"]);
@@ -186,6 +188,8 @@ services:
 /// Returns the plan for a file, with an empty environment.
 fn plan(file: &str, options: &[&str]) -> Result<ImportPlan, String> {
     let line = ["covey", "apply", file].into_iter().chain(options.iter().copied());
-    let Verb::Apply(args) = Covey::parse_from(line).verb else { panic!("no import") };
+    let Verb::Apply(args) = Covey::parse_from(line).verb else {
+        panic!("no import")
+    };
     plan_from_files(&args, BTreeMap::new())
 }

@@ -25,8 +25,11 @@ pub(super) fn describe_comparison(
 ) -> String {
     let mut parts = vec![describe(plan)];
 
-    let steps: Vec<String> =
-        comparison.steps.iter().flat_map(|step| step_lines(step, prune)).collect();
+    let steps: Vec<String> = comparison
+        .steps
+        .iter()
+        .flat_map(|step| step_lines(step, prune))
+        .collect();
     if !steps.is_empty() {
         parts.push(format!("In the cluster:\n{}", steps.join("\n")));
     }
@@ -147,8 +150,12 @@ pub(super) fn describe(plan: &ImportPlan) -> String {
     }
 
     // These keys of the imported file were carried over into the agents.
-    let supported_keys: BTreeSet<&str> =
-        plan.agents.iter().flat_map(|agent| &agent.taken_over).map(String::as_str).collect();
+    let supported_keys: BTreeSet<&str> = plan
+        .agents
+        .iter()
+        .flat_map(|agent| &agent.taken_over)
+        .map(String::as_str)
+        .collect();
     if !supported_keys.is_empty() {
         let supported_keys: Vec<&str> = supported_keys.into_iter().collect();
         parts.push(format!("Taken over: {}", supported_keys.join(", ")));
@@ -202,7 +209,11 @@ fn agent_rows(agent: &ImportedAgent) -> Vec<Vec<String>> {
 }
 
 fn service_row(spec: &AgentSpec, service: &str, workload: String, ports: &[&Port]) -> Vec<String> {
-    let replicas = if spec.replicas > 1 { format!(" ({})", spec.replicas) } else { String::new() };
+    let replicas = if spec.replicas > 1 {
+        format!(" ({})", spec.replicas)
+    } else {
+        String::new()
+    };
     vec![service.to_owned(), format!("{}{replicas}", spec.name), workload, addresses(spec, ports)]
 }
 
@@ -270,5 +281,9 @@ fn addresses(spec: &AgentSpec, ports: &[&Port]) -> String {
         }
     }
 
-    if address_list.is_empty() { "-".to_owned() } else { address_list.join(", ") }
+    if address_list.is_empty() {
+        "-".to_owned()
+    } else {
+        address_list.join(", ")
+    }
 }

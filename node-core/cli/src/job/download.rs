@@ -35,7 +35,9 @@ pub(super) async fn fetch(
     for folder in folders {
         // Staging inside the target folder keeps the final move on one file system.
         let staging_folder = tempfile::tempdir_in(folder).map_err(write_error)?;
-        client.fetch_files(&format!("content/tree/{id}"), staging_folder.path()).await?;
+        client
+            .fetch_files(&format!("content/tree/{id}"), staging_folder.path())
+            .await?;
 
         let downloads = downloads.clone();
         let patterns = patterns.to_vec();
@@ -47,5 +49,9 @@ pub(super) async fn fetch(
         conflicts.extend(delivery.map_err(write_error)?);
     }
 
-    if conflicts.is_empty() { Ok(()) } else { Err(CliError::Failed(conflicts.join("\n"))) }
+    if conflicts.is_empty() {
+        Ok(())
+    } else {
+        Err(CliError::Failed(conflicts.join("\n")))
+    }
 }

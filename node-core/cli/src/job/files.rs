@@ -136,8 +136,12 @@ fn inline_words(words: &[OsString]) -> Vec<String> {
 pub(crate) fn has_input() -> bool {
     use std::os::{fd::AsFd as _, unix::fs::FileTypeExt as _};
 
-    let Ok(descriptor) = io::stdin().as_fd().try_clone_to_owned() else { return false };
-    let Ok(metadata) = File::from(descriptor).metadata() else { return false };
+    let Ok(descriptor) = io::stdin().as_fd().try_clone_to_owned() else {
+        return false;
+    };
+    let Ok(metadata) = File::from(descriptor).metadata() else {
+        return false;
+    };
 
     let kind = metadata.file_type();
     kind.is_fifo() || kind.is_file() || kind.is_socket()

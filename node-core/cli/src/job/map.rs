@@ -173,7 +173,9 @@ async fn follow(
 async fn read_arguments(separator: u8) -> CliResult<Vec<OsString>> {
     let read_task = spawn_blocking(move || {
         let mut input = Vec::new();
-        io::stdin().read_to_end(&mut input).map(|_| split_input(&input, separator))
+        io::stdin()
+            .read_to_end(&mut input)
+            .map(|_| split_input(&input, separator))
     });
 
     let arguments = read_task.await.map_err(io::Error::other).flatten();

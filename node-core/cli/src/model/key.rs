@@ -37,11 +37,15 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelKeyVerb) -> CliRe
         ModelKeyVerb::Budget { name, budget } => {
             let budget = budget.budget();
             let confirmation = format!("budget of {name}: {}", budget_text(budget));
-            client.change(out, &SetModelBudget { name, budget }, &confirmation).await
+            client
+                .change(out, &SetModelBudget { name, budget }, &confirmation)
+                .await
         }
         ModelKeyVerb::Ls => {
             let names = node::names_for(client, out).await?;
-            client.show(out, &ListModelKeys {}, |keys| keys_text(keys, &names)).await
+            client
+                .show(out, &ListModelKeys {}, |keys| keys_text(keys, &names))
+                .await
         }
         ModelKeyVerb::Rm { name } => {
             let confirmation = format!("revoked the key of {name}");
@@ -78,7 +82,9 @@ fn key_row(key: &ModelKeyView, names: &NodeNameTable) -> Vec<String> {
 }
 
 fn budget_text(budget: Option<TokenBudget>) -> String {
-    let Some(TokenBudget { tokens, period }) = budget else { return "unlimited".to_owned() };
+    let Some(TokenBudget { tokens, period }) = budget else {
+        return "unlimited".to_owned();
+    };
     match period {
         BudgetPeriod::Day => format!("{tokens} tokens a day"),
         BudgetPeriod::Month => format!("{tokens} tokens a month"),

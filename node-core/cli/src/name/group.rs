@@ -43,7 +43,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResul
             });
         }
         GroupVerb::Join { group, agent, meta } => {
-            client.request(&JoinGroup { group, agent, metadata: metadata(&meta) }).await?;
+            client
+                .request(&JoinGroup { group, agent, metadata: metadata(&meta) })
+                .await?;
             out.done("joined");
         }
         GroupVerb::Leave { group, agent } => {
@@ -60,11 +62,17 @@ pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) 
             let views = client.request(&ListNamespaces {}).await?;
             let names = node::names(client).await?;
             out.result(&views, || {
-                views.iter().map(|view| namespace_text(view, &names)).collect::<Vec<_>>().join("\n")
+                views
+                    .iter()
+                    .map(|view| namespace_text(view, &names))
+                    .collect::<Vec<_>>()
+                    .join("\n")
             });
         }
         NamespaceVerb::Set { namespace, backend } => {
-            client.change(out, &SetNamespace { namespace, backend }, "set").await?;
+            client
+                .change(out, &SetNamespace { namespace, backend }, "set")
+                .await?;
         }
         NamespaceVerb::Clean { yes: false, namespace } => {
             return Err(CliError::Failed(format!(
@@ -73,7 +81,9 @@ pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) 
             )));
         }
         NamespaceVerb::Clean { namespace, .. } => {
-            client.change(out, &CleanNamespace { namespace }, "cleaned up").await?;
+            client
+                .change(out, &CleanNamespace { namespace }, "cleaned up")
+                .await?;
         }
     }
 

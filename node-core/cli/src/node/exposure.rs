@@ -29,7 +29,9 @@ pub(super) async fn remove_lost(
     force: bool,
 ) -> CliResult<()> {
     let node = find_node::member(client, member).await?;
-    client.request_within(&RevokeMember { node, force, lost: true }, client::MAX_TIMEOUT).await?;
+    client
+        .request_within(&RevokeMember { node, force, lost: true }, client::MAX_TIMEOUT)
+        .await?;
 
     out.note(&format!("removed {member}, and revoked all invites and join keys"));
     out.note(&format!("to see this report again: covey node exposure {node}"));
@@ -81,5 +83,9 @@ fn copy_list(copies: &[HeldCopy]) -> String {
 
 fn list(items: impl IntoIterator<Item = impl ToString>) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
-    if items.is_empty() { "-".to_owned() } else { items.join(", ") }
+    if items.is_empty() {
+        "-".to_owned()
+    } else {
+        items.join(", ")
+    }
 }

@@ -22,7 +22,9 @@ pub(super) async fn run(client: &Client, out: &Out, member: &str, dry_run: bool)
     out.note(VOLUME_WARNING);
 
     if dry_run {
-        let view = client.request_within(&GetRetirement { node }, client::MAX_TIMEOUT).await?;
+        let view = client
+            .request_within(&GetRetirement { node }, client::MAX_TIMEOUT)
+            .await?;
         out.result(&view, || plan_text(&view));
         return Ok(());
     }

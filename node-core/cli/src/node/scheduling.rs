@@ -68,8 +68,11 @@ async fn preview(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
 
     out.result(&preview, || {
-        let rows: Vec<_> =
-            preview.moves.iter().map(|planned_move| move_row(planned_move, &names)).collect();
+        let rows: Vec<_> = preview
+            .moves
+            .iter()
+            .map(|planned_move| move_row(planned_move, &names))
+            .collect();
         let moves = if !rows.is_empty() {
             table(&["AGENT", "FROM", "TO", "REASON"], &rows)
         } else if preview.immovable.is_empty() {

@@ -37,7 +37,9 @@ async fn shut_down(client: &Client, out: &Out, data: &Path, force: bool) -> CliR
     // so that a node in any state can be stopped.
     let agents = client.request(&ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
-    client.request_within(&StopNode { force }, client::MAX_TIMEOUT).await?;
+    client
+        .request_within(&StopNode { force }, client::MAX_TIMEOUT)
+        .await?;
 
     // The node removes its control file last, so it has stopped once no endpoint is found.
     let start = Instant::now();

@@ -14,7 +14,11 @@ const REJECTIONS: [&str; 2] = ["reject", "no"];
 /// Returns an error unless the session has ended with a decision that lets a script continue.
 pub(super) fn check_result(view: &SessionView) -> CliResult<()> {
     let options: Vec<&str> = view.tally.rows.iter().map(|row| row.label.as_str()).collect();
-    let options_for_people = if has_people(view) { Some(options.as_slice()) } else { None };
+    let options_for_people = if has_people(view) {
+        Some(options.as_slice())
+    } else {
+        None
+    };
     check_end(view.row.id, view.end.as_ref(), options_for_people)
 }
 
@@ -56,7 +60,9 @@ fn is_consent(result: &str, options_for_people: Option<&[&str]>) -> bool {
     let winner = result.get("winner").and_then(Value::as_str);
 
     // Among agents and models, everything but an explicit rejection is consent.
-    let Some(options) = options_for_people else { return !winner.is_some_and(is_rejection) };
+    let Some(options) = options_for_people else {
+        return !winner.is_some_and(is_rejection);
+    };
 
     // A protocol without a winning option may have a written answer instead.
     let Some(winner) = winner else {
@@ -75,7 +81,9 @@ fn is_consent(result: &str, options_for_people: Option<&[&str]>) -> bool {
 }
 
 fn is_one_of(answer: &str, words: [&str; 2]) -> bool {
-    words.iter().any(|word| answer.trim_end_matches(['.', '!']).eq_ignore_ascii_case(word))
+    words
+        .iter()
+        .any(|word| answer.trim_end_matches(['.', '!']).eq_ignore_ascii_case(word))
 }
 
 #[cfg(test)]

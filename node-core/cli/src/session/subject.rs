@@ -47,7 +47,11 @@ pub(super) async fn read(
     let has_document = document.is_some();
     let document = document.unwrap_or_default();
 
-    let separator = if document.is_empty() || about.is_empty() { "" } else { "\n\n" };
+    let separator = if document.is_empty() || about.is_empty() {
+        ""
+    } else {
+        "\n\n"
+    };
     let text = format!("{about}{separator}{document}");
     if text.len() <= MAX_INLINE_LEN {
         return Ok(Subject { text, stored: None, has_document });
@@ -106,6 +110,8 @@ async fn read_standard_input(out: &Out) -> io::Result<Vec<u8>> {
 /// Reads at most one byte more than a subject may have, so that the caller can detect the excess.
 fn read_bounded(source: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    source.take(StoredSubject::MAX_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    source
+        .take(StoredSubject::MAX_BYTES as u64 + 1)
+        .read_to_end(&mut bytes)?;
     Ok(bytes)
 }

@@ -65,7 +65,9 @@ fn is_unsent_folder(path: &Path, sent: &[PathBuf]) -> bool {
         return false;
     }
 
-    let Ok(real_path) = path.canonicalize() else { return false };
+    let Ok(real_path) = path.canonicalize() else {
+        return false;
+    };
     !sent.iter().any(|folder| real_path.starts_with(folder))
 }
 

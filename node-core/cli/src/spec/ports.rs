@@ -108,7 +108,9 @@ fn add_agent_port(spec: &mut AgentSpec, binding: PortBinding, args: &StartArgs) 
     // Anything else is forwarded as plain TCP, and linked to the container's port by name.
     let port = Port { reach, ..tcp_port(binding.number) };
     if let Some(service) = spec.runtime.standalone_service_mut() {
-        service.ports.push(PublishedPort { name: port.name.clone(), target: Some(binding.target) });
+        service
+            .ports
+            .push(PublishedPort { name: port.name.clone(), target: Some(binding.target) });
     }
     spec.ports.push(port);
     Ok(())

@@ -61,12 +61,16 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
     let text = failure(&covey_node::start(options.clone()).await.unwrap_err().into());
     let (_, command) = text.split_once("\nhere: ").unwrap();
     let covey = Covey::parse_from(command.split(' ').map(|word| word.trim_matches('"')));
-    let Verb::Node(args) = covey.verb else { panic!("{command}") };
+    let Verb::Node(args) = covey.verb else {
+        panic!("{command}")
+    };
     assert!(
         matches!(args.verb, Some(NodeVerb::Store { verb: StoreVerb::Quarantine })),
         "{command}"
     );
-    let outcome = driver::quarantine_database(&covey.place.options().unwrap()).await.unwrap();
+    let outcome = driver::quarantine_database(&covey.place.options().unwrap())
+        .await
+        .unwrap();
 
     let advice = store::describe_quarantine(&outcome);
     assert!(
@@ -142,6 +146,8 @@ fn is_valid_command(line: &str) -> bool {
     let Ok(covey) = Covey::try_parse_from(["covey"].into_iter().chain(line.split(' '))) else {
         return false;
     };
-    let Verb::Coordination { verb: Some(verb) } = covey.verb else { return true };
+    let Verb::Coordination { verb: Some(verb) } = covey.verb else {
+        return true;
+    };
     coordination::check_confirmed(&verb).is_ok()
 }

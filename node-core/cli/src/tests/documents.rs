@@ -42,7 +42,9 @@ fn commands_that_the_prose_names_exist() {
             // This is the prefix of a sealed bid's text, not a command.
             let code = code.filter(|code| !code.starts_with("covey sealed "));
             for command in code.flat_map(commands) {
-                let Err(error) = Covey::try_parse_from(&command) else { continue };
+                let Err(error) = Covey::try_parse_from(&command) else {
+                    continue;
+                };
                 // Prose omits arguments, or uses placeholders such as NAME.
                 let is_known = !matches!(
                     error.kind(),
@@ -74,7 +76,9 @@ fn documents() -> Vec<(String, String)> {
     let pages = pages.filter(|path| path.extension().is_some_and(|kind| kind == "md"));
     let others = ["README.md", "CONTRIBUTING.md", "ui/src/lib/format/shell.ts"];
     let pages = pages.chain(others.map(|path| root.join(path)));
-    pages.map(|path| (path.display().to_string(), fs::read_to_string(&path).unwrap())).collect()
+    pages
+        .map(|path| (path.display().to_string(), fs::read_to_string(&path).unwrap()))
+        .collect()
 }
 
 /// Returns the invocations of `covey` in a shell line, each split into words.

@@ -155,7 +155,9 @@ impl Limiter {
         actor: Option<&Name>,
         grant: Option<TokenGrant>,
     ) {
-        let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
+        let Some(count) = self.counts.get_mut(&key(rule, actor)) else {
+            return;
+        };
         let tokens = &mut count.grant;
         let requested = tokens.pending_request.take().map_or(1, |request| request.want);
 
@@ -186,7 +188,9 @@ impl Limiter {
     /// Gives back the token of a call that was admitted but not made. For a cluster rate, it goes
     /// back to where the latest token came from: the granted batch, or the local bucket.
     pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
-        let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
+        let Some(count) = self.counts.get_mut(&key(rule, actor)) else {
+            return;
+        };
         count.passed = count.passed.saturating_sub(1);
 
         let grant = &mut count.grant;

@@ -147,7 +147,10 @@ impl FromStr for RateRule {
         let rate = words.next().ok_or(RuleSyntaxError)?;
         let (count_text, unit) = rate.split_once('/').ok_or(RuleSyntaxError)?;
         let count = parse_count(count_text)?;
-        let (_, per) = PERIODS.iter().find(|(name, _)| *name == unit).ok_or(RuleSyntaxError)?;
+        let (_, per) = PERIODS
+            .iter()
+            .find(|(name, _)| *name == unit)
+            .ok_or(RuleSyntaxError)?;
 
         let mut burst = count;
         let mut scope = RateScope::Node;
@@ -171,7 +174,11 @@ impl FromStr for RateRule {
 /// Parses a count or a burst, whose digits may be grouped by underscores.
 fn parse_count(text: &str) -> Result<u32, RuleSyntaxError> {
     let number = text.replace('_', "").parse().map_err(|_| RuleSyntaxError)?;
-    if (1..=MAX_COUNT).contains(&number) { Ok(number) } else { Err(RuleSyntaxError) }
+    if (1..=MAX_COUNT).contains(&number) {
+        Ok(number)
+    } else {
+        Err(RuleSyntaxError)
+    }
 }
 
 /// Formats the rules in the syntax of [`FromStr`].
@@ -185,7 +192,10 @@ impl fmt::Display for RateRules {
 impl fmt::Display for RateRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Quota { count, per, burst } = self.quota;
-        let unit = PERIODS.iter().find(|(_, span)| *span == per).map_or("", |(unit, _)| *unit);
+        let unit = PERIODS
+            .iter()
+            .find(|(_, span)| *span == per)
+            .map_or("", |(unit, _)| *unit);
         write!(f, "{} {count}/{unit}", self.operation)?;
 
         // Options are written only if they differ from their defaults.

@@ -131,7 +131,8 @@ impl ChangeLog {
         if self.changes.len() == Self::MAX_CHANGES {
             self.changes.pop_front();
         }
-        self.changes.push_back(LoggedChange { wall: self.wall, counter, actor, payload: kind });
+        self.changes
+            .push_back(LoggedChange { wall: self.wall, counter, actor, payload: kind });
         debug_assert!(self.changes.len() as u64 <= self.last, "A3: a change has no number");
     }
 }

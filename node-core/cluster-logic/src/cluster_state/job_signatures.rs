@@ -92,7 +92,8 @@ impl Task {
 
         // The id of a node is its public key.
         let key = VerifyingKey::from_bytes(&self.by.0).ok()?;
-        key.verify_strict(&digest, &Signature::from_bytes(&signature.0)).ok()?;
+        key.verify_strict(&digest, &Signature::from_bytes(&signature.0))
+            .ok()?;
 
         if !is_filled_from(spec, signed_spec, terms) {
             return None;

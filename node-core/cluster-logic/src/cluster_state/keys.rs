@@ -128,12 +128,16 @@ fn clear_added_fields(proposal: &mut Proposal) {
 fn acts_for_node(proposal: &mut Proposal) -> bool {
     match proposal {
         Proposal::Coordination(command) => command.lock_key().is_some(),
-        Proposal::Market(command) => {
-            command.parties_mut().into_iter().all(|party| matches!(party, Party::Owner))
-        }
+        Proposal::Market(command) => command
+            .parties_mut()
+            .into_iter()
+            .all(|party| matches!(party, Party::Owner)),
         Proposal::Tasks(tasks::TaskCommand::Submit(tasks)) => {
             // A payment that names no agent comes from the owner.
-            tasks.iter().filter_map(|task| task.pay.as_ref()).any(|pay| pay.by.is_none())
+            tasks
+                .iter()
+                .filter_map(|task| task.pay.as_ref())
+                .any(|pay| pay.by.is_none())
         }
         Proposal::Sessions(_)
         | Proposal::Settings(_)
@@ -188,7 +192,9 @@ impl KeyedResponses {
 
     /// Returns the response to the same request under the same key; `None` if the key is new.
     pub(super) fn find(&self, key: &RequestKey) -> Result<Option<&ApplyResponse>, KeyError> {
-        let Some(stored) = self.responses.get(&key.key) else { return Ok(None) };
+        let Some(stored) = self.responses.get(&key.key) else {
+            return Ok(None);
+        };
         if stored.digest != key.digest {
             return Err(KeyError::Reused { key: key.key.clone() });
         }
@@ -198,7 +204,9 @@ impl KeyedResponses {
 
     /// Returns the id of the task submitted under the same key; `None` if the key is new.
     pub(super) fn find_task(&self, key: &RequestKey) -> Result<Option<u64>, KeyError> {
-        let Some(response) = self.find(key)? else { return Ok(None) };
+        let Some(response) = self.find(key)? else {
+            return Ok(None);
+        };
 
         match response.task() {
             Some(id) => Ok(Some(id)),
@@ -260,8 +268,12 @@ impl KeyedResponses {
     pub(super) fn grant(&mut self, waiting_revisions: &[u64], token: u64) {
         for revision in waiting_revisions {
             for index in self.positions(*revision) {
-                let Some((_, _, key)) = self.order.get(index) else { continue };
-                let Some(stored) = self.responses.get_mut(key) else { continue };
+                let Some((_, _, key)) = self.order.get(index) else {
+                    continue;
+                };
+                let Some(stored) = self.responses.get_mut(key) else {
+                    continue;
+                };
 
                 if let ApplyResponse::Coordination(outcome) = &mut stored.response
                     && matches!(outcome, CoordinationResponse::Queued { .. })
@@ -274,8 +286,12 @@ impl KeyedResponses {
 
     /// Returns the index range in `order` that holds the keys stored at `revision`.
     fn positions(&self, revision: u64) -> Range<usize> {
-        let start = self.order.partition_point(|(entry_revision, ..)| *entry_revision < revision);
-        let end = self.order.partition_point(|(entry_revision, ..)| *entry_revision <= revision);
+        let start = self
+            .order
+            .partition_point(|(entry_revision, ..)| *entry_revision < revision);
+        let end = self
+            .order
+            .partition_point(|(entry_revision, ..)| *entry_revision <= revision);
         start..end
     }
 }

@@ -63,7 +63,9 @@ impl ClusterState {
 
         // A proposal is applied only once. A duplicate gets the original outcome, even if it is an
         // error.
-        let Some(id) = entry.id else { return self.apply_keyed(entry) };
+        let Some(id) = entry.id else {
+            return self.apply_keyed(entry);
+        };
         let id = id.bound_to(entry.actor);
         if let Some(outcome) = self.proposals.find(id, self.clock) {
             return outcome;
@@ -87,7 +89,9 @@ impl ClusterState {
     /// Applies a request, unless the same request has succeeded under its idempotency key before. A
     /// rejected request changed nothing, and may be repeated under the same key.
     fn apply_keyed(&mut self, mut entry: ProposalEntry) -> ApplyResult {
-        let Some(key) = entry.key.take() else { return self.execute(entry) };
+        let Some(key) = entry.key.take() else {
+            return self.execute(entry);
+        };
 
         if let Some(stored_response) = self.keys.find(&key)? {
             let Proposal::Coordination(CoordinationCommand::Acquire { lock, .. }) = &entry.proposal
@@ -212,7 +216,8 @@ impl ClusterState {
             Proposal::Quota(request) => Ok(ApplyResponse::Quota(self.quotas.grant(&request)?)),
             Proposal::Names(command) => {
                 let response =
-                    self.name_leases.apply(self.revision, actor, command, &self.coordination)?;
+                    self.name_leases
+                        .apply(self.revision, actor, command, &self.coordination)?;
                 Ok(ApplyResponse::Names(response))
             }
             Proposal::Market(command) => {
@@ -275,7 +280,8 @@ impl ClusterState {
         let response = self.sessions.apply(session_context, command, &mut events)?;
 
         // Sessions ask people by means of questions. Open and close these to match the new state.
-        self.sessions.reconcile_questions(session_context, &mut self.questions, &mut events);
+        self.sessions
+            .reconcile_questions(session_context, &mut self.questions, &mut events);
 
         self.change_log.record(context.by, context.at, events);
         Ok(ApplyResponse::Sessions(response))
@@ -291,7 +297,8 @@ impl ClusterState {
 
         // A session may be waiting for the answer to this question.
         let session_context = self.session_context(context);
-        self.sessions.reconcile_questions(session_context, &mut self.questions, &mut events);
+        self.sessions
+            .reconcile_questions(session_context, &mut self.questions, &mut events);
 
         self.change_log.record(context.by, context.at, events);
         Ok(ApplyResponse::Questions(response))

@@ -140,7 +140,11 @@ impl Overlay {
 
     /// Returns `false` if the assignment gives a job to another node.
     fn admits_assignment(&self, choice: &TaskAssignment) -> bool {
-        let is_job = self.state.tasks.get(choice.task).is_some_and(|task| task.spec.queue.is_job());
+        let is_job = self
+            .state
+            .tasks
+            .get(choice.task)
+            .is_some_and(|task| task.spec.queue.is_job());
         !is_job || choice.agent == Name::from_node_id(self.node)
     }
 
@@ -294,7 +298,10 @@ impl Overlay {
                 None
             };
             // The log already has the runs whose tasks it submitted itself.
-            let runs = schedule.runs.iter().filter(|run| run.task.is_none_or(|id| id > self.base));
+            let runs = schedule
+                .runs
+                .iter()
+                .filter(|run| run.task.is_none_or(|id| id > self.base));
             commands.push(ScheduleCommand::MergeOverlay {
                 name: name.clone(),
                 added,
@@ -336,7 +343,9 @@ impl Overlay {
 
     /// Returns `true` if a task may run here although the other node may run it, too.
     fn may_repeat(&self, id: u64) -> bool {
-        let Some(Task { spec, .. }) = self.state.tasks.get(id) else { return false };
+        let Some(Task { spec, .. }) = self.state.tasks.get(id) else {
+            return false;
+        };
         if spec.attempts <= 1 {
             return false;
         }
@@ -356,7 +365,10 @@ impl ClusterState {
     /// submitter.
     pub(super) fn may_enter(&self, node: NodeId, id: u64, task: &Task) -> bool {
         let is_own = task.by == node && task.spec.queue.job().is_none_or(|job| job.is_from(node));
-        let is_known = self.tasks.get(id).is_some_and(|existing| existing.is_same_submission(task));
+        let is_known = self
+            .tasks
+            .get(id)
+            .is_some_and(|existing| existing.is_same_submission(task));
         if is_own || is_known || task.is_over() {
             return true;
         }

@@ -23,7 +23,9 @@ impl ClusterState {
         // A node that has worked without a majority hands in its tasks. Drop any that it may have
         // forged.
         if let TaskCommand::MergeOverlay(overlay_tasks) = &mut command {
-            overlay_tasks.tasks.retain(|id, task| self.may_enter(origin.by, *id, task));
+            overlay_tasks
+                .tasks
+                .retain(|id, task| self.may_enter(origin.by, *id, task));
         }
 
         match command {
@@ -73,10 +75,16 @@ impl ClusterState {
     /// Applies a command and the resulting ledger operations: both, or neither.
     fn apply_and_pay(&mut self, origin: &ProposalOrigin, command: TaskCommand) -> ApplyResult {
         // The funds are checked first, so that the ledger cannot fail once the tasks have changed.
-        let needed_holds: Vec<(Party, Credits)> =
-            self.tasks.claims(&command)?.into_iter().map(|pay| (payer(&pay), pay.max)).collect();
+        let needed_holds: Vec<(Party, Credits)> = self
+            .tasks
+            .claims(&command)?
+            .into_iter()
+            .map(|pay| (payer(&pay), pay.max))
+            .collect();
         let ledger = self.market_state.ledger_mut();
-        ledger.check_holds(origin, &needed_holds).map_err(market::MarketError::from)?;
+        ledger
+            .check_holds(origin, &needed_holds)
+            .map_err(market::MarketError::from)?;
 
         let context = ApplyContext { clock: origin.clock, by: origin.by, at: origin.at };
         let mut bills = Vec::new();

@@ -143,7 +143,9 @@ fn request_that_was_refused_may_be_made_again_under_its_key() {
     };
     let conditional_write = || entry("k", ONE, None, write(Some(2)));
     assert!(log.state.apply(conditional_write()).is_err());
-    log.state.apply(ProposalEntry::new(ONE, Wall(7), write(None))).unwrap();
+    log.state
+        .apply(ProposalEntry::new(ONE, Wall(7), write(None)))
+        .unwrap();
 
     assert!(log.state.apply(conditional_write()).is_ok());
 }
@@ -192,7 +194,9 @@ fn state_and_entries_round_trip() {
     let id = ProposalId { process: 7, number: 0, oldest: 0 };
     let no_tasks = Vec::new();
     let rejected_entry = ProposalEntry::new(ONE, Wall(7), TaskCommand::Submit(no_tasks));
-    log.state.apply(ProposalEntry { id: Some(id), ..rejected_entry }).unwrap_err();
+    log.state
+        .apply(ProposalEntry { id: Some(id), ..rejected_entry })
+        .unwrap_err();
 
     let bytes = wire::to_bytes(&log.state).unwrap();
     assert_eq!(wire::from_bytes::<ClusterState>(&bytes).unwrap(), log.state);
@@ -239,7 +243,8 @@ struct Log {
 impl Log {
     fn add(&mut self, key: &str, by: i64) -> ApplyResult {
         let command = CoordinationCommand::Add { counter: name("hits"), by };
-        self.state.apply(ProposalEntry { clock: self.clock, ..entry(key, ONE, None, command) })
+        self.state
+            .apply(ProposalEntry { clock: self.clock, ..entry(key, ONE, None, command) })
     }
 }
 

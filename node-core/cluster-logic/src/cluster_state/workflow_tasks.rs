@@ -62,7 +62,8 @@ impl ClusterState {
     /// is still open, for example because it is being retried.
     pub(super) fn settle_workflows(&mut self, context: ApplyContext, ending_tasks: &[u64]) {
         let mut events = Vec::new();
-        self.workflows.settle(context, ending_tasks, &mut self.tasks, &mut events);
+        self.workflows
+            .settle(context, ending_tasks, &mut self.tasks, &mut events);
         self.change_log.record(context.by, context.at, events);
     }
 }

@@ -105,7 +105,9 @@ impl Barriers {
 
     /// Evicts the barrier that has been idle for longest if the capacity is reached.
     fn ensure_capacity(&mut self) -> Result<(), CoordinationError> {
-        let Err(full_error) = check_capacity(self.0.len()) else { return Ok(()) };
+        let Err(full_error) = check_capacity(self.0.len()) else {
+            return Ok(());
+        };
 
         let oldest_idle = self
             .0
@@ -113,7 +115,9 @@ impl Barriers {
             .filter(|(_, barrier)| barrier.arrived.is_empty())
             .min_by_key(|(_, barrier)| barrier.last_ended_generation())
             .map(|(name, _)| name.clone());
-        let Some(name) = oldest_idle else { return Err(full_error) };
+        let Some(name) = oldest_idle else {
+            return Err(full_error);
+        };
 
         self.0.remove(&name);
         Ok(())

@@ -61,12 +61,16 @@ impl PreviousState {
             CoordinationCommand::Withdraw { lock, holder, request_revision, .. } => {
                 // The request may have been granted while the withdrawal was on its way. In that
                 // case, the withdrawal can end the new lease.
-                let Some(lock_state) = state.lock_state(lock) else { return Self::Nothing };
+                let Some(lock_state) = state.lock_state(lock) else {
+                    return Self::Nothing;
+                };
                 let granted_lease = lock_state
                     .leases
                     .iter()
                     .find(|lease| lease.was_granted_for(holder, *request_revision));
-                let Some(lease) = granted_lease else { return Self::Nothing };
+                let Some(lease) = granted_lease else {
+                    return Self::Nothing;
+                };
 
                 Self::capture_lease(state, lock, lease.token, ReleaseReason::Released)
             }

@@ -70,7 +70,11 @@ impl LeaseTable {
             });
         }
 
-        let max_permits = if lock.kind == LockKind::Semaphore { LockState::MAX_PERMITS } else { 1 };
+        let max_permits = if lock.kind == LockKind::Semaphore {
+            LockState::MAX_PERMITS
+        } else {
+            1
+        };
         if !(1..=max_permits).contains(&permits) {
             return Err(CoordinationError::Permits { lock, permits: max_permits });
         }
@@ -94,7 +98,10 @@ impl LeaseTable {
         lock: &LockKey,
         token: u64,
     ) -> CoordinationResult {
-        let lease = self.0.get_mut(lock).and_then(|lock_state| lock_state.lease_mut(token));
+        let lease = self
+            .0
+            .get_mut(lock)
+            .and_then(|lock_state| lock_state.lease_mut(token));
         let Some(lease) = lease else {
             return Err(CoordinationError::Fenced { lock: lock.clone(), token });
         };
@@ -141,7 +148,9 @@ impl LeaseTable {
         request_revision: u64,
         client_gone: bool,
     ) -> CoordinationResponse {
-        let Some(lock_state) = self.0.get_mut(lock) else { return CoordinationResponse::Free };
+        let Some(lock_state) = self.0.get_mut(lock) else {
+            return CoordinationResponse::Free;
+        };
         lock_state.remove_queued(|waiter, since| waiter == holder && since == request_revision);
 
         let Some(lease) = lock_state.leases.iter_mut().find(|lease| lease.holder == *holder) else {

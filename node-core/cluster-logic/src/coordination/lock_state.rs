@@ -69,7 +69,9 @@ impl Lease {
 impl Waiter {
     /// Returns the holder and the revision of each queued request.
     pub(super) fn requests(&self) -> impl Iterator<Item = (&LeaseHolder, u64)> {
-        self.request_revisions.iter().map(|revision| (&self.holder, *revision))
+        self.request_revisions
+            .iter()
+            .map(|revision| (&self.holder, *revision))
     }
 }
 
@@ -154,7 +156,8 @@ impl LockState {
         if let Some(waiter) = self.queue.get_mut(ahead) {
             waiter.request_revisions.push(revision);
         } else {
-            self.queue.push_back(Waiter { holder, lease, request_revisions: vec![revision] });
+            self.queue
+                .push_back(Waiter { holder, lease, request_revisions: vec![revision] });
         }
 
         Ok(CoordinationResponse::Queued {

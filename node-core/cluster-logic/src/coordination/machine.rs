@@ -65,9 +65,9 @@ impl Coordination {
             CoordinationCommand::Revoke { lock, token } => {
                 self.leases.release(revision, &lock, token)
             }
-            CoordinationCommand::Withdraw { lock, holder, request_revision, gone } => {
-                Ok(self.leases.withdraw_request(revision, &lock, &holder, request_revision, gone))
-            }
+            CoordinationCommand::Withdraw { lock, holder, request_revision, gone } => Ok(self
+                .leases
+                .withdraw_request(revision, &lock, &holder, request_revision, gone)),
             CoordinationCommand::Expire { lock, token, renewed } => {
                 self.leases.expire(revision, &lock, token, renewed)
             }
@@ -219,5 +219,9 @@ impl Coordination {
 /// Returns an error if a table with `len` entries cannot take another one.
 pub(super) fn check_capacity(len: usize) -> Result<(), CoordinationError> {
     let capacity = Coordination::CAPACITY;
-    if len < capacity { Ok(()) } else { Err(CoordinationError::Full { capacity }) }
+    if len < capacity {
+        Ok(())
+    } else {
+        Err(CoordinationError::Full { capacity })
+    }
 }

@@ -50,9 +50,9 @@ impl ValueRule {
     pub fn allows(&self, value: &str) -> bool {
         match self {
             Self::Text => true,
-            Self::Integer { min, max } => {
-                value.parse::<i64>().is_ok_and(|number| (*min..=*max).contains(&number))
-            }
+            Self::Integer { min, max } => value
+                .parse::<i64>()
+                .is_ok_and(|number| (*min..=*max).contains(&number)),
             Self::Boolean => matches!(value, "true" | "false"),
             Self::OneOf { values } => values.contains(value),
             Self::Json => serde_json::from_str::<serde::de::IgnoredAny>(value).is_ok(),

@@ -65,7 +65,9 @@ impl Log {
     }
 
     fn barrier_outcome(&self, generation: u64) -> Option<&BarrierOutcome> {
-        self.state.barrier(&name("gate")).and_then(|barrier| barrier.outcome(generation))
+        self.state
+            .barrier(&name("gate"))
+            .and_then(|barrier| barrier.outcome(generation))
     }
 
     /// Executes a command that must grant a lease, and returns the fencing token.

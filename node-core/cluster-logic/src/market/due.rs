@@ -24,7 +24,9 @@ impl MarketState {
 
         let (auctions, next_auction) = expired_numbers(self.auctions().schedule(), clock);
         for number in auctions {
-            let Some(auction) = self.auctions().get(number) else { continue };
+            let Some(auction) = self.auctions().get(number) else {
+                continue;
+            };
             let command =
                 auction::AuctionCommand::Proceed { auction: number, phase: auction.phase };
             proposals.push((format!("auction/{number}"), command.into()));

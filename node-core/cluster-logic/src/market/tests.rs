@@ -90,7 +90,11 @@ impl Log {
         let auctions = self.state.auctions();
         let ledger = self.state.ledger();
         let deadline_of = |(_, hold): (u64, &CreditHold)| {
-            if let CreditHoldEnd::At { clock, .. } = hold.end { Some(clock) } else { None }
+            if let CreditHoldEnd::At { clock, .. } = hold.end {
+                Some(clock)
+            } else {
+                None
+            }
         };
         let hold_deadlines = ledger.holds().filter_map(deadline_of);
         let payments = self.state.allowances().schedule().map(|(at, _)| at);
@@ -136,7 +140,8 @@ impl Log {
     }
 
     fn issue(&mut self, to: Account, amount: u64) {
-        self.apply_ledger(ADA, LedgerCommand::Issue { to, amount: credits(amount) }).unwrap();
+        self.apply_ledger(ADA, LedgerCommand::Issue { to, amount: credits(amount) })
+            .unwrap();
     }
 
     fn open(&mut self, kind: &str, options: &[(&str, u64)]) -> u64 {
@@ -231,7 +236,10 @@ fn terms(kind: &str, options: &[(&str, u64)]) -> AuctionTerms {
         kind: kind.to_owned(),
         lot: "an hour of a GPU".to_owned(),
         duration: Duration::from_secs(10),
-        options: options.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
+        options: options
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), *value))
+            .collect(),
         qualification: AuctionQualification::default(),
         solicits: false,
     }

@@ -149,7 +149,9 @@ impl NameLeases {
     /// Returns the cluster revision of the last change to a holder or metadata.
     #[must_use]
     pub fn last_change(&self) -> u64 {
-        self.recent.back().map_or(self.compacted_revision, |(index, _)| *index)
+        self.recent
+            .back()
+            .map_or(self.compacted_revision, |(index, _)| *index)
     }
 
     /// Returns the names changed after `cluster_revision`, possibly with repetitions; `None` if
@@ -263,7 +265,9 @@ impl NameLeases {
     }
 
     fn remove(&mut self, index: u64, name: &Name) {
-        let Some(name_lease) = self.names.remove(name) else { return };
+        let Some(name_lease) = self.names.remove(name) else {
+            return;
+        };
 
         let freed_bytes = size_of(&name_lease.claim.metadata);
         debug_assert!(self.bytes >= freed_bytes, "X4: metadata was not counted");

@@ -208,8 +208,9 @@ fn batch_that_is_too_large_is_refused_whole() {
     let mut log = Log::default();
     let lease = log.acquire_lease(NODE, "a");
 
-    let names =
-        (0..=NameLeaseCommand::MAX_NAMES).map(|number| name_claim(&format!("n{number}"))).collect();
+    let names = (0..=NameLeaseCommand::MAX_NAMES)
+        .map(|number| name_claim(&format!("n{number}")))
+        .collect();
     let result = log.execute(NODE, NameLeaseCommand::Claim { lease, names });
 
     let count = NameLeaseCommand::MAX_NAMES + 1;
@@ -222,10 +223,12 @@ fn batch_that_is_too_large_is_refused_whole() {
 fn number_of_held_names_is_bounded() {
     let mut log = Log::default();
     let lease = log.acquire_lease(NODE, "a");
-    let names: Vec<NameClaim> =
-        (0..NameLeases::CAPACITY).map(|number| name_claim(&format!("n{number}"))).collect();
+    let names: Vec<NameClaim> = (0..NameLeases::CAPACITY)
+        .map(|number| name_claim(&format!("n{number}")))
+        .collect();
     for names in names.chunks(NameLeaseCommand::MAX_NAMES) {
-        log.execute(NODE, NameLeaseCommand::Claim { lease, names: names.to_vec() }).unwrap();
+        log.execute(NODE, NameLeaseCommand::Claim { lease, names: names.to_vec() })
+            .unwrap();
     }
     let token = log.name_lease("n0").unwrap().token;
 
@@ -339,7 +342,8 @@ impl Log {
     }
 
     fn release(&mut self, node: NodeId, text: &str, token: u64) {
-        self.execute(node, NameLeaseCommand::Release { names: vec![(name(text), token)] }).unwrap();
+        self.execute(node, NameLeaseCommand::Release { names: vec![(name(text), token)] })
+            .unwrap();
     }
 
     fn set_metadata(

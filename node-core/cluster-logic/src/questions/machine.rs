@@ -88,7 +88,9 @@ impl Questions {
     /// Returns an open or ended question.
     #[must_use]
     pub fn get(&self, question: u64) -> Option<&PersonQuestion> {
-        self.open.get(&question).or_else(|| self.ended.iter().find(|entry| entry.id == question))
+        self.open
+            .get(&question)
+            .or_else(|| self.ended.iter().find(|entry| entry.id == question))
     }
 
     /// Returns the open questions by id.
@@ -129,7 +131,9 @@ impl Questions {
             agent: plan.agent.clone(),
         });
 
-        let deadline = context.clock.saturating_add(plan.timeout_ms.saturating_mul(1_000_000));
+        let deadline = context
+            .clock
+            .saturating_add(plan.timeout_ms.saturating_mul(1_000_000));
         let question =
             PersonQuestion { id, plan, by: context.by, at: context.at, deadline, end: None };
         self.open.insert(id, question);
@@ -167,7 +171,10 @@ impl Questions {
         end: QuestionEnd,
         events: &mut Vec<EventKind>,
     ) -> Result<QuestionResponse, QuestionError> {
-        let entry = self.open.remove(&question).ok_or(QuestionError::Unknown { question })?;
+        let entry = self
+            .open
+            .remove(&question)
+            .ok_or(QuestionError::Unknown { question })?;
         debug_assert!(entry.end.is_none(), "Q1: question {question} ends twice");
 
         let in_time = matches!(end, QuestionEnd::Answered { .. });
@@ -178,7 +185,11 @@ impl Questions {
         // Every node stores events for a month, and a form may ask for personal data, so the event
         // omits the answer to a form.
         let is_public = !matches!(entry.plan.form, AnswerForm::Fields { .. });
-        let answer = if is_public { entry.answer().map(Excerpt::new) } else { None };
+        let answer = if is_public {
+            entry.answer().map(Excerpt::new)
+        } else {
+            None
+        };
         events.push(EventKind::PersonAnswered { question, answer, in_time });
 
         self.ended.push_back(entry);

@@ -88,7 +88,8 @@ fn answer_after_the_end_is_refused_and_the_first_answer_or_default_counts() {
     let second_answer = log.answer(ATTIC, answered_id, "false");
     log.clock = 1_000 * NANOS_PER_MS;
     let late_answer = log.answer(ATTIC, expired_id, "true");
-    log.apply(ASKER, QuestionCommand::Expire { question: expired_id }).unwrap();
+    log.apply(ASKER, QuestionCommand::Expire { question: expired_id })
+        .unwrap();
 
     assert_eq!(
         second_answer,
@@ -164,8 +165,11 @@ fn invalid_questions_and_too_many_are_refused() {
         for _ in 0..Questions::MAX_OPEN_PER_ASKER {
             log.ask(plan_of(agent));
         }
-        let capacity =
-            if agent + 1 < agents { Questions::MAX_OPEN_PER_ASKER } else { Questions::CAPACITY };
+        let capacity = if agent + 1 < agents {
+            Questions::MAX_OPEN_PER_ASKER
+        } else {
+            Questions::CAPACITY
+        };
         let result = log.apply(ASKER, QuestionCommand::Ask(Box::new(plan_of(agent))));
         assert_eq!(result, Err(QuestionError::Full { capacity }.into()));
     }
@@ -220,7 +224,10 @@ impl Log {
         let entry = ProposalEntry::new(ASKER, Wall(7), command);
         let key = IdempotencyKey::new("deploy").unwrap();
         let key = RequestKey::new(key, ASKER, None, &entry.proposal);
-        question_id(self.state.apply(ProposalEntry { clock: self.clock, key: Some(key), ..entry }))
+        question_id(
+            self.state
+                .apply(ProposalEntry { clock: self.clock, key: Some(key), ..entry }),
+        )
     }
 
     /// Answers with the role that the question requires, as nodes do.

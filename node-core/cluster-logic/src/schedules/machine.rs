@@ -119,11 +119,17 @@ impl Schedules {
 
         for task in ended_tasks {
             let Some(name) = self.open.remove(&task) else { continue };
-            let Some(schedule) = self.schedules.get_mut(&name) else { continue };
+            let Some(schedule) = self.schedules.get_mut(&name) else {
+                continue;
+            };
 
             let reason = tasks.get(task).and_then(Task::failure);
             if let Some(run) = schedule.runs.iter_mut().find(|run| run.task == Some(task)) {
-                run.state = if reason.is_some() { RunState::Failed } else { RunState::Done };
+                run.state = if reason.is_some() {
+                    RunState::Failed
+                } else {
+                    RunState::Done
+                };
                 run.reason.clone_from(&reason);
                 if let Some(reason) = reason {
                     events.push(EventKind::ScheduleFailed {
@@ -228,7 +234,9 @@ impl Schedules {
 
         schedule.last = last;
         // Planned times after the corrected time lie in the future, so they were not missed.
-        schedule.runs.retain(|run| run.state != RunState::Missed || run.planned <= last);
+        schedule
+            .runs
+            .retain(|run| run.state != RunState::Missed || run.planned <= last);
         Ok(())
     }
 
@@ -311,7 +319,9 @@ impl Schedules {
     }
 
     fn get_mut(&mut self, name: &Name) -> Result<&mut Schedule, ScheduleError> {
-        self.schedules.get_mut(name).ok_or_else(|| ScheduleError::Unknown { name: name.clone() })
+        self.schedules
+            .get_mut(name)
+            .ok_or_else(|| ScheduleError::Unknown { name: name.clone() })
     }
 
     /// Marks the planned times after `after` and up to `planned` as decided.
@@ -341,7 +351,9 @@ impl Schedules {
         tasks: &mut Tasks,
         events: &mut Vec<EventKind>,
     ) {
-        let Some(schedule) = self.schedules.get_mut(&name) else { return };
+        let Some(schedule) = self.schedules.get_mut(&name) else {
+            return;
+        };
 
         match schedule.submit(context, tasks) {
             Ok(task) => {

@@ -180,7 +180,11 @@ impl Schedule {
         let none_waiting = self.runs.iter().all(|run| run.state != RunState::Waiting);
         let should_wait = none_waiting && self.plan.overlap == OverlapRule::Wait;
 
-        let state = if should_wait { RunState::Waiting } else { RunState::Skipped };
+        let state = if should_wait {
+            RunState::Waiting
+        } else {
+            RunState::Skipped
+        };
         self.record(ScheduledRun::new(planned, state));
     }
 
@@ -218,8 +222,9 @@ impl Schedule {
     /// then discarded; if both have started, both are kept.
     fn admit_with_task(&mut self, task: u64, planned: Wall, tasks: &mut Tasks, clock: u64) -> bool {
         let is_known = self.runs.iter().any(|recorded| recorded.task == Some(task));
-        let belongs_to_schedule =
-            tasks.get(task).is_some_and(|task| task.spec.queue == self.plan.task.queue);
+        let belongs_to_schedule = tasks
+            .get(task)
+            .is_some_and(|task| task.spec.queue == self.plan.task.queue);
         if is_known || !belongs_to_schedule {
             return false;
         }

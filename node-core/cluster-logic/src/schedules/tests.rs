@@ -46,7 +46,8 @@ fn times_missed_under_a_wrong_clock_are_planned_again() {
     let mut log = Log::with_schedule(OverlapRule::Skip);
     let after = Wall(10);
     let planned = Wall(900);
-    log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 89 }).unwrap();
+    log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 89 })
+        .unwrap();
     let realign = || ScheduleCommand::Realign { name: name(), after: planned, last: Wall(15) };
 
     log.apply(realign()).unwrap();
@@ -98,7 +99,8 @@ fn failed_and_missed_runs_are_events() {
     log.complete_task(1, r#"{"exit":{"code":3}}"#);
     let after = Wall(20);
     let planned = Wall(40);
-    log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 2 }).unwrap();
+    log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 2 })
+        .unwrap();
     log.run(50).unwrap();
     log.complete_task(2, r#"{"exit":{"signal":9}}"#);
 
@@ -109,7 +111,12 @@ fn failed_and_missed_runs_are_events() {
         reason: Excerpt::new(reason),
     };
     let missed = EventKind::ScheduleMissed { schedule: name(), planned: Wall(40), count: 2 };
-    let events = log.state.change_log().after(0, OWNER).into_iter().map(|event| event.payload);
+    let events = log
+        .state
+        .change_log()
+        .after(0, OWNER)
+        .into_iter()
+        .map(|event| event.payload);
     assert_eq!(
         events.collect::<Vec<_>>(),
         [failed(20, 1, "exit code 3"), missed, failed(50, 2, "signal 9")]
@@ -139,7 +146,8 @@ fn open_run_is_kept_among_any_number_of_later_ones() {
     for _ in 0..Schedule::MAX_RECORDED_RUNS {
         let after = log.schedule().last;
         let planned = Wall(after.0 + 1);
-        log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 1 }).unwrap();
+        log.apply(ScheduleCommand::Miss { name: name(), after, planned, count: 1 })
+            .unwrap();
         log.run(planned.0 + 1).unwrap();
     }
 
@@ -171,7 +179,8 @@ fn changed_schedule_keeps_its_runs_and_a_run_is_queued_until_it_begins() {
     let plan = log.state.schedules().get(&name()).unwrap().plan.clone();
     let plan = Box::new(SchedulePlan { overlap: OverlapRule::Wait, ..plan });
 
-    log.apply(ScheduleCommand::Change { name: name(), plan, after: Wall(25) }).unwrap();
+    log.apply(ScheduleCommand::Change { name: name(), plan, after: Wall(25) })
+        .unwrap();
 
     let schedule = log.state.schedules().get(&name()).unwrap();
     assert_eq!((schedule.plan.overlap, schedule.last), (OverlapRule::Wait, Wall(25)));
@@ -259,12 +268,15 @@ struct Log {
 impl Log {
     fn with_schedule(overlap: OverlapRule) -> Self {
         let mut state = ClusterState::default();
-        state.apply_checked(ProposalEntry::new(OWNER, Wall(10), add(overlap))).unwrap();
+        state
+            .apply_checked(ProposalEntry::new(OWNER, Wall(10), add(overlap)))
+            .unwrap();
         Self { state }
     }
 
     fn apply(&mut self, command: impl Into<Proposal>) -> ApplyResult {
-        self.state.apply_checked(ProposalEntry::new(STEWARD, Wall(60), command))
+        self.state
+            .apply_checked(ProposalEntry::new(STEWARD, Wall(60), command))
     }
 
     fn run(&mut self, planned: u64) -> ApplyResult {
@@ -309,7 +321,8 @@ impl Log {
     /// Assigns `task` to a node, and completes its job with `result`.
     fn complete_task(&mut self, task: u64, result: &str) {
         let choice = TaskAssignment { task, attempt: 1, agent: name(), price: None };
-        self.apply(TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 }).unwrap();
+        self.apply(TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 })
+            .unwrap();
         let end = AttemptEnd::Done { value: TaskValue::of_job(result), took_us: 1 };
         let settlement = Settlement { task, attempt: 1, agent: name(), end };
         self.apply(TaskCommand::Settle(vec![settlement])).unwrap();

@@ -69,7 +69,9 @@ impl Session {
             by: context.actor,
             at: context.at,
             began: context.clock,
-            deadline: context.clock.saturating_add(plan.timeout_ms.saturating_mul(NANOS_PER_MS)),
+            deadline: context
+                .clock
+                .saturating_add(plan.timeout_ms.saturating_mul(NANOS_PER_MS)),
             // `open_round` below fills in the round, its phase and its deadlines.
             round: 0,
             phase: String::new(),
@@ -196,8 +198,10 @@ impl Session {
         }
 
         self.step = context.revision;
-        let silent: Vec<Name> =
-            self.pending_participants().map(|participant| participant.agent.clone()).collect();
+        let silent: Vec<Name> = self
+            .pending_participants()
+            .map(|participant| participant.agent.clone())
+            .collect();
         for agent in silent {
             self.fail(context, &agent, ParticipantFailure::Silent);
         }
@@ -217,7 +221,11 @@ impl Session {
     }
 
     pub(super) fn check_running(&self) -> Result<(), SessionError> {
-        if self.end.is_none() { Ok(()) } else { Err(SessionError::Ended { session: self.id }) }
+        if self.end.is_none() {
+            Ok(())
+        } else {
+            Err(SessionError::Ended { session: self.id })
+        }
     }
 
     /// Records one participant's response or failure; returns `true` if it was accepted.
@@ -326,12 +334,18 @@ impl Session {
     }
 
     fn find_participant(&self, agent: &Name) -> Option<(usize, &Participant)> {
-        self.participants.iter().enumerate().find(|(_, participant)| participant.agent == *agent)
+        self.participants
+            .iter()
+            .enumerate()
+            .find(|(_, participant)| participant.agent == *agent)
     }
 
     /// Records the failure of a pending participant; returns `false` if no response was pending.
     fn fail(&mut self, context: SessionContext, agent: &Name, failure: ParticipantFailure) -> bool {
-        let entry = self.participants.iter_mut().find(|participant| participant.agent == *agent);
+        let entry = self
+            .participants
+            .iter_mut()
+            .find(|participant| participant.agent == *agent);
         let Some(participant) = entry else { return false };
         if participant.state != ParticipantState::Awaited || self.end.is_some() {
             return false;
@@ -407,12 +421,17 @@ impl Session {
 
         for (index, participant) in self.participants.iter_mut().enumerate() {
             let is_asked = question.recipients.contains(&index);
-            participant.state =
-                if is_asked { ParticipantState::Awaited } else { ParticipantState::Idle };
+            participant.state = if is_asked {
+                ParticipantState::Awaited
+            } else {
+                ParticipantState::Idle
+            };
         }
 
-        let recipient_names: Vec<Name> =
-            self.pending_participants().map(|participant| participant.agent.clone()).collect();
+        let recipient_names: Vec<Name> = self
+            .pending_participants()
+            .map(|participant| participant.agent.clone())
+            .collect();
         let message_count = u32::try_from(recipient_names.len()).unwrap_or(u32::MAX);
         if self.charge_messages(context, message_count) {
             let phase = question.phase.to_owned();
@@ -423,8 +442,9 @@ impl Session {
 
     /// Restarts the time for an answer, which never extends beyond the deadline of the session.
     fn set_round_deadline(&mut self, context: SessionContext) {
-        let answer_deadline =
-            context.clock.saturating_add(self.plan.answer_timeout_ms.saturating_mul(NANOS_PER_MS));
+        let answer_deadline = context
+            .clock
+            .saturating_add(self.plan.answer_timeout_ms.saturating_mul(NANOS_PER_MS));
         self.round_deadline = answer_deadline.min(self.deadline);
 
         // Participants do not know the Raft clock, so they get the deadline as a wall-clock time.
@@ -445,7 +465,9 @@ impl Session {
     }
 
     fn is_over_budget(&self, extra_messages: u32) -> bool {
-        self.plan.messages.is_some_and(|max| self.messages.saturating_add(extra_messages) > max)
+        self.plan
+            .messages
+            .is_some_and(|max| self.messages.saturating_add(extra_messages) > max)
     }
 
     fn finish(&mut self, context: SessionContext, end: SessionEnd) {
@@ -457,14 +479,17 @@ impl Session {
 
     fn append_journal(&mut self, context: SessionContext, event: JournalEvent) {
         let round = self.round;
-        self.journal.push(JournalEntry { at: context.at, clock: context.clock, round, event });
+        self.journal
+            .push(JournalEntry { at: context.at, clock: context.clock, round, event });
     }
 }
 
 /// Checks that the `author` of a response is the participant's known instance, or a newer one.
 /// After a failover, the old instance may still be running, and must not answer for the agent.
 fn check_instance(participant: &Participant, author: AgentInstance) -> Result<(), SessionError> {
-    let Some(known) = participant.instance else { return Ok(()) };
+    let Some(known) = participant.instance else {
+        return Ok(());
+    };
 
     if author.epoch < known.epoch {
         return Err(SessionError::StaleInstance { agent: participant.agent.clone() });

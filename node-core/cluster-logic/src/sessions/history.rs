@@ -160,7 +160,9 @@ impl ParticipantRecord {
     /// Returns the mean rating of correctness in a domain, in thousandths.
     #[must_use]
     pub fn in_domain(&self, domain: &Name) -> u64 {
-        let Some(ratings) = self.domains.get(domain) else { return Self::DEFAULT_THOUSANDTHS };
+        let Some(ratings) = self.domains.get(domain) else {
+            return Self::DEFAULT_THOUSANDTHS;
+        };
 
         let thousandths_per_percent = 10;
         mean(ratings.iter().copied().map(u64::from), thousandths_per_percent)
@@ -180,7 +182,9 @@ impl ParticipantRecord {
 }
 
 fn thousandths_of(part: u64, whole: u64) -> u64 {
-    part.saturating_mul(1_000).checked_div(whole).unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
+    part.saturating_mul(1_000)
+        .checked_div(whole)
+        .unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
 }
 
 /// Returns the mean of `values` times `scale`, or the default share if there are no values.
@@ -192,7 +196,9 @@ fn mean(values: impl Iterator<Item = u64>, scale: u64) -> u64 {
         count += 1;
     }
 
-    (sum * scale).checked_div(count).unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
+    (sum * scale)
+        .checked_div(count)
+        .unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
 }
 
 fn push_bounded<T>(queue: &mut VecDeque<T>, value: T, capacity: usize) {

@@ -86,8 +86,9 @@ impl Sessions {
                 SessionResponse::ResponsesRecorded { taken: 1 }
             }
             SessionCommand::RecordResponses { session, round, responses } => {
-                let taken =
-                    self.running_mut(session)?.apply_responses(context, round, &responses)?;
+                let taken = self
+                    .running_mut(session)?
+                    .apply_responses(context, round, &responses)?;
                 SessionResponse::ResponsesRecorded { taken }
             }
             SessionCommand::ExpireRound { session, round } => {
@@ -191,7 +192,9 @@ impl Sessions {
         if self.ended.contains_key(&session) {
             return Err(SessionError::Ended { session });
         }
-        self.running.get_mut(&session).ok_or(SessionError::UnknownSession { session })
+        self.running
+            .get_mut(&session)
+            .ok_or(SessionError::UnknownSession { session })
     }
 
     /// Stores the rating of a participant, which is possible once, after the end of the session.
@@ -199,10 +202,16 @@ impl Sessions {
         if self.running.contains_key(&session) {
             return Err(SessionError::StillRunning { session });
         }
-        let ended_session =
-            self.ended.get_mut(&session).ok_or(SessionError::UnknownSession { session })?;
+        let ended_session = self
+            .ended
+            .get_mut(&session)
+            .ok_or(SessionError::UnknownSession { session })?;
 
-        if !ended_session.participants.iter().any(|participant| participant.agent == agent) {
+        if !ended_session
+            .participants
+            .iter()
+            .any(|participant| participant.agent == agent)
+        {
             return Err(SessionError::NotParticipant { agent, session });
         }
         if ended_session.assessed.contains_key(&agent) {
@@ -213,7 +222,9 @@ impl Sessions {
             return Err(SessionError::Option { option: "feedback".to_owned(), problem });
         }
 
-        self.history.record_mut(&agent, session).assess(&ended_session.plan.domain, feedback);
+        self.history
+            .record_mut(&agent, session)
+            .assess(&ended_session.plan.domain, feedback);
         ended_session.assessed.insert(agent, feedback);
         Ok(SessionResponse::Assessed)
     }
@@ -221,8 +232,10 @@ impl Sessions {
     /// Moves the sessions that have ended from `running` to `ended`, and evicts the oldest ones
     /// beyond the limits.
     fn archive_ended(&mut self, events: &mut Vec<EventKind>) {
-        let ended: Vec<(u64, Session)> =
-            self.running.extract_if(.., |_, session| session.end.is_some()).collect();
+        let ended: Vec<(u64, Session)> = self
+            .running
+            .extract_if(.., |_, session| session.end.is_some())
+            .collect();
         for (id, session) in ended {
             self.update_history(&session);
             events.extend(session_event(&session));
@@ -234,7 +247,9 @@ impl Sessions {
         }
 
         while self.order.len() > Self::MAX_ENDED || self.kept_bytes > Self::MAX_ENDED_BYTES {
-            let Some((oldest, bytes)) = self.order.pop_front() else { break };
+            let Some((oldest, bytes)) = self.order.pop_front() else {
+                break;
+            };
             self.kept_bytes -= bytes;
             self.ended.remove(&oldest);
         }

@@ -62,7 +62,9 @@ impl PersonTurns {
                 .or_else(|| self.ask_all(sessions, questions, context, events));
             let Some((turn, answer)) = outcome else { return };
 
-            let Some(session) = sessions.get_mut(&turn.session) else { return };
+            let Some(session) = sessions.get_mut(&turn.session) else {
+                return;
+            };
             session.apply_person_response(context, &turn.person, &answer);
         }
     }
@@ -76,7 +78,10 @@ impl PersonTurns {
         events: &mut Vec<EventKind>,
     ) {
         self.0.retain(|&question, turn| {
-            if sessions.get(&turn.session).is_some_and(|session| turn.is_open(session)) {
+            if sessions
+                .get(&turn.session)
+                .is_some_and(|session| turn.is_open(session))
+            {
                 return true;
             }
 
@@ -136,7 +141,9 @@ impl PersonTurns {
                 if self.0.values().any(|asked| *asked == turn) {
                     continue;
                 }
-                let Some(plan) = question_to(session, agent, context.clock) else { continue };
+                let Some(plan) = question_to(session, agent, context.clock) else {
+                    continue;
+                };
 
                 // The question counts towards the limit of the client that started the session.
                 let asker = ApplyContext { clock: context.clock, by: session.by, at: context.at };
@@ -161,7 +168,9 @@ impl PersonTurn {
     /// Whether `session` still awaits the response of this turn.
     fn is_open(&self, session: &Session) -> bool {
         session.round == self.round
-            && session.pending_participants().any(|participant| participant.agent == self.person)
+            && session
+                .pending_participants()
+                .any(|participant| participant.agent == self.person)
     }
 }
 
@@ -193,7 +202,11 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
         node,
         timeout_ms: remaining_ms.max(QuestionPlan::TIMEOUT_RANGE_MS.0),
         default: None,
-        details: if details.is_empty() { None } else { Some(details.join("\n\n")) },
+        details: if details.is_empty() {
+            None
+        } else {
+            Some(details.join("\n\n"))
+        },
         link: None,
         session: Some(session.id),
     })

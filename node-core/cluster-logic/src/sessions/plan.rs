@@ -262,8 +262,10 @@ impl SessionPlan {
     fn check_sizes(&self) -> Result<(), SessionError> {
         let options_bytes: usize =
             self.options.iter().map(|(key, value)| key.len() + value.len()).sum();
-        let has_invalid_tag =
-            self.tags.iter().any(|tag| tag.is_empty() || tag.len() > Self::MAX_TAG_BYTES);
+        let has_invalid_tag = self
+            .tags
+            .iter()
+            .any(|tag| tag.is_empty() || tag.len() > Self::MAX_TAG_BYTES);
 
         if options_bytes > Self::MAX_OPTIONS_BYTES
             || self.subject.len() > Self::MAX_SUBJECT_BYTES

@@ -121,7 +121,9 @@ impl ParticipantTable<'_> {
             return Vec::new();
         }
 
-        (0..self.agents.len()).filter(|index| !people.contains(index)).collect()
+        (0..self.agents.len())
+            .filter(|index| !people.contains(index))
+            .collect()
     }
 }
 

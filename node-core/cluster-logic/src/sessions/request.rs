@@ -60,9 +60,10 @@ impl SessionRequest {
                 texts
             }
             Self::Review { proposal } => vec![format!("Proposed text:\n{proposal}")],
-            Self::Judge { answers } => {
-                answers.iter().map(|(number, text)| format!("Answer {number}:\n{text}")).collect()
-            }
+            Self::Judge { answers } => answers
+                .iter()
+                .map(|(number, text)| format!("Answer {number}:\n{text}"))
+                .collect(),
         }
     }
 }

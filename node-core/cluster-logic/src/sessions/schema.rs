@@ -160,7 +160,11 @@ fn parse_number(text: &str) -> Result<u64, InvalidOption> {
 }
 
 fn check_range(number: u64, min: u64, max: u64) -> Result<(), InvalidOption> {
-    if (min..=max).contains(&number) { Ok(()) } else { Err(InvalidOption::OutOfRange { min, max }) }
+    if (min..=max).contains(&number) {
+        Ok(())
+    } else {
+        Err(InvalidOption::OutOfRange { min, max })
+    }
 }
 
 /// Parses `name=amount`.

@@ -59,8 +59,10 @@ impl Log {
     /// Submits responses as the steward, in one entry.
     fn submit_responses(&mut self, session: u64, answers: &[(&str, Value)]) -> SessionResult {
         let round = self.session(session).round;
-        let responses =
-            answers.iter().map(|(agent, response)| response_of(agent, response)).collect();
+        let responses = answers
+            .iter()
+            .map(|(agent, response)| response_of(agent, response))
+            .collect();
         self.apply(STEWARD, SessionCommand::RecordResponses { session, round, responses })
     }
 

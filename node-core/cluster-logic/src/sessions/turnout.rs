@@ -83,6 +83,9 @@ impl Session {
     }
 
     fn voters(&self) -> impl Iterator<Item = (usize, &Participant)> {
-        self.participants.iter().enumerate().filter(|(index, _)| !self.run.is_adviser(*index))
+        self.participants
+            .iter()
+            .enumerate()
+            .filter(|(index, _)| !self.run.is_adviser(*index))
     }
 }

@@ -232,8 +232,11 @@ impl Session {
         let end_entry = if self.end.is_some() { self.journal.last() } else { None };
         let ended_at = end_entry.map(|entry| entry.clock);
         let until = ended_at.unwrap_or(clock);
-        let remaining_nanos =
-            if ended_at.is_some() { 0 } else { self.round_deadline.saturating_sub(clock) };
+        let remaining_nanos = if ended_at.is_some() {
+            0
+        } else {
+            self.round_deadline.saturating_sub(clock)
+        };
 
         SessionRow {
             id: self.id,
@@ -257,15 +260,18 @@ impl Session {
     #[must_use]
     pub fn view(&self, clock: u64) -> SessionView {
         let participants =
-            self.participants.iter().enumerate().map(|(index, participant)| ParticipantView {
-                agent: participant.agent.clone(),
-                node: participant.instance.map(|instance| instance.node),
-                state: participant.state,
-                remark: self.run.participant_note(index),
-                assessed: self.assessed.get(&participant.agent).copied(),
-                kind: self.plan.kinds.get(&participant.agent).cloned(),
-                advises: self.run.is_adviser(index),
-            });
+            self.participants
+                .iter()
+                .enumerate()
+                .map(|(index, participant)| ParticipantView {
+                    agent: participant.agent.clone(),
+                    node: participant.instance.map(|instance| instance.node),
+                    state: participant.state,
+                    remark: self.run.participant_note(index),
+                    assessed: self.assessed.get(&participant.agent).copied(),
+                    kind: self.plan.kinds.get(&participant.agent).cloned(),
+                    advises: self.run.is_adviser(index),
+                });
 
         SessionView {
             row: self.row(clock),
@@ -290,7 +296,9 @@ impl Session {
 
     /// Returns the result if the protocol produced a text; other results do not parse as one.
     fn text_result(&self) -> Option<TextResult> {
-        let Some(SessionEnd::Finished { result, .. }) = &self.end else { return None };
+        let Some(SessionEnd::Finished { result, .. }) = &self.end else {
+            return None;
+        };
         serde_json::from_str(result).ok()
     }
 

@@ -90,7 +90,11 @@ impl MetricRule {
     pub fn clear_limit(&self, margin: u32) -> f32 {
         let percent = u8::try_from(margin).unwrap_or(u8::MAX);
         let distance = self.limit.abs() * f32::from(percent) / 100.0;
-        if self.below { self.limit + distance } else { self.limit - distance }
+        if self.below {
+            self.limit + distance
+        } else {
+            self.limit - distance
+        }
     }
 
     /// Returns `true` if the rule may apply to a subject. A rule for nodes matches every node here,
@@ -106,7 +110,9 @@ impl MetricRule {
     /// Returns `true` if the rule applies to a node with this name.
     #[must_use]
     pub fn covers_node(&self, node: NodeId, name: &str) -> bool {
-        let RuleSubjects::Nodes(selector) = &self.subjects else { return false };
+        let RuleSubjects::Nodes(selector) = &self.subjects else {
+            return false;
+        };
         if selector == "*" || selector == name {
             return true;
         }

@@ -71,7 +71,10 @@ impl FromStr for AlertTargets {
     type Err = AlertTargetError;
 
     fn from_str(text: &str) -> Result<Self, AlertTargetError> {
-        text.split_whitespace().map(str::parse).collect::<Result<_, _>>().map(Self)
+        text.split_whitespace()
+            .map(str::parse)
+            .collect::<Result<_, _>>()
+            .map(Self)
     }
 }
 
@@ -122,7 +125,9 @@ fn host_of(url: &str) -> &str {
 
 /// Returns `true` for a single email address.
 pub(super) fn is_mailbox(text: &str) -> bool {
-    let Some((user, host)) = text.split_once('@') else { return false };
+    let Some((user, host)) = text.split_once('@') else {
+        return false;
+    };
     if user.is_empty() || user.starts_with('-') {
         return false;
     }
@@ -130,7 +135,8 @@ pub(super) fn is_mailbox(text: &str) -> bool {
         return false;
     }
 
-    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"@._+-".contains(&byte))
+    text.bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || b"@._+-".contains(&byte))
 }
 
 /// Writes the format that [`FromStr`] reads.

@@ -17,7 +17,9 @@ impl ModelAliases {
 
     /// Iterates over the aliases with their models, ordered by name.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &[String])> {
-        self.0.iter().map(|(alias, models)| (alias.as_str(), models.as_slice()))
+        self.0
+            .iter()
+            .map(|(alias, models)| (alias.as_str(), models.as_slice()))
     }
 }
 
@@ -60,7 +62,9 @@ fn parse_name(text: &str) -> Option<String> {
 /// Writes the format that [`FromStr`] reads.
 impl fmt::Display for ModelAliases {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let entries = self.iter().map(|(alias, models)| format!("{alias} = {}", models.join(", ")));
+        let entries = self
+            .iter()
+            .map(|(alias, models)| format!("{alias} = {}", models.join(", ")));
         f.write_str(&entries.collect::<Vec<_>>().join("; "))
     }
 }

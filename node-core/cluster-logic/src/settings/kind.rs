@@ -209,8 +209,10 @@ impl SettingKind {
                 _ => Err(SettingProblem::NotBoolean),
             },
             Self::Count { min, max, .. } => {
-                let count: u32 =
-                    text.replace('_', "").parse().map_err(|_| SettingProblem::NotInteger)?;
+                let count: u32 = text
+                    .replace('_', "")
+                    .parse()
+                    .map_err(|_| SettingProblem::NotInteger)?;
                 if !(*min..=*max).contains(&count) {
                     return Err(SettingProblem::out_of_range(min, max));
                 }
@@ -229,18 +231,22 @@ impl SettingKind {
                 let level = Level::ALL.into_iter().find(|level| level.word() == text);
                 level.map(SettingValue::Level).ok_or(SettingProblem::NotLogLevel)
             }
-            Self::Rates { .. } => {
-                text.parse().map(SettingValue::Rates).map_err(|_cause| SettingProblem::NotRates)
-            }
-            Self::Names { .. } => {
-                text.parse().map(SettingValue::Names).map_err(|_cause| SettingProblem::NotNames)
-            }
-            Self::Server { .. } => {
-                text.parse().map(SettingValue::Server).map_err(|_cause| SettingProblem::NotServer)
-            }
-            Self::AlertRules { .. } => {
-                text.parse().map(SettingValue::AlertRules).map_err(SettingProblem::from)
-            }
+            Self::Rates { .. } => text
+                .parse()
+                .map(SettingValue::Rates)
+                .map_err(|_cause| SettingProblem::NotRates),
+            Self::Names { .. } => text
+                .parse()
+                .map(SettingValue::Names)
+                .map_err(|_cause| SettingProblem::NotNames),
+            Self::Server { .. } => text
+                .parse()
+                .map(SettingValue::Server)
+                .map_err(|_cause| SettingProblem::NotServer),
+            Self::AlertRules { .. } => text
+                .parse()
+                .map(SettingValue::AlertRules)
+                .map_err(SettingProblem::from),
             Self::AlertTargets { .. } => text
                 .parse()
                 .map(SettingValue::AlertTargets)

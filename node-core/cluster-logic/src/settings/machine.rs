@@ -77,7 +77,9 @@ impl Settings {
     /// Returns the current version, or 0 before the first change.
     #[must_use]
     pub fn version(&self) -> u64 {
-        self.versions.back().map_or(self.compacted_version, |version| version.origin.version)
+        self.versions
+            .back()
+            .map_or(self.compacted_version, |version| version.origin.version)
     }
 
     /// Returns the versions in the history, oldest first.
@@ -125,7 +127,10 @@ impl Settings {
 
     /// Returns a copy of the current values, without their origins.
     fn texts(&self) -> ValueTexts {
-        self.values.iter().map(|(slot, entry)| (slot.clone(), entry.value.clone())).collect()
+        self.values
+            .iter()
+            .map(|(slot, entry)| (slot.clone(), entry.value.clone()))
+            .collect()
     }
 
     /// Returns the values after `changes`.
@@ -202,9 +207,9 @@ impl Settings {
         for SettingEdit { target, key, new, .. } in &edits {
             let slot = (*target, key.clone());
             match new {
-                Some(value) => {
-                    self.values.insert(slot, StoredSetting { value: value.clone(), origin })
-                }
+                Some(value) => self
+                    .values
+                    .insert(slot, StoredSetting { value: value.clone(), origin }),
                 None => self.values.remove(&slot),
             };
         }
@@ -247,7 +252,9 @@ fn validate_value(
 
     // An unknown key comes from a newer version of Covey. We cannot check its value, but we store
     // it, so that our state stays the same as that of the newer nodes (invariant T2 in `settings`).
-    let Some(setting) = setting(key.as_str()) else { return Ok(value) };
+    let Some(setting) = setting(key.as_str()) else {
+        return Ok(value);
+    };
     if setting.scope == SettingScope::Cluster && target != SettingTarget::Cluster {
         return Err(SettingsError::ClusterOnly { key: key.clone() });
     }
@@ -260,9 +267,15 @@ fn validate_value(
 
 /// Checks the rule names and metrics if `change` sets alert rules. See `MetricRules::check_names`.
 fn check_rule_names(change: &SettingChange) -> Result<(), SettingsError> {
-    let SettingChange { key, value: Some(value), .. } = change else { return Ok(()) };
-    let Some(setting) = setting(key.as_str()) else { return Ok(()) };
-    let Ok(SettingValue::AlertRules(rules)) = setting.kind.parse(value) else { return Ok(()) };
+    let SettingChange { key, value: Some(value), .. } = change else {
+        return Ok(());
+    };
+    let Some(setting) = setting(key.as_str()) else {
+        return Ok(());
+    };
+    let Ok(SettingValue::AlertRules(rules)) = setting.kind.parse(value) else {
+        return Ok(());
+    };
 
     rules.check_names().map_err(|error| SettingsError::Invalid {
         key: key.clone(),

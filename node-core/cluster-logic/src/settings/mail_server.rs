@@ -65,7 +65,9 @@ impl MailServer {
     /// Returns this server with another password; unchanged if the server has no login.
     #[must_use]
     pub fn with_password(&self, password: &str) -> Self {
-        let Some((user, old)) = self.url().and_then(|url| url.login) else { return self.clone() };
+        let Some((user, old)) = self.url().and_then(|url| url.login) else {
+            return self.clone();
+        };
 
         let old_login = format!("://{user}:{old}@");
         let new_login = format!("://{user}:{password}@");
@@ -75,7 +77,9 @@ impl MailServer {
     /// Returns the address for events and logs: scheme and host alone.
     #[must_use]
     pub fn redacted(&self) -> String {
-        let Some(SmtpUrl { has_implicit_tls, host, .. }) = self.url() else { return String::new() };
+        let Some(SmtpUrl { has_implicit_tls, host, .. }) = self.url() else {
+            return String::new();
+        };
 
         let scheme = if has_implicit_tls { "smtps" } else { "smtp" };
         format!("{scheme}://{host}/…")

@@ -323,7 +323,9 @@ pub fn setting(key: &str) -> Option<&'static Setting> {
 /// agent can read them.
 #[must_use]
 pub fn public_value(key: &Name, value: String) -> String {
-    let Some(setting) = setting(key.as_str()) else { return value };
+    let Some(setting) = setting(key.as_str()) else {
+        return value;
+    };
 
     match setting.kind.parse(&value) {
         Ok(SettingValue::AlertTargets(targets)) => targets.redacted(),

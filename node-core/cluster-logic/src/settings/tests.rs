@@ -36,7 +36,9 @@ impl Log {
     }
 
     fn text(&self, target: SettingTarget, name: &str) -> Option<&str> {
-        self.settings.value(target, &key(name)).map(|entry| entry.value.as_str())
+        self.settings
+            .value(target, &key(name))
+            .map(|entry| entry.value.as_str())
     }
 }
 

@@ -181,7 +181,11 @@ fn node_overrides(setting: &Setting, replicated: &Settings) -> Vec<SettingLayerV
 impl SettingLayerView {
     /// Creates the view of a value that applies to the node `me`.
     fn new(resolved: &Resolved, me: NodeId) -> Self {
-        let node = if resolved.layer == SettingLayer::Node { Some(me) } else { None };
+        let node = if resolved.layer == SettingLayer::Node {
+            Some(me)
+        } else {
+            None
+        };
         let (by, at) = resolved.by.unzip();
 
         Self {

@@ -316,8 +316,12 @@ impl Tasks {
     /// Returns `true` if an assignment fits the state at `clock`. The steward has made its choice
     /// from an earlier state, and other commands may have been committed since.
     fn is_admissible(&self, choice: &TaskAssignment, clock: u64, max_in_flight: u32) -> bool {
-        let Some(task) = self.get(choice.task) else { return false };
-        let TaskState::Queued { not_before, .. } = task.state else { return false };
+        let Some(task) = self.get(choice.task) else {
+            return false;
+        };
+        let TaskState::Queued { not_before, .. } = task.state else {
+            return false;
+        };
 
         let is_expired = task.expires.is_some_and(|expires| expires <= clock);
         if clock < not_before || is_expired {
@@ -357,7 +361,9 @@ impl Tasks {
         bills: &mut Vec<TaskBill>,
     ) -> bool {
         let Settlement { task: id, attempt, agent, end } = settlement;
-        let Some(task) = self.tasks.get_mut(&id) else { return false };
+        let Some(task) = self.tasks.get_mut(&id) else {
+            return false;
+        };
         if task.is_over() {
             return false;
         }

@@ -37,7 +37,9 @@ impl Task {
     /// `None` if the task succeeded or is still open.
     #[must_use]
     pub fn failure(&self) -> Option<Excerpt> {
-        let TaskState::Ended { ending, .. } = &self.state else { return None };
+        let TaskState::Ended { ending, .. } = &self.state else {
+            return None;
+        };
 
         let reason = match ending {
             // A job counts as `Done` even if its program failed, so we look at how it exited. A

@@ -143,10 +143,16 @@ impl Dispatcher {
         self.pools.retain(|queue, _| candidates.contains_key(queue));
 
         // Each steward watches only the deadlines in its own queues.
-        let is_in_own_queue =
-            |id: &u64| tasks.get(*id).is_some_and(|task| candidates.contains_key(&task.spec.queue));
-        round.expired =
-            tasks.expired(clock).filter(is_in_own_queue).take(Tasks::MAX_SUBMISSION).collect();
+        let is_in_own_queue = |id: &u64| {
+            tasks
+                .get(*id)
+                .is_some_and(|task| candidates.contains_key(&task.spec.queue))
+        };
+        round.expired = tasks
+            .expired(clock)
+            .filter(is_in_own_queue)
+            .take(Tasks::MAX_SUBMISSION)
+            .collect();
         round.next_round_at =
             tasks.expiries().find(|(_, id)| is_in_own_queue(id)).map(|(at, _)| at);
 
@@ -198,11 +204,15 @@ impl Dispatcher {
         if queue.is_job() {
             return;
         }
-        let Some(open_tasks) = tasks.open_tasks_of(queue) else { return };
+        let Some(open_tasks) = tasks.open_tasks_of(queue) else {
+            return;
+        };
 
         for id in open_tasks.running() {
             let Some(task) = tasks.get(id) else { continue };
-            let TaskState::Running { agent, .. } = &task.state else { continue };
+            let TaskState::Running { agent, .. } = &task.state else {
+                continue;
+            };
             if self.attempts_in_progress.contains_key(&id) {
                 continue;
             }
@@ -223,7 +233,10 @@ impl Dispatcher {
     ) {
         let kind = tasks.strategy(queue);
         let limits = limits.for_queue(queue);
-        let pool = self.pools.entry(queue.clone()).or_insert_with(|| Pool::new(kind, limits));
+        let pool = self
+            .pools
+            .entry(queue.clone())
+            .or_insert_with(|| Pool::new(kind, limits));
         pool.set_rules(kind, limits);
         pool.retain(|name| candidates_by_name.contains_key(name));
 
@@ -249,7 +262,9 @@ impl Dispatcher {
         candidates_by_name: &BTreeMap<&Name, &TaskCandidate>,
         round: &mut DispatchRound,
     ) {
-        let Some(open_tasks) = tasks.open_tasks_of(queue) else { return };
+        let Some(open_tasks) = tasks.open_tasks_of(queue) else {
+            return;
+        };
         let Some(pool) = self.pools.get_mut(queue) else { return };
 
         for id in open_tasks.waiting() {
@@ -258,20 +273,28 @@ impl Dispatcher {
             }
 
             let Some(task) = tasks.get(id) else { continue };
-            let TaskState::Queued { not_before, .. } = task.state else { continue };
+            let TaskState::Queued { not_before, .. } = task.state else {
+                continue;
+            };
 
             // An unreachable node may still be running this task until its lease runs out. No other
             // node may get the task before then.
             let awaits_lease_expiry = task
                 .lease_holder(clock)
                 .is_some_and(|agent| !candidates_by_name.contains_key(agent));
-            let not_before =
-                if awaits_lease_expiry { not_before.max(task.held_until) } else { not_before };
+            let not_before = if awaits_lease_expiry {
+                not_before.max(task.held_until)
+            } else {
+                not_before
+            };
             if not_before > clock {
                 // The task could continue as soon as that node is back. So we report that the queue
                 // lacks an agent, rather than only setting a timer.
                 if awaits_lease_expiry {
-                    round.stuck.entry(queue.clone()).or_insert(NoCandidate::NoSuitableAgent);
+                    round
+                        .stuck
+                        .entry(queue.clone())
+                        .or_insert(NoCandidate::NoSuitableAgent);
                 }
                 round.schedule_next_round(not_before);
                 continue;
@@ -367,7 +390,11 @@ fn node_with_input_files(task: &Task) -> Option<Name> {
     }
 
     let needs_files = task.spec.job_inputs().next().is_some();
-    if needs_files { Some(Name::from_node_id(task.by)) } else { None }
+    if needs_files {
+        Some(Name::from_node_id(task.by))
+    } else {
+        None
+    }
 }
 
 /// Leaves the choice to the pool's strategy, which holds an auction for a paid task.
@@ -405,13 +432,17 @@ pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWork
         extra_capabilities: candidate.extra_capabilities,
         node_load: candidate.node_load,
         bid: candidate.ask.map(|ask| Bid { node: candidate.node, ask }),
-        room: candidate.concurrency.map(|concurrency| concurrency.saturating_add(backlog)),
+        room: candidate
+            .concurrency
+            .map(|concurrency| concurrency.saturating_add(backlog)),
     }
 }
 
 /// Returns the call for the current attempt; `None` for a job.
 fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
-    let TaskPayload::Call { method, params } = &task.spec.payload else { return None };
+    let TaskPayload::Call { method, params } = &task.spec.payload else {
+        return None;
+    };
 
     Some(TaskCall {
         task: id,

@@ -125,7 +125,11 @@ impl NewTask {
     /// is stored with the maximum, so the maximum is returned as `None`.
     #[must_use]
     pub fn stated_timeout_ms(&self) -> Option<u64> {
-        if self.timeout_ms < Self::MAX_TIMEOUT_MS { Some(self.timeout_ms) } else { None }
+        if self.timeout_ms < Self::MAX_TIMEOUT_MS {
+            Some(self.timeout_ms)
+        } else {
+            None
+        }
     }
 
     /// Returns the files that a job needs; none for tasks of agents.
@@ -259,7 +263,9 @@ impl Tasks {
             }
         }
 
-        jobs.iter().map(|job| ids_by_spec.get(job.payload.job()?).copied()).collect()
+        jobs.iter()
+            .map(|job| ids_by_spec.get(job.payload.job()?).copied())
+            .collect()
     }
 }
 
@@ -321,7 +327,9 @@ mod tests {
             let job = NewTask::job_of_class(&spec, OWN_NODE, JobClass::Level(level)).unwrap();
             let submission = TaskCommand::Submit(vec![job.clone(), job]);
             tasks.apply(context, submission, &mut Vec::new()).unwrap();
-            let queues = tasks.open_queues().map(|(queue, _)| (queue.clone(), vec![node.clone()]));
+            let queues = tasks
+                .open_queues()
+                .map(|(queue, _)| (queue.clone(), vec![node.clone()]));
             let candidates = queues.collect();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let started_ids = round.choices.iter().map(|choice| choice.task).collect();
@@ -360,7 +368,9 @@ mod tests {
 
         let submissions = [vec![item.clone(), item], vec![job.clone(), job], vec![run]];
         let started_ids = submissions.map(|jobs| {
-            tasks.apply(context, TaskCommand::Submit(jobs), &mut Vec::new()).unwrap();
+            tasks
+                .apply(context, TaskCommand::Submit(jobs), &mut Vec::new())
+                .unwrap();
             let round = Dispatcher::new(7).round(&tasks, 1, &candidates, LoadLimits::default());
             let started_ids: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
             let assign = TaskCommand::Assign { choices: round.choices, max_in_flight: 1 };
@@ -380,7 +390,9 @@ mod tests {
         let context = ApplyContext { clock: 1, by: OWN_NODE, at: Wall(1) };
         let mut tasks = Tasks::default();
 
-        tasks.apply(context, TaskCommand::Submit(jobs.to_vec()), &mut Vec::new()).unwrap();
+        tasks
+            .apply(context, TaskCommand::Submit(jobs.to_vec()), &mut Vec::new())
+            .unwrap();
 
         assert_eq!(jobs[0].payload, jobs[1].payload);
         assert_eq!(
@@ -409,7 +421,11 @@ mod tests {
             let submission = TaskCommand::Submit(vec![job.clone(), job]);
             tasks.apply(context, submission, &mut Vec::new()).unwrap();
             let round = Dispatcher::new(7).round(&tasks, 0, &candidates, LoadLimits::default());
-            round.choices.into_iter().map(|choice| choice.agent).collect::<Vec<_>>()
+            round
+                .choices
+                .into_iter()
+                .map(|choice| choice.agent)
+                .collect::<Vec<_>>()
         };
         let files = Some(ContentId([3; 32]));
         let names = |nodes: [NodeId; 2]| nodes.map(Name::from_node_id);
@@ -444,7 +460,9 @@ mod tests {
         };
         let mut tasks = Tasks::default();
         let mut tried_agents = BTreeSet::new();
-        tasks.apply(context(0), TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
+        tasks
+            .apply(context(0), TaskCommand::Submit(vec![job]), &mut Vec::new())
+            .unwrap();
 
         for attempt in 1..=4 {
             let context = context(attempt);
@@ -456,7 +474,9 @@ mod tests {
             let settlement = Settlement { task: 1, attempt, agent: agent.clone(), end };
             let assign = TaskCommand::Assign { choices, max_in_flight: 1 };
             tasks.apply(context, assign, &mut Vec::new()).unwrap();
-            tasks.apply(context, TaskCommand::Settle(vec![settlement]), &mut Vec::new()).unwrap();
+            tasks
+                .apply(context, TaskCommand::Settle(vec![settlement]), &mut Vec::new())
+                .unwrap();
 
             assert_eq!(tried_agents.insert(agent), attempt <= 3);
         }
@@ -477,7 +497,9 @@ mod tests {
         assert_eq!(tasks.job_inputs(OWN_NODE), files);
         assert!(tasks.job_inputs(OTHER_NODE).is_empty());
 
-        tasks.apply(context, TaskCommand::Cancel(vec![ids[0]]), &mut Vec::new()).unwrap();
+        tasks
+            .apply(context, TaskCommand::Cancel(vec![ids[0]]), &mut Vec::new())
+            .unwrap();
 
         assert_eq!(tasks.job_inputs(OWN_NODE), files[1..]);
     }

@@ -119,8 +119,11 @@ impl JobQueue {
         /// Size without labels: two prefixes, the class and the lengths.
         const FIXED_SIZE: usize = 24;
 
-        let labels: usize =
-            self.labels.iter().map(|(name, value)| name.len() + value.len() + 2).sum();
+        let labels: usize = self
+            .labels
+            .iter()
+            .map(|(name, value)| name.len() + value.len() + 2)
+            .sum();
         let secrets: usize = self.secrets.iter().map(|name| name.as_str().len() + 1).sum();
         FIXED_SIZE + labels + secrets
     }
@@ -283,7 +286,9 @@ mod tests {
 
     #[test]
     fn secrets_of_a_job_do_not_count_against_the_words_of_its_queue() {
-        let secrets = (0..20).map(|index| format!("app/KEY_{index}").parse().unwrap()).collect();
+        let secrets = (0..20)
+            .map(|index| format!("app/KEY_{index}").parse().unwrap())
+            .collect();
         let spec = JobSpec { secrets, ..JobSpec::default() };
 
         let jobs = JobQueue::new(&spec, NodeId([1; 32]), JobClass::Map).unwrap();

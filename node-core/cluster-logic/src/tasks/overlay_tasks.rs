@@ -46,7 +46,9 @@ impl Task {
     /// Returns `true` if the task is a job that runs on `node`.
     #[must_use]
     pub fn runs_on(&self, node: NodeId) -> bool {
-        let TaskState::Running { agent, .. } = &self.state else { return false };
+        let TaskState::Running { agent, .. } = &self.state else {
+            return false;
+        };
         *agent == Name::from_node_id(node)
     }
 }
@@ -96,7 +98,10 @@ impl Tasks {
                 continue;
             }
 
-            if self.get(id).is_some_and(|existing| existing.is_same_submission(&task)) {
+            if self
+                .get(id)
+                .is_some_and(|existing| existing.is_same_submission(&task))
+            {
                 self.update_from_overlay(context, id, task);
                 continue;
             }
@@ -181,7 +186,9 @@ impl Tasks {
 /// Prepares a task for getting a new id. A running job cannot survive that: its node knows it by
 /// the old id, and stops it once that id no longer refers to it. So we record it as failed.
 fn fail_if_running(task: Task, at: u64) -> Task {
-    let TaskState::Running { agent, .. } = &task.state else { return task };
+    let TaskState::Running { agent, .. } = &task.state else {
+        return task;
+    };
 
     let ending = TaskEnd::Failed(TaskFailure::Renumbered);
     let state = TaskState::Ended { ending, agent: Some(agent.clone()), at };

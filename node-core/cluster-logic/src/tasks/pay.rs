@@ -42,7 +42,9 @@ impl Tasks {
     ///
     /// Same as [`Tasks::apply`], if the command submits paid tasks.
     pub fn claims(&self, command: &TaskCommand) -> Result<Vec<Pay>, TaskError> {
-        let TaskCommand::Submit(tasks) = command else { return Ok(Vec::new()) };
+        let TaskCommand::Submit(tasks) = command else {
+            return Ok(Vec::new());
+        };
 
         let payments: Vec<Pay> = tasks.iter().filter_map(|task| task.pay.clone()).collect();
         if !payments.is_empty() {

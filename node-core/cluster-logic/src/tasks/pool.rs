@@ -261,7 +261,10 @@ impl Pool {
             }
         }
 
-        excluded.into_iter().filter_map(|name| self.names.get(name).copied()).collect()
+        excluded
+            .into_iter()
+            .filter_map(|name| self.names.get(name).copied())
+            .collect()
     }
 
     /// Returns the reason why no agent was selected.
@@ -299,7 +302,9 @@ impl Pool {
 
     /// Records the end of a task of this agent.
     pub fn on_task_end(&mut self, name: &Name) {
-        let Some(slot) = self.names.get(name).copied() else { return };
+        let Some(slot) = self.names.get(name).copied() else {
+            return;
+        };
         let Some(member) = self.member_mut(slot) else { return };
 
         member.worker.in_flight = member.worker.in_flight.saturating_sub(1);
@@ -308,7 +313,10 @@ impl Pool {
 
     /// Iterates over the agents and their data.
     pub fn workers(&self) -> impl Iterator<Item = (&Name, &AgentWorker)> {
-        self.members.iter().flatten().map(|member| (&member.name, &member.worker))
+        self.members
+            .iter()
+            .flatten()
+            .map(|member| (&member.name, &member.worker))
     }
 
     /// Returns the slot and the current state of an agent; `None` if it is not in the pool.
@@ -341,7 +349,9 @@ impl Pool {
     /// Offers an agent to the strategy with its current state, or withdraws the agent if it is at
     /// its limits.
     fn update_strategy(&mut self, slot: PoolSlot) {
-        let Some(Some(member)) = self.members.get(slot.0) else { return };
+        let Some(Some(member)) = self.members.get(slot.0) else {
+            return;
+        };
 
         if self.limits.admit(&member.worker) {
             let PoolMember { name, worker, assigned, turn } = member;

@@ -44,7 +44,11 @@ impl TaskRecord {
     /// yet. The estimate shrinks while the agent is idle, so that a slow agent gets another chance.
     #[must_use]
     pub fn interval_us(&self, clock: u64) -> Option<u64> {
-        let idle = if self.in_flight == 0 { clock.saturating_sub(self.last) } else { 0 };
+        let idle = if self.in_flight == 0 {
+            clock.saturating_sub(self.last)
+        } else {
+            0
+        };
         self.pace.value(idle)
     }
 

@@ -126,7 +126,9 @@ pub(super) fn computers_reserved_for(
 impl ReservedComputer {
     /// Returns the reserved computer; `None` if something else is reserved.
     fn from_reservation(reservation: &ActiveReservation) -> Option<Self> {
-        let ReservationTarget::Computer(node) = reservation.target else { return None };
+        let ReservationTarget::Computer(node) = reservation.target else {
+            return None;
+        };
         Some(Self { node, holder: reservation.holder })
     }
 
@@ -208,7 +210,9 @@ mod tests {
     fn submit_class(tasks: &mut Tasks, by: NodeId, class: JobClass) {
         let job = NewTask::job_of_class(&JobSpec::default(), by, class).unwrap();
         let context = ApplyContext { clock: 1, by, at: Wall(1) };
-        tasks.apply(context, TaskCommand::Submit(vec![job; 3]), &mut Vec::new()).unwrap();
+        tasks
+            .apply(context, TaskCommand::Submit(vec![job; 3]), &mut Vec::new())
+            .unwrap();
     }
 
     /// Runs a round with `STUDIO` as the only computer, and returns the jobs that start.

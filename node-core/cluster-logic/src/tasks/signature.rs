@@ -114,7 +114,9 @@ impl JobStarts {
     /// Iterates over all counts.
     pub fn counts(&self) -> impl Iterator<Item = StartCount> {
         self.0.iter().flat_map(|(&submitter, window)| {
-            window.iter().map(move |(&job, &starts)| StartCount { submitter, job, starts })
+            window
+                .iter()
+                .map(move |(&job, &starts)| StartCount { submitter, job, starts })
         })
     }
 }

@@ -199,7 +199,11 @@ impl Tasks {
     #[must_use]
     pub fn strategy(&self, queue: &Queue) -> StrategyKind {
         // Measured latencies say nothing about jobs, whose duration depends on their command.
-        let default = if queue.is_job() { StrategyKind::LeastLoaded } else { self.strategy };
+        let default = if queue.is_job() {
+            StrategyKind::LeastLoaded
+        } else {
+            self.strategy
+        };
         self.queue_strategies.get(queue).copied().unwrap_or(default)
     }
 
@@ -331,11 +335,15 @@ impl Tasks {
         }
 
         while self.ended_bytes() > Self::FULL_QUEUES * Self::MAX_RETAINED_BYTES {
-            let Some(largest) = self.largest_queue(|history| history.bytes) else { return };
+            let Some(largest) = self.largest_queue(|history| history.bytes) else {
+                return;
+            };
             self.evict_result_or_task(&largest);
         }
         while self.ended_count > Self::FULL_QUEUES * Self::MAX_ENDED {
-            let Some(largest) = self.largest_queue(|history| history.tasks.len()) else { return };
+            let Some(largest) = self.largest_queue(|history| history.tasks.len()) else {
+                return;
+            };
             self.evict_oldest_task(&largest);
         }
     }
@@ -355,7 +363,9 @@ impl Tasks {
 
     /// Evicts the oldest result of a queue; returns `false` if no result is left.
     fn evict_oldest_result(&mut self, queue: &Queue) -> bool {
-        let Some(history) = self.ended_by_queue.get_mut(queue) else { return false };
+        let Some(history) = self.ended_by_queue.get_mut(queue) else {
+            return false;
+        };
 
         // Only completed tasks have a result, so the loop passes over all other tasks.
         while let Some(id) = history.tasks.get(history.evicted_count) {
@@ -377,7 +387,9 @@ impl Tasks {
 
     /// Evicts the oldest task of a queue.
     fn evict_oldest_task(&mut self, queue: &Queue) {
-        let Some(history) = self.ended_by_queue.get_mut(queue) else { return };
+        let Some(history) = self.ended_by_queue.get_mut(queue) else {
+            return;
+        };
 
         // `evicted_count` is a position in the history, which is about to lose its first task.
         history.evicted_count = history.evicted_count.saturating_sub(1);

@@ -201,8 +201,14 @@ impl Task {
     /// Returns the Raft clock at which `attempt` was assigned to `agent`; `None` unless exactly
     /// that attempt is running.
     pub(super) fn running_since(&self, attempt: u32, agent: &Name) -> Option<u64> {
-        let TaskState::Running { agent: assignee, since } = &self.state else { return None };
-        if self.attempt == attempt && assignee == agent { Some(*since) } else { None }
+        let TaskState::Running { agent: assignee, since } = &self.state else {
+            return None;
+        };
+        if self.attempt == attempt && assignee == agent {
+            Some(*since)
+        } else {
+            None
+        }
     }
 
     /// Returns the agent whose lease on the task may still be valid at `clock`. Only that agent may
@@ -234,7 +240,11 @@ impl Task {
     #[must_use]
     pub fn call_key(&self, id: u64) -> String {
         let key = format!("task/{id}/{}", self.at.0);
-        if self.schema_mismatches == 0 { key } else { format!("{key}/{}", self.schema_mismatches) }
+        if self.schema_mismatches == 0 {
+            key
+        } else {
+            format!("{key}/{}", self.schema_mismatches)
+        }
     }
 
     /// Returns the approximate size in bytes.

@@ -30,7 +30,9 @@ fn single_task() -> (Tasks, u64) {
 }
 
 fn accept(tasks: &mut Tasks, new_tasks: Vec<NewTask>) -> Vec<u64> {
-    apply(tasks, context_at(0), TaskCommand::Submit(new_tasks)).unwrap().ids()
+    apply(tasks, context_at(0), TaskCommand::Submit(new_tasks))
+        .unwrap()
+        .ids()
 }
 
 /// Applies a command that needs no ledger.
@@ -110,5 +112,9 @@ fn agent(number: usize) -> Name {
 
 /// Returns the number of seeds for a long test: `all`, or a tenth in the standard check.
 fn seed_count(all: u64) -> u64 {
-    if std::env::var_os("COVEY_SEED_SECONDS").is_some() { all / 10 } else { all }
+    if std::env::var_os("COVEY_SEED_SECONDS").is_some() {
+        all / 10
+    } else {
+        all
+    }
 }

@@ -351,8 +351,12 @@ impl Tasks {
     /// Returns the queues with open or recent tasks, or with their own strategy.
     #[must_use]
     pub fn queues(&self) -> Vec<Queue> {
-        let mut queues: Vec<Queue> =
-            self.open_by_queue.keys().chain(self.queue_strategies.keys()).cloned().collect();
+        let mut queues: Vec<Queue> = self
+            .open_by_queue
+            .keys()
+            .chain(self.queue_strategies.keys())
+            .cloned()
+            .collect();
         let recent_tasks = self.tasks.values().rev().take(100);
         queues.extend(recent_tasks.map(|task| task.spec.queue.clone()));
 

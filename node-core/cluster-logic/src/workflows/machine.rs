@@ -161,7 +161,9 @@ impl Workflows {
         events: &mut Vec<EventKind>,
         change: impl FnOnce(&mut Workflow, &mut TaskWriter<'_>),
     ) {
-        let Some(workflow) = self.workflows.get_mut(name) else { return };
+        let Some(workflow) = self.workflows.get_mut(name) else {
+            return;
+        };
 
         // The tasks of a workflow belong to its owner, whichever node proposed this entry.
         let context = ApplyContext { by: workflow.owner, ..context };

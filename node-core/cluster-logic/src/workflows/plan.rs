@@ -67,7 +67,10 @@ impl WorkflowPlan {
     /// Returns `true` if a step runs a command on a computer.
     #[must_use]
     pub fn has_jobs(&self) -> bool {
-        self.steps.values().flat_map(StepPlan::tasks).any(|task| task.queue.is_job())
+        self.steps
+            .values()
+            .flat_map(StepPlan::tasks)
+            .any(|task| task.queue.is_job())
     }
 
     /// Prepares all tasks for signing, and labels them with the workflow's name.
@@ -106,8 +109,9 @@ impl WorkflowPlan {
 
         let mut needs = BTreeMap::new();
         for (name, step) in &self.steps {
-            let step_needs =
-                self.check_step(name, step, tasks).map_err(|reason| invalid_step(name, reason))?;
+            let step_needs = self
+                .check_step(name, step, tasks)
+                .map_err(|reason| invalid_step(name, reason))?;
             needs.insert(name.as_str(), step_needs);
         }
 

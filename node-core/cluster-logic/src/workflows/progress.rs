@@ -97,7 +97,9 @@ impl TaskWriter<'_> {
             // Workflow tasks are unpaid, so there is nothing to refund and this list stays empty.
             let mut bills = Vec::new();
             // Cancelling cannot fail: the tasks exist, and the batch is within the size limit.
-            let _ = self.tasks.apply(self.context, TaskCommand::Cancel(batch.to_vec()), &mut bills);
+            let _ = self
+                .tasks
+                .apply(self.context, TaskCommand::Cancel(batch.to_vec()), &mut bills);
         }
     }
 }
@@ -234,7 +236,11 @@ impl Workflow {
             }
 
             for part in step.parts.iter_mut().filter(|part| !part.has_ended()) {
-                let open_task = if part.phase == PartPhase::Running { part.task } else { None };
+                let open_task = if part.phase == PartPhase::Running {
+                    part.task
+                } else {
+                    None
+                };
                 let has_begun = open_task.is_some_and(|id| tasks.has_begun(id));
                 if has_begun && mode == StopMode::LetFinish {
                     continue;
@@ -356,7 +362,9 @@ impl Workflow {
         let mut has_executed_need = false;
         let mut has_unhandled_failure = false;
         for need in &step.needs {
-            let Some(dependency) = self.steps.get(need) else { continue };
+            let Some(dependency) = self.steps.get(need) else {
+                continue;
+            };
             if !dependency.has_ended() {
                 return None;
             }
@@ -407,7 +415,9 @@ impl Workflow {
 
     /// Returns the parts of a step that begins.
     fn new_parts(&self, name: &str) -> Result<Vec<StepPart>, String> {
-        let Some(items) = self.items(name)? else { return Ok(vec![StepPart::default()]) };
+        let Some(items) = self.items(name)? else {
+            return Ok(vec![StepPart::default()]);
+        };
 
         let part_count: usize = self.steps.values().map(|step| step.parts.len()).sum();
         if part_count + items.len() > Self::MAX_PARTS {
@@ -527,8 +537,11 @@ impl Workflow {
         for step in self.steps.values_mut().filter(|step| step.is_complete()) {
             if step.state == StepState::Undoing {
                 let has_effect_left = step.parts.iter().any(|part| part.has_effect);
-                step.state =
-                    if has_effect_left { StepState::UndoFailed } else { StepState::Undone };
+                step.state = if has_effect_left {
+                    StepState::UndoFailed
+                } else {
+                    StepState::Undone
+                };
             } else {
                 let has_failed = step.parts.iter().any(|part| part.phase == PartPhase::Failed);
                 step.state = if has_failed { StepState::Failed } else { StepState::Done };
@@ -608,7 +621,9 @@ fn retry_delay_nanos(tries: u32) -> u64 {
 
     // The exponent is capped so that the shift cannot overflow.
     let doublings = (tries - 1).min(32);
-    RETRY_DELAY_NANOS.saturating_mul(1 << doublings).min(MAX_RETRY_DELAY_NANOS)
+    RETRY_DELAY_NANOS
+        .saturating_mul(1 << doublings)
+        .min(MAX_RETRY_DELAY_NANOS)
 }
 
 fn values_too_large_message() -> String {

@@ -28,7 +28,8 @@ pub(super) fn root_name(reference: &str) -> &str {
 
 /// Returns `true` for names separated by dots. Any other text in `${…}` is left for the shell.
 fn is_reference(text: &str) -> bool {
-    text.split('.').all(|name| !name.is_empty() && name.chars().all(is_name_char))
+    text.split('.')
+        .all(|name| !name.is_empty() && name.chars().all(is_name_char))
 }
 
 pub(super) fn is_name_char(c: char) -> bool {
@@ -88,13 +89,21 @@ pub(super) fn find_in_payload(payload: &TaskPayload) -> Vec<String> {
 /// Iterates over the strings of a job that may contain references: the command, the environment
 /// values, the paths to fetch, and the values of the required node labels.
 fn texts(spec: &JobSpec) -> impl Iterator<Item = &String> {
-    spec.command.iter().chain(spec.env.values()).chain(&spec.fetch).chain(spec.needs.values())
+    spec.command
+        .iter()
+        .chain(spec.env.values())
+        .chain(&spec.fetch)
+        .chain(spec.needs.values())
 }
 
 /// Iterates over the same texts as `texts`, in the same order.
 fn texts_mut(spec: &mut JobSpec) -> impl Iterator<Item = &mut String> {
     let JobSpec { command, env, fetch, needs, .. } = spec;
-    command.iter_mut().chain(env.values_mut()).chain(fetch).chain(needs.values_mut())
+    command
+        .iter_mut()
+        .chain(env.values_mut())
+        .chain(fetch)
+        .chain(needs.values_mut())
 }
 
 /// Returns `true` if `job` differs from `template` only by values and files that `terms` permit.
@@ -140,10 +149,16 @@ fn is_text_filled_from(text: &str, template: &str, terms: &JobTerms) -> bool {
     let Some(last) = literals.next_back() else { return false };
 
     // The outer pieces must be at the ends of the text, and the others in order between them.
-    let Some(after_first) = text.strip_prefix(first) else { return false };
-    let Some(mut rest) = after_first.strip_suffix(last) else { return false };
+    let Some(after_first) = text.strip_prefix(first) else {
+        return false;
+    };
+    let Some(mut rest) = after_first.strip_suffix(last) else {
+        return false;
+    };
     for literal in literals {
-        let Some((_value, after)) = rest.split_once(literal) else { return false };
+        let Some((_value, after)) = rest.split_once(literal) else {
+            return false;
+        };
         rest = after;
     }
 

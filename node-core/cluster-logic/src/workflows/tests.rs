@@ -104,7 +104,9 @@ fn text_that_repeats_a_large_value_is_not_built() {
     log.complete_task(1, &json!({ "exit": { "code": 0 }, "stdout": "x".repeat(8_000) }));
 
     let events = log.events();
-    let [EventKind::WorkflowFailed { reason, .. }] = &events[..] else { panic!("{events:?}") };
+    let [EventKind::WorkflowFailed { reason, .. }] = &events[..] else {
+        panic!("{events:?}")
+    };
     assert!(reason.as_str().contains("makes a text too long"), "{reason:?}");
 }
 
@@ -140,10 +142,19 @@ fn cancelled_workflow_ends_its_tasks_and_frees_its_name() {
 
     log.apply(WorkflowCommand::Cancel { name: name() }).unwrap();
 
-    assert!([1, 2].iter().all(|task| log.state.tasks().get(*task).unwrap().is_over()));
+    assert!(
+        [1, 2]
+            .iter()
+            .all(|task| log.state.tasks().get(*task).unwrap().is_over())
+    );
     assert_eq!(log.command(3), "undo", "the stopped program may have had its effect");
     log.complete_task(3, &json!({ "exit": { "code": 0 } }));
-    let states = log.workflow().view(0, log.state.tasks()).steps.into_iter().map(|step| step.state);
+    let states = log
+        .workflow()
+        .view(0, log.state.tasks())
+        .steps
+        .into_iter()
+        .map(|step| step.state);
     assert_eq!(states.collect::<Vec<_>>(), [StepState::Undone, StepState::Failed]);
     log.apply(start(steps())).unwrap();
 }
@@ -184,7 +195,9 @@ fn workflow_is_withdrawn_by_its_starter_alone() {
 fn one_node_leaves_room_for_the_workflows_of_others() {
     let mut log = Log::default();
     let start = |number: usize| {
-        let WorkflowCommand::Start { plan, .. } = start(vec![("a", step("a"))]) else { panic!() };
+        let WorkflowCommand::Start { plan, .. } = start(vec![("a", step("a"))]) else {
+            panic!()
+        };
         WorkflowCommand::Start { name: Name::new(&format!("w{number}")).unwrap(), plan }
     };
     let capacity = Workflows::OWNER_CAPACITY;
@@ -221,7 +234,8 @@ impl Log {
         // Longer than the delay before a retry.
         self.clock += 60_000_000_000;
         let choice = TaskAssignment { task, attempt: 1, agent: name(), price: None };
-        self.apply(TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 }).unwrap();
+        self.apply(TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 })
+            .unwrap();
     }
 
     /// Assigns `task` to a node, and completes its job with `result`.
@@ -256,7 +270,10 @@ impl Log {
 }
 
 fn start(steps: Vec<(&str, StepPlan)>) -> WorkflowCommand {
-    let steps = steps.into_iter().map(|(name, step)| (name.to_owned(), step)).collect();
+    let steps = steps
+        .into_iter()
+        .map(|(name, step)| (name.to_owned(), step))
+        .collect();
     WorkflowCommand::Start { name: name(), plan: Box::new(WorkflowPlan { steps }) }
 }
 

@@ -95,8 +95,11 @@ impl Workflow {
     /// Returns the workflow with its steps, at `clock`.
     #[must_use]
     pub fn view(&self, clock: u64, tasks: &Tasks) -> WorkflowView {
-        let mut steps: Vec<StepView> =
-            self.steps.iter().map(|(name, step)| step_view(name, step, tasks)).collect();
+        let mut steps: Vec<StepView> = self
+            .steps
+            .iter()
+            .map(|(name, step)| step_view(name, step, tasks))
+            .collect();
 
         // The sort is stable, so steps of one layer stay in the order of their names.
         steps.sort_by_key(|step| step.layer);
@@ -123,12 +126,20 @@ fn step_state(step: &StepRun, tasks: &Tasks) -> StepState {
         .filter_map(|id| tasks.get(id))
         .filter(|task| !task.is_over())
         .all(Task::is_queued);
-    if is_queued { StepState::Queued } else { StepState::Running }
+    if is_queued {
+        StepState::Queued
+    } else {
+        StepState::Running
+    }
 }
 
 fn step_view(name: &str, step: &StepRun, tasks: &Tasks) -> StepView {
     // A step that succeeded after a retry still has the reason of its earlier failure.
-    let reason = if step.state == StepState::Done { None } else { step.reason.clone() };
+    let reason = if step.state == StepState::Done {
+        None
+    } else {
+        step.reason.clone()
+    };
 
     StepView {
         name: name.to_owned(),

@@ -264,7 +264,9 @@ impl Workflow {
     /// Returns the elements for which a step runs, each as JSON; `None` for a step without a list.
     /// Fails with a message for the user if `each` does not evaluate to a list.
     pub(super) fn items(&self, name: &str) -> Result<Option<Vec<String>>, String> {
-        let Some(step) = self.plan.steps.get(name) else { return Ok(None) };
+        let Some(step) = self.plan.steps.get(name) else {
+            return Ok(None);
+        };
         let Some(each) = &step.each else { return Ok(None) };
 
         let template = ExactValue::parse(each).map_err(|error| error.to_string())?;
@@ -397,9 +399,18 @@ impl<'w> ReferencedValues<'w> {
             return Some(StepValue::Skipped);
         }
 
-        let has_list = self.workflow.plan.steps.get(name).is_some_and(|step| step.each.is_some());
+        let has_list = self
+            .workflow
+            .plan
+            .steps
+            .get(name)
+            .is_some_and(|step| step.each.is_some());
         if has_list {
-            let values = run.parts.iter().map(|part| parse_json(part.value.as_deref())).collect();
+            let values = run
+                .parts
+                .iter()
+                .map(|part| parse_json(part.value.as_deref()))
+                .collect();
             return Some(StepValue::List(values));
         }
 

@@ -10,7 +10,9 @@ use crate::{
 async fn intact_events_have_no_faults() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    store.append(1, vec![event(A, 1, 1, started()), event(A, 2, 2, report("a.b"))]).await;
+    store
+        .append(1, vec![event(A, 1, 1, started()), event(A, 2, 2, report("a.b"))])
+        .await;
     store.notifications(1).await;
 
     let check = store.store.check_events().await.unwrap();

@@ -40,7 +40,10 @@ async fn follower_gets_each_event_once_while_more_arrive() {
     assert_eq!(event_ids.len(), 200);
     assert_eq!(event_ids.iter().collect::<BTreeSet<_>>().len(), 200);
     for node in [A, B] {
-        let seqs = event_ids.iter().filter(|(origin, _)| *origin == node).map(|(_, seq)| *seq);
+        let seqs = event_ids
+            .iter()
+            .filter(|(origin, _)| *origin == node)
+            .map(|(_, seq)| *seq);
         assert!(seqs.is_sorted(), "{node:?}");
     }
     assert_eq!(position, store.store.event_position(Edge::Newest).await.unwrap());
@@ -50,8 +53,12 @@ async fn follower_gets_each_event_once_while_more_arrive() {
 async fn dropped_events_are_reported_as_a_gap() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    store.append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect()).await;
-    store.append(2, (1..=2).map(|seq| event(B, seq, seq, started())).collect()).await;
+    store
+        .append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect())
+        .await;
+    store
+        .append(2, (1..=2).map(|seq| event(B, seq, seq, started())).collect())
+        .await;
     store.notifications(2).await;
 
     drop_before(&mut store, 5).await;
@@ -76,7 +83,11 @@ async fn follower_wakes_when_events_are_written() {
     store.append(1, vec![event(A, 1, 1, started())]).await;
     changes.changed().await.unwrap();
 
-    let page = store.store.follow_events(&FollowPosition::default(), 9).await.unwrap();
+    let page = store
+        .store
+        .follow_events(&FollowPosition::default(), 9)
+        .await
+        .unwrap();
     assert_eq!(page.events.len(), 1);
 }
 

@@ -21,8 +21,11 @@ async fn database_is_migrated_and_backed_up() {
     let path = folder.database();
     let backup = copy_of(&path, FORMAT);
     fs::write(&backup, "left by an earlier update").unwrap();
-    let steps: Vec<_> =
-        STEPS.iter().copied().chain(["ALTER TABLE node ADD COLUMN tide INTEGER"]).collect();
+    let steps: Vec<_> = STEPS
+        .iter()
+        .copied()
+        .chain(["ALTER TABLE node ADD COLUMN tide INTEGER"])
+        .collect();
 
     for _ in 0..2 {
         let mut connection = writer_options(&path).connect().await.unwrap();
@@ -65,7 +68,10 @@ async fn outdated_format_is_found_in_the_database_and_in_its_log() {
     let mut connection = writer_options(&path).connect().await.unwrap();
     assert_eq!(outdated_format(&path), None, "an empty database has no format");
 
-    sql::raw_sql("PRAGMA user_version = 7").execute(&mut connection).await.unwrap();
+    sql::raw_sql("PRAGMA user_version = 7")
+        .execute(&mut connection)
+        .await
+        .unwrap();
     assert_eq!(outdated_format(&path), Some(7));
 
     connection.close().await.unwrap();
@@ -116,6 +122,8 @@ async fn folder_with_one_event() -> Folder {
 /// Returns the format for which a database is refused.
 async fn refused_format(folder: &Folder) -> i64 {
     let result = Store::open(&folder.database(), A, mpsc::channel(1).0).await;
-    let Err(StoreError::Format { found, .. }) = result else { panic!("{result:?}") };
+    let Err(StoreError::Format { found, .. }) = result else {
+        panic!("{result:?}")
+    };
     found
 }

@@ -92,7 +92,9 @@ async fn two_quarantined_databases_are_kept() {
     for time in 0..4 {
         fill_database(&folder).await;
         corrupt(&folder);
-        quarantine_database(&folder.database(), A, Wall(NOW.0 + time)).await.unwrap();
+        quarantine_database(&folder.database(), A, Wall(NOW.0 + time))
+            .await
+            .unwrap();
     }
 
     let entries = fs::read_dir(folder.0.path()).unwrap();
@@ -184,7 +186,9 @@ async fn altered_event_is_detected() {
     fill_database(&folder).await;
     let (mut store, _) = open(&folder.database()).await;
     let end_seq = 8 + EventStore::RECENT_CAPACITY as u64;
-    store.append(1, (4..end_seq).map(|seq| event(A, seq, seq, report("a.b"))).collect()).await;
+    store
+        .append(1, (4..end_seq).map(|seq| event(A, seq, seq, report("a.b"))).collect())
+        .await;
     store.notifications(1).await;
     assert_eq!(store.store.fault_in_events().await, None);
     store.close().await;
@@ -244,7 +248,9 @@ async fn bit_flipped_or_truncated_database_is_refused_or_intact() {
 async fn damage_found_while_reading_ends_all_writing() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    store.append(1, (1..2_000).map(|seq| event(A, seq, seq, report("a.b"))).collect()).await;
+    store
+        .append(1, (1..2_000).map(|seq| event(A, seq, seq, report("a.b"))).collect())
+        .await;
     store.notifications(1).await;
     store.close().await;
     wait_until_closed(&folder.database()).await;
@@ -260,7 +266,9 @@ async fn damage_found_while_reading_ends_all_writing() {
     store.append(2, vec![event(A, 2_000, 1, started())]).await;
 
     let notifications = store.notifications(1).await;
-    let StoreEvent::Failed { reason, .. } = &notifications[0] else { panic!("{notifications:?}") };
+    let StoreEvent::Failed { reason, .. } = &notifications[0] else {
+        panic!("{notifications:?}")
+    };
     assert!(reason.contains("damaged"), "{reason}");
 }
 
@@ -294,7 +302,9 @@ async fn fill_database(folder: &Folder) -> covey_types::Incarnation {
     let next = loaded.event_extents.get(&A).map_or(1, SeqRange::next);
     let mut records = vec![StoreRecord::Profile(profile()), revoked_by_a(), non_member_value()];
     records.extend((next..next + 3).map(|seq| event(A, seq, seq, started())));
-    store.save_addresses(vec![(B, vec!["/ip4/10.0.0.2/tcp/1".to_owned()], vec![])]).await;
+    store
+        .save_addresses(vec![(B, vec!["/ip4/10.0.0.2/tcp/1".to_owned()], vec![])])
+        .await;
     store.append(1, records).await;
     assert_eq!(store.notifications(1).await, [appended(1)]);
     store.close().await;
@@ -330,7 +340,12 @@ fn corrupt(folder: &Folder) {
 }
 
 fn truncate(path: &Path, length: u64) {
-    fs::OpenOptions::new().write(true).open(path).unwrap().set_len(length).unwrap();
+    fs::OpenOptions::new()
+        .write(true)
+        .open(path)
+        .unwrap()
+        .set_len(length)
+        .unwrap();
 }
 
 /// Returns a new folder with `bytes` as its database, and with the recovery file of `folder`.
@@ -345,7 +360,9 @@ fn copy_with_database(folder: &Folder, bytes: &[u8]) -> Folder {
 async fn refused_damage(folder: &Folder) -> Damage {
     let before = fs::read(folder.database()).ok();
     let result = Store::open(&folder.database(), A, mpsc::channel(1).0).await;
-    let Err(StoreError::Damaged { source, .. }) = result else { panic!("{result:?}") };
+    let Err(StoreError::Damaged { source, .. }) = result else {
+        panic!("{result:?}")
+    };
     assert_eq!(fs::read(folder.database()).ok(), before, "it is left alone");
     source
 }

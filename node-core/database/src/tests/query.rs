@@ -33,7 +33,9 @@ async fn events_of_any_shape_round_trip() {
     };
     let events: Vec<Arc<EventRecord>> = (1..=300).map(make_event).collect();
 
-    store.append(1, events.iter().cloned().map(StoreRecord::Event).collect()).await;
+    store
+        .append(1, events.iter().cloned().map(StoreRecord::Event).collect())
+        .await;
     store.notifications(1).await;
 
     assert_eq!(store.store.load_events(A, 1, 300).await.unwrap(), events);
@@ -119,14 +121,18 @@ async fn pages_follow_each_other_while_events_arrive() {
     let folder = Folder::new();
     let mut store = with_history(&folder).await;
     // With a filter on kinds, each kind is read by a subquery of its own.
-    let kinds = ["agent_exited", "agent_started", "node_started"].map(str::to_owned).into();
+    let kinds = ["agent_exited", "agent_started", "node_started"]
+        .map(str::to_owned)
+        .into();
     let mut query = StoreEventQuery { kinds, limit: 2, ..StoreEventQuery::default() };
     let mut times = Vec::new();
 
     loop {
         let page = store.store.query_events(&query).await.unwrap();
         times.extend(page.events.iter().map(|event| event.stamp.wall.0));
-        store.append(9, vec![event(A, 90 + times.len() as u64, 999, started())]).await;
+        store
+            .append(9, vec![event(A, 90 + times.len() as u64, 999, started())])
+            .await;
         store.notifications(1).await;
         let Some(next) = page.next else { break };
         assert_eq!(next.to_string().parse(), Ok(next));
@@ -150,8 +156,10 @@ async fn events_before_and_after_a_position_are_found_in_either_order() {
             (StoreEventQuery { before: cursor, ..StoreEventQuery::default() }, before),
             (StoreEventQuery { after: cursor, ..StoreEventQuery::default() }, after),
         ] {
-            let page =
-                store.store.query_events(&StoreEventQuery { order, limit: 9, ..query }).await;
+            let page = store
+                .store
+                .query_events(&StoreEventQuery { order, limit: 9, ..query })
+                .await;
             let walls: Vec<_> =
                 page.unwrap().events.iter().map(|event| event.stamp.wall.0).collect();
             assert_eq!(walls, expected, "{order:?}");
@@ -184,7 +192,9 @@ async fn type_prefix_finds_all_subtypes() {
     let (mut store, _) = open(&folder.database()).await;
     let types = ["shop.order", "shop.order.paid", "shop.orders", "shop.order-2", "shipping.done"];
     let events = (1..).zip(types).map(|(seq, kind)| event(A, seq, seq, report(kind)));
-    store.append(1, events.chain([event(A, 6, 6, started())]).collect()).await;
+    store
+        .append(1, events.chain([event(A, 6, 6, started())]).collect())
+        .await;
     store.notifications(1).await;
     let query_seqs = async |kind: &str| {
         let kinds = [kind.to_owned()].into();
@@ -204,7 +214,9 @@ async fn queries_by_correlation_and_parent_find_their_events() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     let correlated_event = |correlation: &str, parent| {
-        let EventKind::Reported(report) = report("shop.order") else { panic!("not reported") };
+        let EventKind::Reported(report) = report("shop.order") else {
+            panic!("not reported")
+        };
         EventKind::Reported(AppEvent {
             correlation: Some(correlation.to_owned()),
             parent,
@@ -249,8 +261,10 @@ async fn paging_in_either_order_returns_events_with_equal_stamps_once() {
                 EventOrder::Oldest => query.after = Some(next),
             }
         }
-        let mut expected: Vec<_> =
-            [A, B].into_iter().flat_map(|node| (1..=5).map(move |seq| (node, seq))).collect();
+        let mut expected: Vec<_> = [A, B]
+            .into_iter()
+            .flat_map(|node| (1..=5).map(move |seq| (node, seq)))
+            .collect();
         if order == EventOrder::Newest {
             expected.reverse();
         }
@@ -294,7 +308,10 @@ async fn events_continue_after_a_lost_range() {
     let check = store.store.check_events().await.unwrap();
     assert_eq!((check.events, check.faults), (4, Vec::new()));
     let own = (A, 0);
-    store.store.drop_events(Expiry { own, before: Wall(3), bytes: u64::MAX }).await;
+    store
+        .store
+        .drop_events(Expiry { own, before: Wall(3), bytes: u64::MAX })
+        .await;
     let dropped = StoreEvent::Dropped { firsts: vec![(B, 33)], more: true };
     assert_eq!(store.notifications(1).await, [dropped]);
 }

@@ -17,9 +17,13 @@ async fn expired_events_are_deleted_oldest_first() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     // The fourth event of `A` was stamped by a clock that was behind.
-    let events =
-        [1, 2, 9, 3, 10].into_iter().zip(1..).map(|(wall, seq)| event(A, seq, wall, started()));
-    store.append(1, events.chain([event(B, 1, 20, started())]).collect()).await;
+    let events = [1, 2, 9, 3, 10]
+        .into_iter()
+        .zip(1..)
+        .map(|(wall, seq)| event(A, seq, wall, started()));
+    store
+        .append(1, events.chain([event(B, 1, 20, started())]).collect())
+        .await;
     store.notifications(1).await;
 
     let expiry = Expiry { before: Wall(5), bytes: u64::MAX, own: (B, 0) };
@@ -37,7 +41,9 @@ async fn expired_events_are_deleted_oldest_first() {
 async fn numbers_are_not_reused_after_all_events_are_deleted() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    store.append(1, (1..=3).map(|seq| event(A, seq, seq, started())).collect()).await;
+    store
+        .append(1, (1..=3).map(|seq| event(A, seq, seq, started())).collect())
+        .await;
     store.notifications(1).await;
     drop_before(&mut store, 100).await;
     store.close().await;
@@ -52,7 +58,9 @@ async fn numbers_are_not_reused_after_all_events_are_deleted() {
 async fn unreplicated_own_events_are_kept_regardless_of_size() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    store.append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect()).await;
+    store
+        .append(1, (1..=9).map(|seq| event(A, seq, seq, started())).collect())
+        .await;
     store.notifications(1).await;
 
     let first_seqs = shrink(&mut store, Expiry { before: Wall(99), bytes: 0, own: (A, 4) }).await;
@@ -102,14 +110,22 @@ async fn growth_is_reported_once_until_retention_has_run() {
     }
 
     let notifications = store.notifications(1_001).await;
-    assert_eq!(notifications.iter().filter(|report| **report == StoreEvent::Grown).count(), 1);
+    assert_eq!(
+        notifications
+            .iter()
+            .filter(|report| **report == StoreEvent::Grown)
+            .count(),
+        1
+    );
 }
 
 #[tokio::test]
 async fn events_that_are_gone_everywhere_leave_no_gap() {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
-    store.append(1, (1..=3).map(|seq| event(B, seq, seq, started())).collect()).await;
+    store
+        .append(1, (1..=3).map(|seq| event(B, seq, seq, started())).collect())
+        .await;
     let start = StoreRecord::EventsFrom { origin: B, first: 8 };
     store.append(2, vec![start, event(B, 8, 8, started())]).await;
     store.notifications(2).await;
@@ -145,7 +161,9 @@ async fn shrink(store: &mut TestStore, expiry: Expiry) -> Vec<(covey_types::Node
 }
 
 fn large_event() -> EventKind {
-    let EventKind::Reported(report) = report("shop.order") else { panic!("not reported") };
+    let EventKind::Reported(report) = report("shop.order") else {
+        panic!("not reported")
+    };
     let body = serde_json::json!({ "text": "x".repeat(200) });
     EventKind::Reported(AppEvent { body: body.as_object().cloned().unwrap().into(), ..report })
 }

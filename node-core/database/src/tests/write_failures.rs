@@ -18,7 +18,9 @@ async fn failed_write_is_retried_when_the_disk_recovers() {
     let folder = Folder::new();
     let options = writer_options(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, receiver) = mpsc::channel(16);
-    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
+    let (store, _) = Store::open_with(&folder.database(), A, events, options)
+        .await
+        .unwrap();
     let mut store = TestStore { store, receiver };
     let mut blocker = writer_options(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut blocker).await.unwrap();
@@ -48,7 +50,9 @@ async fn steady_jobs_do_not_postpone_the_retry() {
     let folder = Folder::new();
     let options = writer_options(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, receiver) = mpsc::channel(16);
-    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
+    let (store, _) = Store::open_with(&folder.database(), A, events, options)
+        .await
+        .unwrap();
     let mut store = TestStore { store, receiver };
     let mut blocker = writer_options(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut blocker).await.unwrap();
@@ -62,7 +66,9 @@ async fn steady_jobs_do_not_postpone_the_retry() {
             store.store.flush().await;
         }
     };
-    timeout(Duration::from_secs(60), send_jobs).await.expect("the write is retried");
+    timeout(Duration::from_secs(60), send_jobs)
+        .await
+        .expect("the write is retried");
 
     assert_eq!(store.notifications(2).await, [appended(1), StoreEvent::Recovered]);
 }
@@ -84,12 +90,16 @@ async fn pending_writes_are_bounded() {
     let folder = Folder::new();
     let options = writer_options(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, receiver) = mpsc::channel(16);
-    let (store, _) = Store::open_with(&folder.database(), A, events, options).await.unwrap();
+    let (store, _) = Store::open_with(&folder.database(), A, events, options)
+        .await
+        .unwrap();
     let mut store = TestStore { store, receiver };
     let mut blocker = writer_options(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut blocker).await.unwrap();
 
-    store.append(1, (1..=MAX_PENDING).map(|seq| event(A, seq, seq, started())).collect()).await;
+    store
+        .append(1, (1..=MAX_PENDING).map(|seq| event(A, seq, seq, started())).collect())
+        .await;
     assert!(matches!(store.notifications(1).await[..], [StoreEvent::Failed { .. }]));
     store.append(2, vec![event(A, MAX_PENDING + 1, 1, started())]).await;
 

@@ -31,7 +31,9 @@ pub(super) fn between(
     container: &ComposeContainer,
 ) -> Differences {
     let name = &container.service;
-    let Some(service) = project.services.get(name) else { return Differences::default() };
+    let Some(service) = project.services.get(name) else {
+        return Differences::default();
+    };
 
     let mut changes = changed_values(service, secrets, container);
     let has_other_values = !changes.is_empty();
@@ -51,8 +53,10 @@ pub(super) fn between(
     }
 
     for Mount { source, target, .. } in service.volumes.iter().map(|text| Mount::parse(text)) {
-        let is_mounted =
-            container.mounts.iter().any(|mount| mount.target == target.trim_end_matches('/'));
+        let is_mounted = container
+            .mounts
+            .iter()
+            .any(|mount| mount.target == target.trim_end_matches('/'));
         if !is_mounted {
             changes.push(format!("also mounts {source} at {target}"));
         }

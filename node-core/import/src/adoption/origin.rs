@@ -60,7 +60,9 @@ impl ComposeOrigin {
 }
 
 fn project_label<'a>(labels: &'a BTreeMap<String, String>, name: &str) -> Option<&'a str> {
-    labels.get(&format!("com.docker.compose.project.{name}")).map(String::as_str)
+    labels
+        .get(&format!("com.docker.compose.project.{name}"))
+        .map(String::as_str)
 }
 
 /// Resolves the comma-separated paths of a label. Leaves out `-`, which stands for a pipe.

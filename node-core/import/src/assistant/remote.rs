@@ -40,7 +40,11 @@ pub(super) fn omission(server: &ConfiguredServer) -> Option<&'static str> {
 
     if server.others.get("type").is_some_and(|kind| kind == "sse") {
         Some("it uses HTTP with SSE, which Covey does not speak; keep its entry")
-    } else if server.url.as_ref().is_some_and(|url| url.contains(['?', '@', '#', '$'])) {
+    } else if server
+        .url
+        .as_ref()
+        .is_some_and(|url| url.contains(['?', '@', '#', '$']))
+    {
         Some(
             "its address may contain a key, which every computer in the cluster could read; keep \
             its entry",
@@ -76,7 +80,10 @@ pub(super) fn agent(
         spec.secrets.push(secret.clone());
     }
     // A server on loopback can be reached only from this computer.
-    if ["://localhost", "://127.", "://[::1]"].iter().any(|host| url.contains(host)) {
+    if ["://localhost", "://127.", "://[::1]"]
+        .iter()
+        .any(|host| url.contains(host))
+    {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
     let mut agent = ImportedAgent::new(service.to_owned(), spec);
@@ -94,7 +101,9 @@ pub(super) fn agent(
     if let Ok(value) = SecretValue::new(text) {
         agent.secrets.push(ImportedSecret { name: secret, value });
         let name = KEY_VARIABLE.to_owned();
-        agent.access.push(ImportAccess::Variable { name, source: origin, is_secret: true });
+        agent
+            .access
+            .push(ImportAccess::Variable { name, source: origin, is_secret: true });
     } else if key.is_some() {
         // The server needs a key whose value the file does not give, so a person has to set it.
         let note = format!("`covey secret set {secret}`");

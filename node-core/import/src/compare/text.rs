@@ -70,7 +70,9 @@ impl ClusterContents {
     /// the same field, the edit wins, and the comparison lists that field.
     pub fn keep_outside_changes(&self, edited: &mut ImportedAgent) {
         let name = &edited.spec.name;
-        let Some(original) = self.texts.get(name).and_then(StackSources::stack) else { return };
+        let Some(original) = self.texts.get(name).and_then(StackSources::stack) else {
+            return;
+        };
         let Some(current) = self.agent(name) else { return };
 
         // A secret that the edit has not touched keeps the value that the cluster has.
@@ -110,12 +112,15 @@ impl ClusterContents {
     /// Adds a diff of the stack's text to `step`, and drops the field changes that the diff already
     /// shows. Turns the step into `Replace` if the user has to confirm it.
     pub(super) fn compare_text(&self, agent: &ImportedAgent, step: &mut ImportStep) {
-        let Some(old) = self.agent(&agent.spec.name).map(|old| &old.spec) else { return };
+        let Some(old) = self.agent(&agent.spec.name).map(|old| &old.spec) else {
+            return;
+        };
 
         if let Some(sources) = &agent.sources {
             let stored = self.texts.get(&old.name);
-            step.diffs =
-                stored.unwrap_or(&StackSources::default()).diff(sources, &[old, &agent.spec]);
+            step.diffs = stored
+                .unwrap_or(&StackSources::default())
+                .diff(sources, &[old, &agent.spec]);
             step.changes.retain(|change| change.field != difference::TEXT_FIELD);
 
             // The diff already shows most changes. Keep those that a reader of the diff would miss:
@@ -208,10 +213,16 @@ impl ImportPlan {
     /// Shortens the plan for display, so that it shows only what is new. Drops the mounts, access
     /// and notes that the `stored` stack has already.
     pub fn omit_known(&mut self, stored: &AgentSpec, text: &StackSources) {
-        let Ok(known) = plan_file(&text.file, &text.options(DiskAccess::None)) else { return };
-        let Runtime::Project(project) = &stored.runtime else { return };
+        let Ok(known) = plan_file(&text.file, &text.options(DiskAccess::None)) else {
+            return;
+        };
+        let Runtime::Project(project) = &stored.runtime else {
+            return;
+        };
 
-        self.notes.0.retain(|note| note.need.is_some() || !known.notes.0.contains(note));
+        self.notes
+            .0
+            .retain(|note| note.need.is_some() || !known.notes.0.contains(note));
 
         let new = self.agents.iter_mut().find(|agent| agent.spec.name == stored.name);
         let old = known.agents.iter().find(|agent| agent.spec.name == stored.name);

@@ -38,19 +38,28 @@ impl<'e> FileEntry<'e> {
         let target = fields.text_of("target").unwrap_or(source);
 
         let folder = if section == "secrets" { "/run/secrets" } else { "" };
-        let path =
-            if target.starts_with('/') { target.to_owned() } else { format!("{folder}/{target}") };
+        let path = if target.starts_with('/') {
+            target.to_owned()
+        } else {
+            format!("{folder}/{target}")
+        };
 
         Ok(Self { section, source, path, fields })
     }
 
     /// Reads the numeric field `key`, if the entry has it.
     fn number(&self, key: &str) -> Result<Option<u32>, String> {
-        let Some(value) = self.fields.get(key) else { return Ok(None) };
+        let Some(value) = self.fields.get(key) else {
+            return Ok(None);
+        };
 
         // A mode is octal. The YAML reader has already converted an unquoted `0440` to decimal, but
         // leaves a quoted `"0440"` as it is.
-        let radix = if key == "mode" && matches!(value, Yaml::Quoted(_)) { 8 } else { 10 };
+        let radix = if key == "mode" && matches!(value, Yaml::Quoted(_)) {
+            8
+        } else {
+            10
+        };
         let digits = text(value)?.trim_start_matches("0o");
 
         match u32::from_str_radix(digits, radix) {

@@ -47,7 +47,9 @@ impl ServiceReader<'_> {
         let plain = &self.source.options.plain;
         let origins = VariableOrigins { references: self.variables, sources, plain };
         let (variables, secrets) = access::conceal(&scope, &mut service.env, &origins);
-        service.secrets.extend(secrets.iter().map(|secret| secret.name.clone()));
+        service
+            .secrets
+            .extend(secrets.iter().map(|secret| secret.name.clone()));
         self.parts.variables.extend(variables);
         self.parts.secrets.extend(secrets);
 
@@ -92,7 +94,8 @@ impl ServiceReader<'_> {
                 env.remove(variable);
                 let note = format!("environment {variable}: it has no value");
                 let need = ImportNeed::Variable { name: variable.clone() };
-                self.notes.add_need(ImportNoteKind::NotTakenOver, Some(name), note, need);
+                self.notes
+                    .add_need(ImportNoteKind::NotTakenOver, Some(name), note, need);
             }
         }
 
@@ -140,7 +143,9 @@ impl ServiceReader<'_> {
     ) -> Result<(), String> {
         let entry = FileEntry::read("secrets", entry)?;
         let definition = self.root.get("secrets").and_then(|secrets| secrets.get(entry.source));
-        let is_external = definition.and_then(|secret| secret.get("external")).is_some_and(is_true);
+        let is_external = definition
+            .and_then(|secret| secret.get("external"))
+            .is_some_and(is_true);
         if !is_external || !is_named_only_by_file_variables(service, &entry.path) {
             return self.add_file(name, scope, service, &entry);
         }
@@ -181,8 +186,9 @@ fn raw_variables(contents: &str) -> Vec<(String, String)> {
 fn is_named_only_by_file_variables(service: &ProjectService, path: &str) -> bool {
     let mut is_named = false;
     for (variable, value) in &service.env {
-        let is_file_variable =
-            variable.strip_suffix(FILE_SUFFIX).is_some_and(|stem| !stem.ends_with('_'));
+        let is_file_variable = variable
+            .strip_suffix(FILE_SUFFIX)
+            .is_some_and(|stem| !stem.ends_with('_'));
         if is_file_variable && value == path {
             is_named = true;
         } else if value.contains(path) {

@@ -64,7 +64,9 @@ fn override_files(
     if !source.options.overrides.is_empty() {
         return Ok(source.options.overrides.clone());
     }
-    let Some(folder) = &source.folder else { return Ok(Vec::new()) };
+    let Some(folder) = &source.folder else {
+        return Ok(Vec::new());
+    };
 
     // `COMPOSE_FILE` applies only if its list begins with the file that is being imported.
     if let Some(list) = variables.get("COMPOSE_FILE") {
@@ -167,7 +169,9 @@ impl Loader<'_> {
         let Some(service) = root.get("services").and_then(|services| services.get(name)) else {
             return Err(format!("extends: there is no service {name}"));
         };
-        let Some(extends) = service.get("extends") else { return Ok(service.clone()) };
+        let Some(extends) = service.get("extends") else {
+            return Ok(service.clone());
+        };
         if depth > MAX_DEPTH {
             return Err(format!("{name}: extends: the services extend each other"));
         }
@@ -235,7 +239,11 @@ impl Loader<'_> {
 
 /// Resolves a list of file names in `folder`.
 fn paths_in(folder: &Path, names: &[Yaml]) -> Vec<PathBuf> {
-    names.iter().filter_map(Yaml::text).map(|name| folder.join(name)).collect()
+    names
+        .iter()
+        .filter_map(Yaml::text)
+        .map(|name| folder.join(name))
+        .collect()
 }
 
 /// Returns the sections that an included file contributes, with their paths resolved in `folder`.
@@ -286,7 +294,13 @@ fn rebase_env_file(entry: &Yaml, folder: &Path) -> Yaml {
 }
 
 fn rebase_field(entry: &Yaml, field: &str, folder: &Path) -> Yaml {
-    map_values(entry, |key, value| if key == field { rebase(value, folder) } else { value.clone() })
+    map_values(entry, |key, value| {
+        if key == field {
+            rebase(value, folder)
+        } else {
+            value.clone()
+        }
+    })
 }
 
 /// Resolves a path in `folder`, unless it is relative to the home folder.

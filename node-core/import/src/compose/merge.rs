@@ -91,7 +91,11 @@ pub(super) fn normalize(key: &str, value: &Yaml) -> Yaml {
 
 /// Splits an entry `NAME=value`. In `extra_hosts`, a colon may stand for the equals sign.
 fn split_named_value(key: &str, entry: &str) -> (String, Yaml) {
-    let separator = if key == "extra_hosts" && !entry.contains('=') { ':' } else { '=' };
+    let separator = if key == "extra_hosts" && !entry.contains('=') {
+        ':'
+    } else {
+        '='
+    };
 
     match entry.split_once(separator) {
         Some((name, text)) => (name.to_owned(), Yaml::Quoted(text.to_owned())),

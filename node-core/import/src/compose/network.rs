@@ -112,7 +112,11 @@ impl ServiceReader<'_> {
     ) -> Result<(), String> {
         let listed = normalize("networks", value.get("networks").unwrap_or(&Yaml::Null));
         let default = [(ProjectNetwork::DEFAULT.to_owned(), Yaml::Null)];
-        let entries = if listed.pairs().is_empty() { &default } else { listed.pairs() };
+        let entries = if listed.pairs().is_empty() {
+            &default
+        } else {
+            listed.pairs()
+        };
         let aliases = self.implied_aliases(name, value);
 
         for (key, settings) in entries {
@@ -209,7 +213,9 @@ pub(super) fn separate_replicas(spec: &mut AgentSpec) {
     if spec.replica_count() <= 1 {
         return;
     }
-    let Runtime::Project(project) = &mut spec.runtime else { return };
+    let Runtime::Project(project) = &mut spec.runtime else {
+        return;
+    };
 
     project.compose_name = None;
     for service in project.services.values_mut() {

@@ -216,8 +216,11 @@ fn microseconds(value: &Yaml) -> Result<Value, String> {
 fn device_limits(value: &Yaml) -> Result<Value, String> {
     let mut limits = Vec::new();
     for entry in value.items() {
-        let (key, field) =
-            if entry.get("weight").is_some() { ("weight", "Weight") } else { ("rate", "Rate") };
+        let (key, field) = if entry.get("weight").is_some() {
+            ("weight", "Weight")
+        } else {
+            ("rate", "Rate")
+        };
         let amount = bytes(entry.get(key).unwrap_or(&Yaml::Null))?;
         limits.push(json!({ "Path": entry.text_of("path"), field: amount }));
     }

@@ -95,7 +95,9 @@ impl ServiceReader<'_> {
     /// Whether the computer has a route into the network `key`.
     fn is_routed(&self, key: &str) -> bool {
         // A network with default settings has no entry.
-        let Some(network) = self.parts.project.networks.get(key) else { return true };
+        let Some(network) = self.parts.project.networks.get(key) else {
+            return true;
+        };
 
         network.external || (!network.internal && !network.belongs_to_computer())
     }

@@ -196,7 +196,9 @@ fn ulimit(limits: &Yaml) -> Result<ServiceUlimit, String> {
 
 /// Reads an entry of `devices` into the form `SOURCE[:TARGET][:PERMISSIONS]`.
 fn device(entry: &Yaml) -> Result<String, String> {
-    let Some(source) = entry.text_of("source") else { return Ok(text(entry)?.to_owned()) };
+    let Some(source) = entry.text_of("source") else {
+        return Ok(text(entry)?.to_owned());
+    };
 
     // A CDI name, such as `nvidia.com/gpu=all`, has no path in the container.
     if !source.starts_with('/') {
@@ -210,7 +212,12 @@ fn device(entry: &Yaml) -> Result<String, String> {
 }
 
 fn device_ids(request: &Yaml) -> Vec<String> {
-    request.items_of("device_ids").iter().filter_map(Yaml::text).map(str::to_owned).collect()
+    request
+        .items_of("device_ids")
+        .iter()
+        .filter_map(Yaml::text)
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Reads a request for GPUs; without a number, it asks for all.
@@ -222,5 +229,9 @@ fn gpus(request: &Yaml) -> Result<ServiceGpus, String> {
     }
 
     let ids = device_ids(request);
-    if ids.is_empty() { Ok(ServiceGpus::All) } else { Ok(ServiceGpus::Ids(ids)) }
+    if ids.is_empty() {
+        Ok(ServiceGpus::All)
+    } else {
+        Ok(ServiceGpus::Ids(ids))
+    }
 }

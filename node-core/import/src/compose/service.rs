@@ -100,7 +100,8 @@ impl ServiceReader<'_> {
         // These keys depend on others, so they cannot be read in the order of the file.
         self.network(name, &mut service, value)?;
         self.references(name, &mut service, value)?;
-        self.ports(name, &mut service, value).map_err(|error| format!("ports: {error}"))?;
+        self.ports(name, &mut service, value)
+            .map_err(|error| format!("ports: {error}"))?;
         self.environment(name, &mut service, value)?;
 
         if value.get("build").is_some() {
@@ -235,19 +236,24 @@ impl ServiceReader<'_> {
 
     /// Adds a note that `key` of `service` is not supported.
     pub(super) fn note_unsupported(&mut self, service: &str, key: &str, reason: &str) {
-        self.notes.add(ImportNoteKind::NotTakenOver, Some(service), format!("{key}: {reason}"));
+        self.notes
+            .add(ImportNoteKind::NotTakenOver, Some(service), format!("{key}: {reason}"));
     }
 
     /// Adds a note that `service` behaves differently than it would under Compose.
     pub(super) fn note_changed(&mut self, service: &str, note: &str) {
-        self.notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
+        self.notes
+            .add(ImportNoteKind::Changed, Some(service), note.to_owned());
     }
 }
 
 /// Reads `depends_on`: a list of services, or a mapping with conditions.
 fn dependencies(value: &Yaml) -> Result<BTreeMap<String, ServiceCondition>, String> {
     let Yaml::Map(pairs) = value else {
-        return Ok(texts(value)?.into_iter().map(|on| (on, ServiceCondition::Started)).collect());
+        return Ok(texts(value)?
+            .into_iter()
+            .map(|on| (on, ServiceCondition::Started))
+            .collect());
     };
 
     let mut conditions = BTreeMap::new();

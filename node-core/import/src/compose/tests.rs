@@ -29,7 +29,9 @@ fn reading_equals_that_of_compose_or_the_plan_names_the_difference() {
     let cases = cases();
     assert!(cases.len() >= 50);
     for (name, plan, config) in cases {
-        let Runtime::Project(project) = &plan.agents[0].spec.runtime else { panic!("{name}") };
+        let Runtime::Project(project) = &plan.agents[0].spec.runtime else {
+            panic!("{name}")
+        };
         let services = config["services"].as_object().unwrap();
         assert_eq!(project.services.len(), services.len(), "{name}");
         for (service, expected) in services {
@@ -81,7 +83,9 @@ services:
     let plan = plan_text(Path::new("compose.yaml"), text.to_owned(), &ImportOptions::default());
 
     let ports = plan.unwrap().agents.remove(0).spec.ports;
-    let fields = ports.iter().map(|port| (port.protocol, port.number, port.published, port.reach));
+    let fields = ports
+        .iter()
+        .map(|port| (port.protocol, port.number, port.published, port.reach));
     assert_eq!(
         fields.collect::<Vec<_>>(),
         [
@@ -108,8 +112,10 @@ fn cases() -> Vec<(String, ImportPlan, Value)> {
         let options = ImportOptions { environment, ..ImportOptions::default() };
         let plan = plan_file(&folder.join(file), &options).unwrap();
         // Compose escapes each `$` in its output.
-        let config =
-            config.to_string().replace("FOLDER", folder.to_str().unwrap()).replace("$$", "$");
+        let config = config
+            .to_string()
+            .replace("FOLDER", folder.to_str().unwrap())
+            .replace("$$", "$");
         (name, plan, serde_json::from_str::<Value>(&config).unwrap())
     };
     include_str!("corpus.jsonl").lines().map(read).collect()
@@ -119,7 +125,11 @@ fn cases() -> Vec<(String, ImportPlan, Value)> {
 fn as_config(plan: &ImportPlan, service: &ProjectService) -> Value {
     let agent = &plan.agents[0];
     let mut environment = service.env.clone();
-    for secret in agent.secrets.iter().filter(|secret| service.secrets.contains(&secret.name)) {
+    for secret in agent
+        .secrets
+        .iter()
+        .filter(|secret| service.secrets.contains(&secret.name))
+    {
         environment.insert(secret.name.variable().to_owned(), secret.value.reveal().to_owned());
     }
     for secret in service.files.iter().filter_map(|file| file.secret.as_ref()) {
@@ -130,7 +140,10 @@ fn as_config(plan: &ImportPlan, service: &ProjectService) -> Value {
         pairs.map(|(number, target)| json!([target, number, binding.protocol, binding.address]))
     });
     let entrypoint: Vec<_> = service.entrypoint.iter().skip_while(|word| word.is_empty()).collect();
-    let volumes = service.volumes.iter().filter(|volume| !volume.contains(":/run/secrets/"));
+    let volumes = service
+        .volumes
+        .iter()
+        .filter(|volume| !volume.contains(":/run/secrets/"));
     let volumes = volumes.map(|volume| {
         let parts: Vec<&str> = volume.split(':').collect();
         let is_read_only = parts.get(2).is_some_and(|options| options.contains("ro"));
@@ -175,14 +188,19 @@ fn simplify(key: &str, value: &Value) -> Value {
     };
     match key {
         "command" | "entrypoint" if value.is_null() => json!([]),
-        "healthcheck" => Some(value["test"].clone()).filter(Value::is_array).unwrap_or(json!([])),
+        "healthcheck" => Some(value["test"].clone())
+            .filter(Value::is_array)
+            .unwrap_or(json!([])),
         "depends_on" => value.as_object().unwrap().keys().cloned().collect(),
         "environment" => {
             let variables = value.as_object().unwrap().clone().into_iter();
             variables.filter(|(_, value)| !value.is_null()).collect()
         }
         "ports" => entries().map(port).collect(),
-        "volumes" => entries().filter(|entry| entry["type"] != "tmpfs").map(volume).collect(),
+        "volumes" => entries()
+            .filter(|entry| entry["type"] != "tmpfs")
+            .map(volume)
+            .collect(),
         _ => value.clone(),
     }
 }

@@ -15,7 +15,11 @@ pub(super) fn text(value: &Yaml) -> Result<&str, String> {
 
 /// Returns the texts of a list, or a single text.
 pub(super) fn texts(value: &Yaml) -> Result<Vec<String>, String> {
-    value.items().iter().map(|item| text(item).map(str::to_owned)).collect()
+    value
+        .items()
+        .iter()
+        .map(|item| text(item).map(str::to_owned))
+        .collect()
 }
 
 /// Returns the text of a value, or `None` if it is empty. An unset `${VARIABLE}` expands to an
@@ -39,7 +43,9 @@ pub(super) fn named_texts(key: &str, value: &Yaml) -> BTreeMap<String, String> {
 /// Whether the value is one of YAML's spellings of `true`.
 pub(super) fn is_true(value: &Yaml) -> bool {
     let text = value.text().unwrap_or_default();
-    ["true", "yes", "on", "y"].iter().any(|word| text.eq_ignore_ascii_case(word))
+    ["true", "yes", "on", "y"]
+        .iter()
+        .any(|word| text.eq_ignore_ascii_case(word))
 }
 
 /// Returns the words of a command, which is either a list or a line that has to be split.

@@ -58,8 +58,10 @@ impl ServiceReader<'_> {
             Some(kind) => return Err(format!("Covey does not support volumes of type {kind}")),
         };
 
-        let may_create =
-            entry.get("bind").and_then(|bind| bind.get("create_host_path")).is_none_or(is_true);
+        let may_create = entry
+            .get("bind")
+            .and_then(|bind| bind.get("create_host_path"))
+            .is_none_or(is_true);
         if !may_create && self.source.files.is_missing(source.as_ref()) {
             return Err(format!("{source} does not exist, and `create_host_path` is off"));
         }
@@ -67,7 +69,9 @@ impl ServiceReader<'_> {
         if options.is_empty() {
             service.volumes.push(format!("{source}:{target}"));
         } else {
-            service.volumes.push(format!("{source}:{target}:{}", options.join(",")));
+            service
+                .volumes
+                .push(format!("{source}:{target}:{}", options.join(",")));
         }
         Ok(())
     }
@@ -99,8 +103,9 @@ impl ServiceReader<'_> {
             } else {
                 self.parts.volume_sources.get(key).unwrap_or(key).clone()
             };
-            let class: MountClass =
-                class.parse().map_err(|error| format!("x-covey: mounts: {key}: {error}"))?;
+            let class: MountClass = class
+                .parse()
+                .map_err(|error| format!("x-covey: mounts: {key}: {error}"))?;
             choices.insert(source, class);
         }
 
@@ -117,7 +122,9 @@ impl ServiceReader<'_> {
         let definition = definition.unwrap_or(&Yaml::Null);
 
         // Older versions of the file format put the name under `external`.
-        let external = definition.get("external").filter(|value| value.text() != Some("false"));
+        let external = definition
+            .get("external")
+            .filter(|value| value.text() != Some("false"));
         let configured_name = definition.text_of("name").or_else(|| external?.text_of("name"));
         let engine_name = match configured_name {
             Some(configured) => configured.to_owned(),
@@ -130,7 +137,9 @@ impl ServiceReader<'_> {
             .iter()
             .filter_map(|(option, value)| Some((option.clone(), value.text()?.to_owned())))
             .collect();
-        let is_bind = options.get("o").is_some_and(|text| matches!(&**text, "bind" | "bind,rw"));
+        let is_bind = options
+            .get("o")
+            .is_some_and(|text| matches!(&**text, "bind" | "bind,rw"));
         let has_driver = definition.text_of("driver").is_some_and(|driver| driver != "local");
 
         let source = if is_bind && let Some(folder) = options.get("device") {

@@ -44,7 +44,9 @@ struct MountOutcome {
 impl ImportedAgent {
     /// Gives each mount of a stack its class. `stored` is the stack as the cluster has it.
     pub fn classify_mounts(&mut self, stored: Option<&Project>, computer: &ComputerFacts) {
-        let Runtime::Project(project) = &mut self.spec.runtime else { return };
+        let Runtime::Project(project) = &mut self.spec.runtime else {
+            return;
+        };
         let shared_folders = self.spec.placement.shared_folders;
 
         let mut classifier = Classifier::new(project, stored, computer);
@@ -88,8 +90,11 @@ impl ImportedAgent {
     /// Returns a sentence for each mount, or choice of a class, that prevents the plan.
     #[must_use]
     pub fn mount_obstacles(&self) -> Vec<String> {
-        let mut obstacles: Vec<String> =
-            self.mounts.iter().filter_map(|mount| mount.obstacle.clone()).collect();
+        let mut obstacles: Vec<String> = self
+            .mounts
+            .iter()
+            .filter_map(|mount| mount.obstacle.clone())
+            .collect();
 
         for source in self.mount_choices.keys() {
             if !self.mounts.iter().any(|mount| mount.source == *source) {
@@ -133,7 +138,11 @@ impl PlannedMount {
         // another one is already counted there.
         let (data_root, _) = project.data_root_of(&source);
         let is_root = class == MountClass::Data && data_root == source;
-        let needed_bytes = if is_root { bytes.map(|bytes| bytes.saturating_mul(2)) } else { None };
+        let needed_bytes = if is_root {
+            bytes.map(|bytes| bytes.saturating_mul(2))
+        } else {
+            None
+        };
 
         Self {
             class,
@@ -200,10 +209,16 @@ impl<'a> Classifier<'a> {
     /// Returns the planned record, plus where the source is now: its real path, disk and share.
     fn record_with_current_location(&self, source: &str) -> MountRecord {
         let mut record = self.project.mounts.get(source).cloned().unwrap_or_default();
-        let Some(facts) = self.computer.mounts.get(source) else { return record };
+        let Some(facts) = self.computer.mounts.get(source) else {
+            return record;
+        };
 
         if source.starts_with('/') {
-            record.real_path = if facts.path == source { None } else { Some(facts.path.clone()) };
+            record.real_path = if facts.path == source {
+                None
+            } else {
+                Some(facts.path.clone())
+            };
             record.disk.clone_from(&facts.disk);
             // For a path, only the facts decide whether it is on a share; see below.
             record.share = None;
@@ -230,13 +245,20 @@ impl<'a> Classifier<'a> {
 
         if record.share.is_some() {
             // With failover, two computers might write to the share at once.
-            let class = if is_written { MountClass::StaysHere } else { MountClass::NetworkShare };
+            let class = if is_written {
+                MountClass::StaysHere
+            } else {
+                MountClass::NetworkShare
+            };
             return (class, MountReason::Share);
         }
 
         let Some(facts) = facts else {
-            let class =
-                if self.is_external(source) { MountClass::StaysHere } else { MountClass::Data };
+            let class = if self.is_external(source) {
+                MountClass::StaysHere
+            } else {
+                MountClass::Data
+            };
             return (class, MountReason::Unexamined);
         };
 
@@ -260,7 +282,9 @@ impl<'a> Classifier<'a> {
         }
 
         // The first snapshot may take half of the room; the rest is for the history and a restore.
-        let Some((bytes, _)) = facts.size else { return Some(MountReason::TooManyFiles) };
+        let Some((bytes, _)) = facts.size else {
+            return Some(MountReason::TooManyFiles);
+        };
         let fits = self.used_bytes.saturating_add(bytes) <= self.computer.room_bytes / 2;
         if fits { None } else { Some(MountReason::TooLarge) }
     }
@@ -279,7 +303,9 @@ impl<'a> Classifier<'a> {
             return Err(format!("cannot use {source}: {cause}"));
         }
 
-        let Some(class) = choice else { return self.check(source, record) };
+        let Some(class) = choice else {
+            return self.check(source, record);
+        };
 
         // The source may have moved to another disk or share since it was recorded. By choosing a
         // class, the user confirms the new location. But an empty folder where a disk or a share
@@ -354,7 +380,9 @@ impl<'a> Classifier<'a> {
             _ if self.computer.node.is_none() => "choose that on the computer that has its files",
             _ if facts.is_none() => "Docker doesn't hold the files of this volume",
             (_, MountClass::StaysHere) => {
-                return self.enclosing_data(source).map(|outer| format!("it is part of {outer}"));
+                return self
+                    .enclosing_data(source)
+                    .map(|outer| format!("it is part of {outer}"));
             }
             (_, MountClass::Data) => return self.refusal_as_data(source, record, facts?),
         };
@@ -424,8 +452,9 @@ impl<'a> Classifier<'a> {
 
     /// Returns the path of a source without symbolic links, and the mount point of its disk.
     fn location(&self, source: &str) -> (String, Option<String>) {
-        let record =
-            self.stored_record(source).unwrap_or_else(|| self.record_with_current_location(source));
+        let record = self
+            .stored_record(source)
+            .unwrap_or_else(|| self.record_with_current_location(source));
         let path = record.real_path.unwrap_or_else(|| source.to_owned());
         (path, record.disk)
     }

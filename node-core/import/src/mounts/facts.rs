@@ -88,13 +88,20 @@ impl ComputerFacts {
             MountKind::Local | MountKind::WholeDisk => {}
         }
 
-        if self.node_folder.as_ref().is_some_and(|folder| overlaps(folder, &facts.path)) {
+        if self
+            .node_folder
+            .as_ref()
+            .is_some_and(|folder| overlaps(folder, &facts.path))
+        {
             return Some(MountReason::CoveyFolder);
         }
 
         // Another disk mounted below the source would be missing from its snapshots. That is fine
         // only if the stack mounts that disk separately, because it then gets its own class.
-        let disk = facts.inner_disks.iter().find(|point| !mounted.contains(point.as_str()))?;
+        let disk = facts
+            .inner_disks
+            .iter()
+            .find(|point| !mounted.contains(point.as_str()))?;
         Some(MountReason::OtherDisk(disk.clone()))
     }
 

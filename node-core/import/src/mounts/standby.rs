@@ -10,8 +10,11 @@ impl ImportedAgent {
     ///
     /// The mounts keep their classes, because local snapshots are useful even without a standby.
     pub fn check_standby_room(&mut self, computer: &str, free_bytes: u64) {
-        let needed_bytes =
-            self.mounts.iter().filter_map(|mount| mount.needed_bytes).fold(0, u64::saturating_add);
+        let needed_bytes = self
+            .mounts
+            .iter()
+            .filter_map(|mount| mount.needed_bytes)
+            .fold(0, u64::saturating_add);
 
         // `needed_bytes` is twice the size of the data. Half of it is enough to hold the snapshot,
         // but to take over, the standby must also restore the files from it.

@@ -136,7 +136,10 @@ fn plan(
 ) -> ImportedAgent {
     let mut agent = unclassified(mounts);
     agent.mount_choices = choices.iter().map(|(path, class)| ((*path).into(), *class)).collect();
-    let paths = project(&agent).mount_sources().into_iter().filter(|path| path.starts_with('/'));
+    let paths = project(&agent)
+        .mount_sources()
+        .into_iter()
+        .filter(|path| path.starts_with('/'));
     let other = |user: &str, source: &str| OtherMount {
         user: user.to_owned(),
         source: source.to_owned(),
@@ -176,7 +179,9 @@ fn unclassified(mounts: &str) -> ImportedAgent {
 }
 
 fn project(agent: &ImportedAgent) -> &Project {
-    let Runtime::Project(project) = &agent.spec.runtime else { panic!("{agent:?}") };
+    let Runtime::Project(project) = &agent.spec.runtime else {
+        panic!("{agent:?}")
+    };
     project
 }
 

@@ -111,7 +111,9 @@ impl StackSources {
         name: &str,
         public_text: &str,
     ) -> Vec<Line> {
-        let Some(file) = files.get(&self.folder.join(name)) else { return Vec::new() };
+        let Some(file) = files.get(&self.folder.join(name)) else {
+            return Vec::new();
+        };
         let Some(text) = &file.text else { return Vec::new() };
 
         match file.kind {
@@ -120,8 +122,11 @@ impl StackSources {
             FileRole::Variables => {
                 let mut lines = Vec::new();
                 for (variable, value) in self.pairs(file) {
-                    let shown =
-                        if is_public(&variable, &value, public_text) { &value } else { MASK };
+                    let shown = if is_public(&variable, &value, public_text) {
+                        &value
+                    } else {
+                        MASK
+                    };
                     lines.push(Line {
                         actual: format!("{variable}={value}"),
                         shown: format!("{variable}={shown}"),
@@ -183,7 +188,10 @@ fn credential_start(line: &str) -> Option<usize> {
     for (position, separator) in line.match_indices([':', '=']) {
         // The key is the last word before the separator, and the value is all that follows it.
         let (before, rest) = line.split_at(position);
-        let key = before.trim_end_matches(['"', '\'', ' ']).rsplit([' ', '"', '\'', '/']).next()?;
+        let key = before
+            .trim_end_matches(['"', '\'', ' '])
+            .rsplit([' ', '"', '\'', '/'])
+            .next()?;
         let after = rest.strip_prefix(separator)?.trim_start();
         let value = after.trim_matches(['"', '\'', ' ']);
 
@@ -197,8 +205,12 @@ fn credential_start(line: &str) -> Option<usize> {
 
 /// Whether `value` is only `$NAME` or `${NAME}`, which reveals nothing.
 fn is_reference(value: &str) -> bool {
-    let Some(name) = value.strip_prefix('$') else { return false };
-    name.trim_matches(['{', '}']).chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    let Some(name) = value.strip_prefix('$') else {
+        return false;
+    };
+    name.trim_matches(['{', '}'])
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Returns the groups of changed lines, each with `context` unchanged lines around it.

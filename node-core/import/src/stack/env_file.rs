@@ -72,7 +72,10 @@ fn skip_quoted(text: &str) -> &str {
 
 /// Quotes and escapes `value` where necessary, so that Compose reads it back unchanged.
 fn quote(value: &str) -> String {
-    if value.chars().all(|c| c.is_ascii_alphanumeric() || "_-./:,@+=".contains(c)) {
+    if value
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || "_-./:,@+=".contains(c))
+    {
         return value.to_owned();
     }
 

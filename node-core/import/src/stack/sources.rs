@@ -67,7 +67,9 @@ pub struct StackVariable {
 
 impl fmt::Debug for StackSources {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("StackSources").field("file", &self.file).finish_non_exhaustive()
+        f.debug_struct("StackSources")
+            .field("file", &self.file)
+            .finish_non_exhaustive()
     }
 }
 
@@ -101,9 +103,14 @@ impl StackSources {
     /// Returns the options with which [`plan_file`](crate::plan_file) reads these inputs again.
     #[must_use]
     pub fn options(&self, disk: DiskAccess) -> ImportOptions {
-        let files = self.files.iter().map(|(path, file)| (path.clone(), file.text.clone()));
+        let files = self
+            .files
+            .iter()
+            .map(|(path, file)| (path.clone(), file.text.clone()));
         let mut environment = self.environment.clone();
-        environment.entry("PWD".to_owned()).or_insert_with(|| self.folder.display().to_string());
+        environment
+            .entry("PWD".to_owned())
+            .or_insert_with(|| self.folder.display().to_string());
 
         ImportOptions {
             environment,
@@ -151,7 +158,11 @@ impl StackSources {
         let mut variables = Vec::new();
         for (path, file) in self.merged_files() {
             for (name, value) in self.pairs(&file) {
-                let value = if is_public(&name, &value, &public_text) { Some(value) } else { None };
+                let value = if is_public(&name, &value, &public_text) {
+                    Some(value)
+                } else {
+                    None
+                };
                 variables.push(StackVariable { file: self.label(&path), name, value });
             }
         }
@@ -175,7 +186,10 @@ impl StackSources {
     /// Returns the path of the file that supplies `${NAME}` references: `.env` by default.
     #[must_use]
     pub fn dot_env(&self) -> PathBuf {
-        self.env_files.last().cloned().unwrap_or_else(|| self.folder.join(".env"))
+        self.env_files
+            .last()
+            .cloned()
+            .unwrap_or_else(|| self.folder.join(".env"))
     }
 
     /// Sets the text of a file.

@@ -117,7 +117,9 @@ fn edit_keeps_outside_changes_and_a_file_names_those_that_it_undoes() {
     let mut cluster = cluster_of(&plan(&sources));
     let rotated = SecretValue::new("rotated".to_owned()).unwrap();
     cluster.agents[0].spec.limits.memory_mib = 300;
-    cluster.secrets.insert("wiki/web/API_KEY".parse().unwrap(), Some(rotated.clone()));
+    cluster
+        .secrets
+        .insert("wiki/web/API_KEY".parse().unwrap(), Some(rotated.clone()));
     sources.set_variable(Path::new(".env"), "TAG", Some("2"));
     let mut edit = plan(&sources);
 
@@ -127,7 +129,9 @@ fn edit_keeps_outside_changes_and_a_file_names_those_that_it_undoes() {
     let fields: Vec<&str> = undone.iter().map(|change| &*change.field).collect();
     assert_eq!(fields, ["limits.memory_mib", "secret wiki/web/API_KEY"]);
     let agent = &edit.agents[0];
-    let Runtime::Project(project) = &agent.spec.runtime else { panic!("{agent:?}") };
+    let Runtime::Project(project) = &agent.spec.runtime else {
+        panic!("{agent:?}")
+    };
     assert_eq!((&*project.services["web"].image, agent.spec.limits.memory_mib), ("wiki:2", 300));
     assert_eq!(agent.secrets[0].value, rotated);
 }
@@ -143,7 +147,9 @@ fn inline_config_is_a_secret_and_an_external_one_is_refused() {
 
     let agent = read("{ content: horse }").unwrap().agents.remove(0);
 
-    let Runtime::Project(project) = &agent.spec.runtime else { panic!("{agent:?}") };
+    let Runtime::Project(project) = &agent.spec.runtime else {
+        panic!("{agent:?}")
+    };
     assert_eq!(project.services["web"].files[0].mode, 0o440);
     assert_eq!(agent.secrets[0].value.reveal(), "horse");
     assert!(read("{ external: true }").unwrap_err().message.contains("configs.a"));

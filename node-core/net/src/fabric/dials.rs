@@ -50,13 +50,19 @@ impl PendingDial {
     /// member's old addresses now belongs to another node, that node may win the race every time.
     /// We then dial again without that address. After any other error, nothing is left to dial.
     pub(super) fn remaining_addresses(mut self, error: &DialError) -> Vec<Multiaddr> {
-        let DialError::WrongPeerId { address, .. } = error else { return Vec::new() };
+        let DialError::WrongPeerId { address, .. } = error else {
+            return Vec::new();
+        };
         let wrong_address = address::without_peer(address);
         let count = self.addresses.len();
         self.addresses.retain(|address| *address != wrong_address);
 
         // A dial is repeated only with fewer addresses, so that the repetitions end.
-        if self.addresses.len() < count { self.addresses } else { Vec::new() }
+        if self.addresses.len() < count {
+            self.addresses
+        } else {
+            Vec::new()
+        }
     }
 }
 

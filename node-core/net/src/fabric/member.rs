@@ -185,7 +185,9 @@ impl ConnectedMember {
     /// Returns the lanes that have no usable stream and must be reopened on the newest connection,
     /// and marks their streams as opening.
     pub(super) fn reopen(&mut self) -> Vec<(ConnectionId, Lane)> {
-        let Some(newest) = self.connections.last_mut() else { return Vec::new() };
+        let Some(newest) = self.connections.last_mut() else {
+            return Vec::new();
+        };
 
         let mut to_open = Vec::new();
         for (lane, slot) in Lane::ALL.into_iter().zip(&mut newest.streams) {
@@ -242,7 +244,9 @@ impl ConnectedMember {
     /// A working connection with tunnels stays open. For example, a large upload can delay a
     /// heartbeat, which causes a new dial. Closing the old connection would break that upload.
     pub(super) fn redundant_connections(&self, now: Instant) -> Vec<ConnectionId> {
-        let Some(newest) = self.connections.last() else { return Vec::new() };
+        let Some(newest) = self.connections.last() else {
+            return Vec::new();
+        };
         if now.saturating_duration_since(newest.since) < REDUNDANT_CONNECTION_GRACE {
             return Vec::new();
         }
@@ -300,7 +304,9 @@ impl ConnectedMember {
                     break;
                 }
 
-                let Some(slot) = connection.streams.get_mut(lane) else { break };
+                let Some(slot) = connection.streams.get_mut(lane) else {
+                    break;
+                };
                 if !matches!(slot, LaneSlot::Ready(_)) {
                     continue;
                 }
@@ -376,7 +382,9 @@ mod tests {
     fn connection_on_which_the_peer_writes_stays_open() {
         let (member, _) = member_with_tunnels(3);
 
-        member.activity_flag(ConnectionId::new_unchecked(2)).store(false, Ordering::Relaxed);
+        member
+            .activity_flag(ConnectionId::new_unchecked(2))
+            .store(false, Ordering::Relaxed);
 
         assert_eq!(redundant(&member), [ConnectionId::new_unchecked(0)]);
     }

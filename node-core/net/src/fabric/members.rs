@@ -176,19 +176,27 @@ impl ConnectedMembers {
     /// Starts to read a stream that the peer opened, or defers this until the member is reported as
     /// connected.
     pub(super) fn on_stream_accepted(&mut self, id: ConnectionId, lane: Lane, stream: Stream) {
-        let Some(node) = self.owners.get(&id).copied() else { return };
-        let Some(member) = self.members.get_mut(&node) else { return };
+        let Some(node) = self.owners.get(&id).copied() else {
+            return;
+        };
+        let Some(member) = self.members.get_mut(&node) else {
+            return;
+        };
 
         if member.streams.is_some() {
             self.start_reader(node, id, lane, stream);
         } else if member.pending_streams.len() < STREAM_QUEUE_CAPACITY * Lane::COUNT {
-            member.pending_streams.push(PendingStream { connection: id, lane, stream });
+            member
+                .pending_streams
+                .push(PendingStream { connection: id, lane, stream });
         }
     }
 
     /// Reads the streams that a member opened before being reported as connected.
     pub(super) fn read_pending_streams(&mut self, node: NodeId) {
-        let Some(member) = self.members.get_mut(&node) else { return };
+        let Some(member) = self.members.get_mut(&node) else {
+            return;
+        };
 
         for pending in std::mem::take(&mut member.pending_streams) {
             self.start_reader(node, pending.connection, pending.lane, pending.stream);
@@ -197,9 +205,13 @@ impl ConnectedMembers {
 
     /// Spawns a task that passes a stream's messages to the driver, or its frames to the sink.
     fn start_reader(&mut self, node: NodeId, id: ConnectionId, lane: Lane, stream: Stream) {
-        let Some(member) = self.members.get_mut(&node) else { return };
+        let Some(member) = self.members.get_mut(&node) else {
+            return;
+        };
         let reader = LaneReader::new(stream, lane, member.activity_flag(id));
-        let Some(connected_at) = member.connected_at(id) else { return };
+        let Some(connected_at) = member.connected_at(id) else {
+            return;
+        };
         let Some(streams) = &mut member.streams else { return };
         let Some(readers) = streams.readers(lane) else { return };
 
@@ -251,7 +263,9 @@ impl ConnectedMembers {
 
     /// Records an outgoing stream that the peer refused.
     pub(super) fn on_stream_refused(&mut self, id: ConnectionId, lane: Lane) {
-        let Some(peer) = self.owners.get(&id).copied() else { return };
+        let Some(peer) = self.owners.get(&id).copied() else {
+            return;
+        };
         tracing::debug!(?peer, ?lane, "peer refused the stream");
         self.on_stream_broken(BrokenStream { peer, connection: id, lane });
     }

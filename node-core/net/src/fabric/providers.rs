@@ -75,7 +75,9 @@ impl Providers {
 
     /// Passes on the members that a search has found; the last result ends the search.
     pub(super) fn on_result(&mut self, query: QueryId, result: GetProvidersResult, is_last: bool) {
-        let Some(index) = self.searches.iter().position(|(id, _)| *id == query) else { return };
+        let Some(index) = self.searches.iter().position(|(id, _)| *id == query) else {
+            return;
+        };
 
         if let Ok(GetProvidersOk::FoundProviders { providers, .. }) = result
             && let Some((_, provider_sender)) = self.searches.get(index)

@@ -103,7 +103,10 @@ async fn await_handover(ends: Vec<watch::Receiver<()>>) {
     });
 
     for _ in 0..STEPS {
-        if tokio::time::timeout(READER_HANDOVER_TIMEOUT / STEPS, &mut all_ended).await.is_ok() {
+        if tokio::time::timeout(READER_HANDOVER_TIMEOUT / STEPS, &mut all_ended)
+            .await
+            .is_ok()
+        {
             break;
         }
     }

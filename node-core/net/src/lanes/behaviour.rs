@@ -48,7 +48,8 @@ impl LanesBehaviour {
     /// Opens a stream on a connection.
     pub(crate) fn open(&mut self, peer_id: PeerId, connection: ConnectionId, event: StreamRequest) {
         let handler = NotifyHandler::One(connection);
-        self.pending.push_back(ToSwarm::NotifyHandler { peer_id, handler, event });
+        self.pending
+            .push_back(ToSwarm::NotifyHandler { peer_id, handler, event });
 
         if let Some(waker) = self.waker.take() {
             waker.wake();

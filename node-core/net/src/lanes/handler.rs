@@ -90,7 +90,9 @@ impl ConnectionHandler for LanesHandler {
         if let Some(event) = self.events.pop_front() {
             return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(event));
         }
-        let Some(request) = self.to_open.pop_front() else { return Poll::Pending };
+        let Some(request) = self.to_open.pop_front() else {
+            return Poll::Pending;
+        };
 
         let kind = match &request {
             StreamRequest::Lane(lane) => StreamKind::Lane(*lane),

@@ -76,7 +76,8 @@ impl<S: AsyncRead + Unpin> LaneReader<S> {
                 break;
             }
 
-            self.buffer.extend_from_slice(self.scratch.get(..bytes_read).unwrap_or_default());
+            self.buffer
+                .extend_from_slice(self.scratch.get(..bytes_read).unwrap_or_default());
             while let Some(message) = self.take_message()? {
                 messages.push(message);
             }
@@ -110,7 +111,11 @@ pub(crate) async fn read_frames<S: AsyncRead + Unpin>(
     from: NodeId,
     sink: Arc<dyn FrameSink>,
 ) -> Result<(), LaneReadError> {
-    let class = if reader.lane == Lane::Group { TrafficClass::Group } else { TrafficClass::Agents };
+    let class = if reader.lane == Lane::Group {
+        TrafficClass::Group
+    } else {
+        TrafficClass::Agents
+    };
     loop {
         let frames = reader.next().await?;
         if frames.is_empty() {

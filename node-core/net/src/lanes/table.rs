@@ -124,7 +124,9 @@ impl SendQueue {
 
         // The bytes are counted first, because the writer may subtract them right after the send.
         self.bytes.fetch_add(length, Ordering::Relaxed);
-        let Err(error) = self.sender.try_send(message) else { return Ok(()) };
+        let Err(error) = self.sender.try_send(message) else {
+            return Ok(());
+        };
 
         self.bytes.fetch_sub(length, Ordering::Relaxed);
         match error {
@@ -153,8 +155,9 @@ mod tests {
         let (peer, _ends) = PeerQueues::new();
         table.insert(NODE, &peer);
 
-        let accepted_count =
-            (0..).take_while(|_| table.send(NODE, Lane::Detect, Bytes::new()).is_ok()).count();
+        let accepted_count = (0..)
+            .take_while(|_| table.send(NODE, Lane::Detect, Bytes::new()).is_ok())
+            .count();
 
         assert_eq!(accepted_count, DETECT_QUEUE);
         assert_eq!(table.send(NODE, Lane::Detect, Bytes::new()), Err(SendError::Busy));
@@ -167,8 +170,9 @@ mod tests {
         table.insert(NODE, &peer);
         let large = Bytes::from(vec![0; crate::MAX_FRAME]);
 
-        let accepted_count =
-            (0..).take_while(|_| table.send(NODE, Lane::Frames, large.clone()).is_ok()).count();
+        let accepted_count = (0..)
+            .take_while(|_| table.send(NODE, Lane::Frames, large.clone()).is_ok())
+            .count();
 
         assert_eq!(accepted_count, 4);
     }

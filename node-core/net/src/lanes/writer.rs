@@ -44,7 +44,9 @@ impl LaneWriter {
     pub(crate) async fn run(mut self) {
         let mut batch = FrameBatch::default();
         let close_tasks = TaskSet::default();
-        let Some((mut connection, mut stream)) = self.streams.recv().await else { return };
+        let Some((mut connection, mut stream)) = self.streams.recv().await else {
+            return;
+        };
 
         loop {
             match self.drain_into(&mut batch, &mut stream).await {
@@ -60,7 +62,9 @@ impl LaneWriter {
                         return;
                     }
 
-                    let Some(replacement) = self.streams.recv().await else { return };
+                    let Some(replacement) = self.streams.recv().await else {
+                        return;
+                    };
                     (connection, stream) = replacement;
                 }
                 WriterExit::Done => return,
@@ -144,7 +148,9 @@ impl FrameBatch {
     }
 
     fn push(&mut self, message: &[u8]) {
-        let Ok(length) = u32::try_from(message.len()) else { return };
+        let Ok(length) = u32::try_from(message.len()) else {
+            return;
+        };
         self.bytes.put_u32(length);
         self.bytes.extend_from_slice(message);
     }

@@ -163,12 +163,18 @@ impl PeerChecks {
 
     /// Records the result of a question, and closes its round if that was the last one.
     fn finish_question(&mut self, id: OutboundRequestId, result: Result<CheckReply, CheckFailure>) {
-        let Some((round_id, pending)) = self.pending.remove(&id) else { return };
+        let Some((round_id, pending)) = self.pending.remove(&id) else {
+            return;
+        };
         let result = result.map(|reply| pending.to_peer_answer(reply));
-        let Some(round) = self.rounds.get_mut(&round_id) else { return };
+        let Some(round) = self.rounds.get_mut(&round_id) else {
+            return;
+        };
 
         let (address, announced) = pending.addresses();
-        round.results.push(PeerCheck { node: pending.node, address, announced, result });
+        round
+            .results
+            .push(PeerCheck { node: pending.node, address, announced, result });
         round.pending -= 1;
         if round.pending == 0 {
             self.close_round(round_id);
@@ -356,7 +362,9 @@ impl Lobby {
             tracing::debug!(%peer, "question dropped");
             return;
         };
-        let Ok(question) = wire::decode::<CheckQuestion>(question) else { return };
+        let Ok(question) = wire::decode::<CheckQuestion>(question) else {
+            return;
+        };
 
         let wants_probes = question.lobby != 0 && question.fabric != 0;
         if wants_probes
@@ -417,7 +425,13 @@ impl Lobby {
         };
 
         let bytes = wire::encode(&reply);
-        if self.swarm.behaviour_mut().checks.send_response(channel, bytes).is_err() {
+        if self
+            .swarm
+            .behaviour_mut()
+            .checks
+            .send_response(channel, bytes)
+            .is_err()
+        {
             tracing::debug!("requester is no longer waiting");
         }
     }

@@ -104,7 +104,8 @@ impl DialAttempts {
         self.next_id += 1;
 
         let failure = DialAddressError::Unreachable;
-        self.attempts.insert(id, DialAttempt { purpose, open_dials: 0, failure });
+        self.attempts
+            .insert(id, DialAttempt { purpose, open_dials: 0, failure });
         id
     }
 
@@ -124,7 +125,10 @@ impl Lobby {
     pub(super) fn dial_due_targets(&mut self) {
         let now = Instant::now();
         let connected_members = &self.table;
-        let due_targets = self.dials.targets.take_due(now, |node| connected_members.contains(node));
+        let due_targets = self
+            .dials
+            .targets
+            .take_due(now, |node| connected_members.contains(node));
 
         for DueTarget { id: target, place, node } in due_targets {
             // An open connection already shows that the expected node is there.
@@ -210,7 +214,9 @@ impl Lobby {
         for dial in dials {
             let connection = dial.connection_id();
             let result = self.swarm.dial(dial);
-            let Some(attempt) = self.dials.attempts.get_mut(&id) else { return };
+            let Some(attempt) = self.dials.attempts.get_mut(&id) else {
+                return;
+            };
             match result {
                 Ok(()) => {
                     attempt.open_dials += 1;
@@ -231,7 +237,9 @@ impl Lobby {
         node: Option<NodeId>,
         remote_address: &Multiaddr,
     ) {
-        let Some(id) = self.dials.connections.remove(&connection) else { return };
+        let Some(id) = self.dials.connections.remove(&connection) else {
+            return;
+        };
         let Some(node) = node else {
             return self.fail_dial(id, DialAddressError::NotCovey);
         };
@@ -240,7 +248,9 @@ impl Lobby {
         self.book.add_lobby_addresses(node, AddressOrigin::Reached, reached);
 
         // A faster dial may have completed the attempt already.
-        let Some(attempt) = self.dials.attempts.get(&id) else { return };
+        let Some(attempt) = self.dials.attempts.get(&id) else {
+            return;
+        };
         if matches!(attempt.purpose, DialPurpose::Person(_))
             && let Some(peer) = peer_of(node)
             && let Some(hello) = &self.dials.hello
@@ -264,7 +274,9 @@ impl Lobby {
     }
 
     pub(super) fn on_dial_failed(&mut self, connection: ConnectionId, error: &DialError) {
-        let Some(id) = self.dials.connections.remove(&connection) else { return };
+        let Some(id) = self.dials.connections.remove(&connection) else {
+            return;
+        };
         tracing::debug!(%error, "lobby dial failed");
 
         if let DialError::LocalPeerId { address } = error {
@@ -274,7 +286,9 @@ impl Lobby {
     }
 
     fn on_dial_completed(&mut self, id: DialId, node: NodeId) {
-        let Some(attempt) = self.dials.attempts.remove(&id) else { return };
+        let Some(attempt) = self.dials.attempts.remove(&id) else {
+            return;
+        };
 
         match attempt.purpose {
             DialPurpose::Search(target) => self.on_target_found(target, node),
@@ -296,10 +310,17 @@ impl Lobby {
 
     /// Ends an attempt with its latest failure, unless one of its dials is still in progress.
     fn end_if_failed(&mut self, id: DialId) {
-        if self.dials.attempts.get(&id).is_some_and(|attempt| attempt.open_dials > 0) {
+        if self
+            .dials
+            .attempts
+            .get(&id)
+            .is_some_and(|attempt| attempt.open_dials > 0)
+        {
             return;
         }
-        let Some(attempt) = self.dials.attempts.remove(&id) else { return };
+        let Some(attempt) = self.dials.attempts.remove(&id) else {
+            return;
+        };
 
         match attempt.purpose {
             DialPurpose::Search(target) => self.on_target_failed(target, &attempt.failure),
@@ -337,11 +358,16 @@ impl Lobby {
         let Some(ip) = address::ip_of(address) else { return };
         let Some(port) = address::tcp_port(address) else { return };
         let is_own_address = ip.is_loopback()
-            || self.listening.iter().any(|listening| address::ip_of(listening) == Some(ip));
+            || self
+                .listening
+                .iter()
+                .any(|listening| address::ip_of(listening) == Some(ip));
 
         if !is_own_address {
             // A full queue already holds a sighting.
-            let _ = self.sightings.try_send(DuplicateSighting { lobby: SocketAddr::new(ip, port) });
+            let _ = self
+                .sightings
+                .try_send(DuplicateSighting { lobby: SocketAddr::new(ip, port) });
         }
     }
 }

@@ -75,13 +75,18 @@ pub(super) struct InvalidSetting {
 impl Search {
     /// Creates the search from a configuration.
     pub(crate) fn new(config: &NetConfig, own_id: NodeId) -> Self {
-        let folder = config.same_machine.as_ref().map(|folder| folder.display().to_string());
+        let folder = config
+            .same_machine
+            .as_ref()
+            .map(|folder| folder.display().to_string());
         let mut search = Self { same_machine: folder, mdns: config.mdns, ..Self::default() };
 
         for text in &config.static_addresses {
             match TypedAddress::parse(text) {
                 Ok(typed) => {
-                    search.places.push(SearchPlace::Address { text: text.as_str().into(), typed });
+                    search
+                        .places
+                        .push(SearchPlace::Address { text: text.as_str().into(), typed });
                 }
                 Err(error) => search.record_invalid_setting(SourceKind::Address, text, error),
             }
@@ -94,8 +99,11 @@ impl Search {
             }
         }
 
-        let known_nodes =
-            config.address_book.iter().map(|peer| peer.node).filter(|node| *node != own_id);
+        let known_nodes = config
+            .address_book
+            .iter()
+            .map(|peer| peer.node)
+            .filter(|node| *node != own_id);
         search.places.extend(known_nodes.map(SearchPlace::Book));
         search
     }
@@ -103,7 +111,8 @@ impl Search {
     /// Records an invalid setting; the node starts nevertheless.
     fn record_invalid_setting(&mut self, kind: SourceKind, text: &str, error: DialAddressError) {
         tracing::warn!(%error, "ignoring an invalid discovery setting");
-        self.invalid_settings.push(InvalidSetting { kind, text: text.to_owned(), error });
+        self.invalid_settings
+            .push(InvalidSetting { kind, text: text.to_owned(), error });
     }
 
     /// Moves `places` into a new dial schedule, in which all of them are due at once.

@@ -93,7 +93,11 @@ impl LobbyRequests {
     /// `None` if the request exceeds the limits.
     pub(super) fn admit_request(&mut self, connection: ConnectionId) -> Option<IpAddr> {
         let address = self.address_of(connection)?;
-        if self.rates.take(address, Instant::now()) { Some(address) } else { None }
+        if self.rates.take(address, Instant::now()) {
+            Some(address)
+        } else {
+            None
+        }
     }
 
     /// Forgets incoming requests that can no longer be answered, because their stream has closed.
@@ -144,7 +148,13 @@ impl Lobby {
             tracing::warn!(bytes = bytes.len(), "lobby answer too long to be read");
         }
 
-        if self.swarm.behaviour_mut().requests.send_response(channel, bytes).is_err() {
+        if self
+            .swarm
+            .behaviour_mut()
+            .requests
+            .send_response(channel, bytes)
+            .is_err()
+        {
             tracing::debug!("lobby requester is no longer waiting");
         }
     }

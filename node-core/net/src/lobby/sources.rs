@@ -51,7 +51,11 @@ impl Lobby {
         }
 
         let found = count(self.beacons.recently_heard().len());
-        let state = if found > 0 { SourceState::Found } else { SourceState::NoneFound };
+        let state = if found > 0 {
+            SourceState::Found
+        } else {
+            SourceState::NoneFound
+        };
         let tried_ms_ago = ms_ago(self.beacons.last_sent());
         SourceReport { found, tried_ms_ago, ..source_report(kind, NO_TARGET, state) }
     }
@@ -107,7 +111,12 @@ impl Lobby {
 
     /// Returns the targets whose `SearchPlace` satisfies `predicate`.
     fn targets_at(&self, predicate: impl Fn(&SearchPlace) -> bool) -> Vec<&Target> {
-        self.dials.targets.targets.values().filter(|target| predicate(&target.place)).collect()
+        self.dials
+            .targets
+            .targets
+            .values()
+            .filter(|target| predicate(&target.place))
+            .collect()
     }
 }
 

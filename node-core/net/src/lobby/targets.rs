@@ -85,7 +85,9 @@ pub(super) struct Target {
 impl Target {
     /// Returns `true` if the last attempt found a node.
     pub(super) fn has_found_node(&self) -> bool {
-        self.last_attempt.as_ref().is_some_and(|attempt| attempt.error.is_none())
+        self.last_attempt
+            .as_ref()
+            .is_some_and(|attempt| attempt.error.is_none())
     }
 }
 
@@ -140,7 +142,8 @@ impl Targets {
     /// Replaces the addresses of a DNS name; a failed lookup keeps the previous addresses.
     pub(super) fn set_dns(&mut self, DnsLookup { name, result }: DnsLookup, now: Instant) {
         let error = result.as_ref().err().cloned();
-        self.names.insert(Arc::clone(&name), Some(LastAttempt { at: now, error }));
+        self.names
+            .insert(Arc::clone(&name), Some(LastAttempt { at: now, error }));
         let Ok(addresses) = result else { return };
 
         self.targets.retain(|_, target| match &target.place {

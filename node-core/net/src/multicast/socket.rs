@@ -80,7 +80,11 @@ pub(super) fn send(link: &MulticastLink, bytes: &[u8]) -> io::Result<()> {
 
 /// Returns the multicast group of the link's address family.
 pub(super) fn group(link: &MulticastLink) -> SocketAddr {
-    let ip = if link.ip.is_ipv4() { GROUP_V4.into() } else { GROUP_V6.into() };
+    let ip = if link.ip.is_ipv4() {
+        GROUP_V4.into()
+    } else {
+        GROUP_V6.into()
+    };
     socket_addr(ip, PORT, link.index)
 }
 

@@ -83,11 +83,17 @@ impl BeaconSources {
     }
 
     fn is_recent(&self, now: Instant) -> bool {
-        self.last_heard.values().any(|at| now.duration_since(*at) < BEACON_TTL)
+        self.last_heard
+            .values()
+            .any(|at| now.duration_since(*at) < BEACON_TTL)
     }
 
     fn addresses_since(&self, since: Instant) -> Vec<IpAddr> {
-        self.last_heard.iter().filter(|(_, at)| **at >= since).map(|(ip, _)| *ip).collect()
+        self.last_heard
+            .iter()
+            .filter(|(_, at)| **at >= since)
+            .map(|(ip, _)| *ip)
+            .collect()
     }
 
     fn all_heard_since(&self, since: Instant) -> bool {
@@ -191,8 +197,9 @@ impl BeaconState {
             }
 
             let port = lobby_port(&self.listening, link);
-            let is_alone =
-                state.last_other_beacon.is_none_or(|at| now.duration_since(at) >= BEACON_TTL);
+            let is_alone = state
+                .last_other_beacon
+                .is_none_or(|at| now.duration_since(at) >= BEACON_TTL);
             // Port 0 means that the lobby does not listen on this link, and then we never query.
             // Receivers ignore such a beacon, so two such nodes would both stay "alone", and would
             // query each other forever.
@@ -236,7 +243,9 @@ impl BeaconState {
     ) -> BeaconMeaning {
         let now = Instant::now();
         let listens = lobby_port(&self.listening, link) != 0;
-        let Some(state) = self.links.get_mut(link) else { return BeaconMeaning::Nothing };
+        let Some(state) = self.links.get_mut(link) else {
+            return BeaconMeaning::Nothing;
+        };
 
         if beacon.node == node && beacon.instance == instance {
             // This node's own beacon also arrives on its other interfaces in the same network. Only
@@ -308,7 +317,9 @@ impl BeaconState {
     /// Returns `true` if all expected beacons have arrived since `since`: our own on every working
     /// link, and one from each address of every known node.
     pub(super) fn is_complete_since(&self, since: Instant) -> bool {
-        self.links.values().all(|state| state.has_echo_since(since) || state.is_broken())
+        self.links
+            .values()
+            .all(|state| state.has_echo_since(since) || state.is_broken())
             && self.peers.values().all(|sources| sources.all_heard_since(since))
     }
 
@@ -339,7 +350,10 @@ impl BeaconState {
 
 /// Returns the port of the lobby on a link; 0 if the lobby does not listen there.
 fn lobby_port(listening: &[SocketAddr], link: &MulticastLink) -> u16 {
-    listening.iter().find(|address| address.ip() == link.ip).map_or(0, SocketAddr::port)
+    listening
+        .iter()
+        .find(|address| address.ip() == link.ip)
+        .map_or(0, SocketAddr::port)
 }
 
 #[cfg(test)]
@@ -437,8 +451,10 @@ mod tests {
         );
 
         let checks = state.checks(start);
-        let results: Vec<_> =
-            checks.iter().map(|check| (check.received, check.receive_error.clone())).collect();
+        let results: Vec<_> = checks
+            .iter()
+            .map(|check| (check.received, check.receive_error.clone()))
+            .collect();
         assert_eq!(results, [(false, Some(failure.clone())), (true, None)]);
         assert_eq!((state.fault(), state.is_complete_since(start)), (None, true));
 

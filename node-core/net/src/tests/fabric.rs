@@ -154,7 +154,9 @@ async fn member_is_reached_although_another_node_has_its_former_address() {
     a.allow(&[b.node()]).await;
     b.allow(&[a.node()]).await;
 
-    a.net.dial(b.node(), [c.fabric.clone(), b.fabric.clone()].concat()).await;
+    a.net
+        .dial(b.node(), [c.fabric.clone(), b.fabric.clone()].concat())
+        .await;
 
     assert_eq!(a.connected().await, b.node());
 }
@@ -285,14 +287,21 @@ async fn reached_member_is_in_the_address_book() {
 
 async fn send_numbers(from: &Peer, to: &Peer, range: std::ops::Range<u32>) {
     for n in range {
-        while from.net.send_frame(to.node(), n.to_be_bytes().to_vec().into()).is_err() {
+        while from
+            .net
+            .send_frame(to.node(), n.to_be_bytes().to_vec().into())
+            .is_err()
+        {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
 }
 
 fn numbers(frames: &[Bytes]) -> Vec<u32> {
-    frames.iter().map(|frame| u32::from_be_bytes(frame[..].try_into().unwrap())).collect()
+    frames
+        .iter()
+        .map(|frame| u32::from_be_bytes(frame[..].try_into().unwrap()))
+        .collect()
 }
 
 /// Returns the failure of a failed dial, and panics if a dial succeeds.

@@ -48,7 +48,9 @@ async fn intruder_reaches_no_protocol_of_the_fabric() {
     let address: Multiaddr = over_tcp(b.fabric_port());
     stranger.behaviour_mut().routing.add_address(&member, address.clone());
     let mut control = stranger.behaviour().streams.new_control();
-    stranger.dial(DialOpts::peer_id(member).addresses(vec![address]).build()).unwrap();
+    stranger
+        .dial(DialOpts::peer_id(member).addresses(vec![address]).build())
+        .unwrap();
     let streams = tokio::spawn(async move {
         let mut opened_count = 0;
         for protocol in ["/covey/detect/1", "/covey/repair/1", "/covey/frames/1", "/covey/lobby/1"]
@@ -214,7 +216,9 @@ fn stranger() -> Swarm<Stranger> {
         gossipsub::Config::default(),
     )
     .unwrap();
-    gossip.subscribe(&gossipsub::IdentTopic::new("covey/replica/1")).unwrap();
+    gossip
+        .subscribe(&gossipsub::IdentTopic::new("covey/replica/1"))
+        .unwrap();
     let identify = identify::Config::new("covey/1".to_owned(), key.public());
     let stranger = Stranger {
         gossip,

@@ -27,7 +27,9 @@ async fn hello_makes_the_round_trip_to_a_static_address() {
     let discovery = a.wait_for(discovered_node).await;
     assert_eq!(discovery, DiscoveredNode { node: b.node(), by: DiscoveryMethod::Address });
 
-    a.net.lobby_request(Ticket(7), b.node(), LobbyRequest::Hello(hello("asker"))).await;
+    a.net
+        .lobby_request(Ticket(7), b.node(), LobbyRequest::Hello(hello("asker")))
+        .await;
 
     assert_eq!(b.answer_hello().await, a.node());
     assert_eq!(
@@ -186,7 +188,12 @@ fn write_stale_file(folder: &Path) -> PathBuf {
     covey_os::folder::create_private(folder).unwrap();
     std::fs::write(&file, content).unwrap();
     let minute_ago = SystemTime::now() - Duration::from_secs(60);
-    std::fs::File::options().write(true).open(&file).unwrap().set_modified(minute_ago).unwrap();
+    std::fs::File::options()
+        .write(true)
+        .open(&file)
+        .unwrap()
+        .set_modified(minute_ago)
+        .unwrap();
     file
 }
 

@@ -82,7 +82,11 @@ async fn unreachable_seeds_are_reported_and_block_nothing() {
 /// A peer list that is the same on every machine also contains this machine.
 #[tokio::test]
 async fn own_address_is_not_reported_as_a_failure() {
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let port = std::net::TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr()
+        .unwrap()
+        .port();
     let address = format!("127.0.0.1:{port}");
     let own_config = NetConfig { lobby_port: port, static_addresses: vec![address], ..config(1) };
 
@@ -144,7 +148,10 @@ async fn second_node_with_the_same_key_yields() {
     let mut second = Peer::start(second_config).await;
 
     second.net.on_duplicate_identity(first_address.parse().unwrap()).await;
-    first.net.on_duplicate_identity(SocketAddr::from(([127, 0, 0, 2], second.lobby_port()))).await;
+    first
+        .net
+        .on_duplicate_identity(SocketAddr::from(([127, 0, 0, 2], second.lobby_port())))
+        .await;
 
     let (first_report, second_report) =
         tokio::join!(first.wait_for(Result::err), second.wait_for(Result::err));
@@ -158,7 +165,9 @@ async fn node_that_finds_itself_reports_no_duplicate() {
     let a = Peer::start(config(1)).await;
     a.net.set_hello(hello("a")).await;
 
-    a.net.on_duplicate_identity(SocketAddr::from(([127, 0, 0, 1], a.lobby_port()))).await;
+    a.net
+        .on_duplicate_identity(SocketAddr::from(([127, 0, 0, 1], a.lobby_port())))
+        .await;
 
     // The query takes milliseconds, so a false duplicate would be reported by the end of this
     // pause.
@@ -204,7 +213,9 @@ async fn dns_server(port: u16) -> SocketAddr {
     tokio::spawn(async move {
         let mut buffer = [0; 512];
         while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
-            let Ok(question) = Message::from_vec(&buffer[..length]) else { continue };
+            let Ok(question) = Message::from_vec(&buffer[..length]) else {
+                continue;
+            };
             let answer = dns_response(&question, port).to_vec().unwrap();
             socket.send_to(&answer, from).await.unwrap();
         }

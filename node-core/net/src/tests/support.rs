@@ -109,7 +109,9 @@ impl Peer {
 
     pub(super) async fn next(&mut self) -> NetEvent {
         let event = tokio::time::timeout(WAIT_TIMEOUT, self.events.recv()).await;
-        event.expect("an event arrives").expect("the network layer is running")
+        event
+            .expect("an event arrives")
+            .expect("the network layer is running")
     }
 
     /// Returns the first event that `extract` accepts, and skips the others.
@@ -164,7 +166,9 @@ impl Peer {
                 _ => None,
             })
             .await;
-        self.net.lobby_answer(ticket, LobbyAnswer::Hello(hello("answerer"))).await;
+        self.net
+            .lobby_answer(ticket, LobbyAnswer::Hello(hello("answerer")))
+            .await;
         from
     }
 }

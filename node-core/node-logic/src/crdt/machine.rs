@@ -265,7 +265,9 @@ impl CrdtState {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let InternalEvent::SharedChanged(key) = event else { return };
+        let InternalEvent::SharedChanged(key) = event else {
+            return;
+        };
         let Some(value) = gossip.shared().get(key) else { return };
         self.index.update(key, value);
 

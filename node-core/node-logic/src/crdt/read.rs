@@ -68,7 +68,10 @@ impl CrdtState {
         let first = SharedKey::Tally(counter.clone(), WriterId::FIRST);
         let last = SharedKey::Tally(counter.clone(), WriterId::LAST);
 
-        self.entries(first..=last, gossip).into_values().filter_map(counter_entry).collect()
+        self.entries(first..=last, gossip)
+            .into_values()
+            .filter_map(counter_entry)
+            .collect()
     }
 
     /// Collects the entries of all writers of a variable.
@@ -94,7 +97,9 @@ impl CrdtState {
 
     /// Returns the entry of this node for a counter.
     pub(super) fn own_counter_entry(&self, counter: &Name, gossip: &GossipState) -> CounterEntry {
-        let Some(writer) = self.own_id() else { return CounterEntry::default() };
+        let Some(writer) = self.own_id() else {
+            return CounterEntry::default();
+        };
         let key = SharedKey::Tally(counter.clone(), writer);
 
         let value = match self.latest.get(&key) {
@@ -128,5 +133,9 @@ impl CrdtState {
 }
 
 fn counter_entry(value: &SharedValue) -> Option<CounterEntry> {
-    if let SharedValue::Tally(tally) = value { Some(*tally) } else { None }
+    if let SharedValue::Tally(tally) = value {
+        Some(*tally)
+    } else {
+        None
+    }
 }

@@ -52,8 +52,10 @@ impl VariableEntries {
 
     /// Returns the writes that no other known write supersedes, newest last.
     fn current_writes(&self) -> Vec<(WriterId, &CrdtWrite)> {
-        let mut current: Vec<_> =
-            self.writes().filter(|(writer, _)| !self.is_superseded(*writer)).collect();
+        let mut current: Vec<_> = self
+            .writes()
+            .filter(|(writer, _)| !self.is_superseded(*writer))
+            .collect();
 
         // The writer breaks ties, so that all nodes arrive at the same order and the same value.
         current.sort_by_key(|(writer, write)| (write.at, *writer));
@@ -69,7 +71,8 @@ impl VariableEntries {
 
         // A clock that has reached this count shows that its writer had seen the write.
         let count = self.write_count(writer);
-        self.writes().any(|(other, write)| other != writer && write.clock.count(&writer) >= count)
+        self.writes()
+            .any(|(other, write)| other != writer && write.clock.count(&writer) >= count)
     }
 
     /// Merges all writes; `None` if the variable does not exist.
@@ -125,5 +128,9 @@ impl VariableEntries {
 
 /// Returns the variable entry in a shared value; `None` for any other kind of value.
 pub(super) fn variable_entry(value: &SharedValue) -> Option<&VariableEntry> {
-    if let SharedValue::Variable(entry) = value { Some(entry) } else { None }
+    if let SharedValue::Variable(entry) = value {
+        Some(entry)
+    } else {
+        None
+    }
 }

@@ -75,15 +75,21 @@ impl DataService {
         out: &mut Outbox,
     ) -> Result<(), DataError> {
         let lineage = Lineage::of(&name, view);
-        let Some(tip) = lineage.conflicts().chain(lineage.earlier()).find(|tip| tip.id() == id)
+        let Some(tip) = lineage
+            .conflicts()
+            .chain(lineage.earlier())
+            .find(|tip| tip.id() == id)
         else {
             return Err(DataError::NotDiscardable { name, id });
         };
 
         // The two sides of a conflict may share ancestors. Naming the surviving version keeps those
         // from being deleted too. The data of a removed agent has no surviving side.
-        let kept_version =
-            if lineage.is_current(&tip.version) { lineage.head_version() } else { None };
+        let kept_version = if lineage.is_current(&tip.version) {
+            lineage.head_version()
+        } else {
+            None
+        };
 
         // The list is bounded, so the oldest entries make room for the new entry.
         let mut entries = discarded(view.gossip, &name).to_vec();

@@ -184,14 +184,23 @@ impl LocalData {
             folder,
             ways_back: ways_back.cloned().collect(),
             is_unverified: is_watched && self.fresh_since.is_none(),
-            damaged: self.damaged.iter().copied().filter(|content| self.is_tip(content)).collect(),
+            damaged: self
+                .damaged
+                .iter()
+                .copied()
+                .filter(|content| self.is_tip(content))
+                .collect(),
             stashed: self.catalog.stashed.iter().cloned().collect(),
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
             replacement: self.catalog.replacement,
         };
 
-        if record == DataRecord::default() { None } else { Some(record) }
+        if record == DataRecord::default() {
+            None
+        } else {
+            Some(record)
+        }
     }
 
     /// Returns `true` if `content` holds the files of a tip.
@@ -231,7 +240,8 @@ impl LocalData {
             return false;
         }
 
-        self.recent_operations.push((operation.clone(), now + Self::RETRY_INTERVAL));
+        self.recent_operations
+            .push((operation.clone(), now + Self::RETRY_INTERVAL));
         true
     }
 }

@@ -148,7 +148,9 @@ impl DataService {
     /// Marks an agent for evaluation and returns its data, which is created if the agent is new.
     pub(super) fn mark_dirty(&mut self, now: Now, name: &Name) -> &mut LocalData {
         self.dirty.insert(name.clone());
-        self.agents.entry(name.clone()).or_insert_with(|| LocalData::new(now.at, Arc::default()))
+        self.agents
+            .entry(name.clone())
+            .or_insert_with(|| LocalData::new(now.at, Arc::default()))
     }
 
     /// Starts to track the instances of an agent that was created with files, so that a wait for
@@ -316,7 +318,11 @@ impl DataService {
     /// Returns the time at which [`Self::on_timeout`] is due.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        if self.agents.is_empty() { None } else { Some(self.sweep_at + TIMER_SLACK) }
+        if self.agents.is_empty() {
+            None
+        } else {
+            Some(self.sweep_at + TIMER_SLACK)
+        }
     }
 
     /// Evaluates the agents whose data may have changed.
@@ -332,7 +338,9 @@ impl DataService {
         let mut unsynced_holders = BTreeSet::new();
 
         for name in &dirty {
-            let Some(local) = self.agents.get_mut(name) else { continue };
+            let Some(local) = self.agents.get_mut(name) else {
+                continue;
+            };
             let desired =
                 desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
             let lineage = Lineage::of(name, view);
@@ -396,7 +404,9 @@ impl DataService {
 
         for (name, local) in &self.agents {
             let lineage = Lineage::of(name, view);
-            let Some(desired) = desired_state(view.gossip, name) else { continue };
+            let Some(desired) = desired_state(view.gossip, name) else {
+                continue;
+            };
             let Some(head) = lineage.head() else { continue };
 
             let is_holder = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
@@ -408,10 +418,13 @@ impl DataService {
             let mut other_keepers = keepers(head, &desired, &lineage, &candidates, view);
             other_keepers.retain(|node| *node != self.me);
             let is_copied =
-                other_keepers.iter().filter_map(|node| lineage.record(*node)).any(|record| {
-                    record.holder == local.holder
-                        && record.tips.iter().any(|tip| tip.includes(head))
-                });
+                other_keepers
+                    .iter()
+                    .filter_map(|node| lineage.record(*node))
+                    .any(|record| {
+                        record.holder == local.holder
+                            && record.tips.iter().any(|tip| tip.includes(head))
+                    });
             if !other_keepers.is_empty() && !is_copied {
                 return false;
             }
@@ -462,7 +475,9 @@ impl DataService {
         status.wait = Self::overdue_wait(name, local, &lineage, view);
 
         // The last snapshot of an agent that has just stopped needs time to reach a second node.
-        let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
+        let is_running = lineage
+            .holder()
+            .is_some_and(|holder| holder.state == HolderState::Open);
         let is_in_copy_grace =
             !is_running && local.risk_from.is_none_or(|risk_from| view.now.at < risk_from);
         if is_in_copy_grace && matches!(status.risk, Some(DataRisk::NoSecondCopy { .. })) {
@@ -480,11 +495,15 @@ impl DataService {
         lineage: &Lineage<'_>,
         view: LocalView<'_>,
     ) -> Option<DataWait> {
-        let DataGate::Awaits(holder) = lineage.gate() else { return None };
+        let DataGate::Awaits(holder) = lineage.gate() else {
+            return None;
+        };
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run)?;
         let folder = desired.spec.data.as_ref()?;
 
-        let waited = local.waiting_since.map_or(Duration::ZERO, |since| view.now.at.since(since));
+        let waited = local
+            .waiting_since
+            .map_or(Duration::ZERO, |since| view.now.at.since(since));
         let is_overdue = match holder_loss(view, &desired, holder) {
             Some(Loss::Announced) => waited >= Self::TAKEOVER_GRACE,
             Some(Loss::Seen { silent_for }) => {
@@ -507,7 +526,10 @@ impl DataService {
     /// which any takeover is allowed to lose, do not count.
     #[must_use]
     pub fn only_on(&self, node: NodeId, view: LocalView<'_>) -> Vec<Name> {
-        self.names().filter(|name| Self::is_only_on(name, node, view)).cloned().collect()
+        self.names()
+            .filter(|name| Self::is_only_on(name, node, view))
+            .cloned()
+            .collect()
     }
 
     /// Returns `true` if [`Self::only_on`] lists the agent.
@@ -549,7 +571,9 @@ impl Evaluation<'_> {
 
         // A stopped agent gets a grace period, and a running one does not. Keep the earlier time,
         // or stopping the agent would hide a risk that is already being reported.
-        let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
+        let is_running = lineage
+            .holder()
+            .is_some_and(|holder| holder.state == HolderState::Open);
         let due = if is_running { now } else { now + DataService::COPY_GRACE };
         local.risk_from = Some(local.risk_from.unwrap_or(due).min(due));
     }
@@ -593,7 +617,9 @@ impl Evaluation<'_> {
         if !may_judge || lease_hold(self.view, desired, holder.node).is_some() {
             return;
         }
-        let Some(loss) = holder_loss(self.view, desired, holder.node) else { return };
+        let Some(loss) = holder_loss(self.view, desired, holder.node) else {
+            return;
+        };
 
         let waited = self.view.now.at.since(since);
         let evidence = LossEvidence { loss, waited, is_informed: self.is_informed };
@@ -750,7 +776,11 @@ impl Evaluation<'_> {
     fn end_of_trial(&self, catalog: &Catalog) -> Option<DataOperation> {
         let trial = catalog.trial?;
         let has_passed = is_data_final(self.view.gossip, self.name, trial.update);
-        if has_passed { Some(DataOperation::EndTrial(trial.update)) } else { None }
+        if has_passed {
+            Some(DataOperation::EndTrial(trial.update))
+        } else {
+            None
+        }
     }
 
     /// Whether no work on the agent's data is under way, and no present member reports any data.
@@ -764,7 +794,8 @@ impl Evaluation<'_> {
 
     /// Whether an instance on this node uses the folder, or is moving here.
     fn is_in_use(&self) -> bool {
-        self.phase().is_some_and(|phase| phase.is_active() || phase == AgentPhase::Arriving)
+        self.phase()
+            .is_some_and(|phase| phase.is_active() || phase == AgentPhase::Arriving)
     }
 
     /// Returns the phase of the agent's instance on this node.

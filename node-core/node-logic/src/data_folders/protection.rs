@@ -41,7 +41,9 @@ impl Protection {
             return Some(Self::OneComputer);
         }
 
-        let Some(head) = lineage.head() else { return Some(Self::NoSnapshot) };
+        let Some(head) = lineage.head() else {
+            return Some(Self::NoSnapshot);
+        };
 
         // Without a recent report from the holder, its folder may have changed since the snapshot.
         let lacks_holder = status.holder.is_some_and(|node| {

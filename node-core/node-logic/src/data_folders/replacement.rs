@@ -127,10 +127,11 @@ impl DataService {
 
     /// Returns the progress of the replacement with the id `order_id`.
     pub(crate) fn progress(name: &Name, order_id: u64, view: LocalView<'_>) -> ReplacementProgress {
-        let is_applied =
-            view.roster.iter().filter_map(|(node, _)| data_record(view.gossip, node, name)).any(
-                |record| record.replacement == Some(ReplacementStage::Applied { id: order_id }),
-            );
+        let is_applied = view
+            .roster
+            .iter()
+            .filter_map(|(node, _)| data_record(view.gossip, node, name))
+            .any(|record| record.replacement == Some(ReplacementStage::Applied { id: order_id }));
 
         let executor = match replacement_of(view.gossip, name) {
             Some((_, ReplacementRecord::Ordered(order))) if order.replacement.id == order_id => {
@@ -220,7 +221,11 @@ pub(super) fn advance(
             .snapshots
             .iter()
             .rfind(|snapshot| snapshot.node == me && snapshot.cause == SnapshotCause::Restored);
-        let rollback = if is_rollback { result.map(|snapshot| snapshot.change) } else { None };
+        let rollback = if is_rollback {
+            result.map(|snapshot| snapshot.change)
+        } else {
+            None
+        };
         publish_record(name.clone(), ReplacementRecord::Done { id, rollback }, out);
         return;
     }
@@ -294,7 +299,9 @@ fn next_step(
 
     match lineage.holder_gate() {
         DataGate::Open => {
-            let Some(mut base) = lineage.start() else { return Ok(None) };
+            let Some(mut base) = lineage.start() else {
+                return Ok(None);
+            };
             base.fork = order.replacement.fork;
             Ok(Some(ReplacementStep::Apply(Box::new(base))))
         }
@@ -321,8 +328,12 @@ fn keeps_untried_changes(
     catalog: &Catalog,
     view: LocalView<'_>,
 ) -> bool {
-    let Some(desired) = desired_state(view.gossip, name) else { return false };
-    let Some(update) = Update::of(view.gossip, &desired.spec.name) else { return false };
+    let Some(desired) = desired_state(view.gossip, name) else {
+        return false;
+    };
+    let Some(update) = Update::of(view.gossip, &desired.spec.name) else {
+        return false;
+    };
     let Some(trial) = catalog.trial else { return false };
     let is_trial_open = trial.update == update.id && update.is_on_trial(name);
 
@@ -332,8 +343,10 @@ fn keeps_untried_changes(
     }
 
     // A whole snapshot contains such changes only if it was taken during the trial.
-    let source =
-        catalog.snapshots.iter().find(|snapshot| snapshot.files.content == replacement.content);
+    let source = catalog
+        .snapshots
+        .iter()
+        .find(|snapshot| snapshot.files.content == replacement.content);
     is_trial_open && source.is_some_and(|source| source.trial == Some(trial))
 }
 

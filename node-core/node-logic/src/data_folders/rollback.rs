@@ -21,7 +21,9 @@ pub(super) fn cancel(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
     if let Some(update) = preceding_update(name, view)
         && update.is_on_trial(name)
     {
-        update.verdict(name, "not started, because its data could not be restored").publish(out);
+        update
+            .verdict(name, "not started, because its data could not be restored")
+            .publish(out);
     }
 }
 
@@ -37,7 +39,9 @@ pub(super) fn cancel_if_lost(
     view: LocalView<'_>,
     out: &mut Outbox,
 ) -> bool {
-    let Some(update) = preceding_update(name, view) else { return false };
+    let Some(update) = preceding_update(name, view) else {
+        return false;
+    };
 
     if update.is_on_trial(name) && lacks_restored_files(name, start, view) {
         cancel(name, view, out);
@@ -57,7 +61,9 @@ pub(super) fn cancel_if_lost(
 
 /// Returns `true` if the update has failed after the replacement was ordered.
 pub(super) fn has_failed(name: &Name, view: LocalView<'_>) -> bool {
-    let Some(update) = preceding_update(name, view) else { return false };
+    let Some(update) = preceding_update(name, view) else {
+        return false;
+    };
 
     let shared = view.gossip.shared();
     let failed_at = shared.stamp(&SharedKey::UpdateFailure(update.spec.name.clone()));
@@ -75,7 +81,9 @@ fn preceding_update<'a>(name: &Name, view: LocalView<'a>) -> Option<Update<'a>> 
 
 /// Returns `true` if the replacement belongs to a rollback, and `start` does not have its result.
 fn lacks_restored_files(name: &Name, start: &DataStart, view: LocalView<'_>) -> bool {
-    let Some((_, record)) = replacement_of(view.gossip, name) else { return false };
+    let Some((_, record)) = replacement_of(view.gossip, name) else {
+        return false;
+    };
 
     match record {
         ReplacementRecord::Ordered(order) => order.replacement.fork.is_some(),
@@ -104,8 +112,10 @@ fn has_lost_conflict(
     // elsewhere may belong to a later update, which the executor did not know about.
     let pass = view.gossip.shared().stamp(&SharedKey::UpdatePass(name.clone()));
     let passed_on_executor = pass.is_some_and(|pass| pass.node == done.node);
-    let start_lacks_rollback =
-        start.snapshot.as_ref().is_some_and(|head| !head.version.may_contain(*change));
+    let start_lacks_rollback = start
+        .snapshot
+        .as_ref()
+        .is_some_and(|head| !head.version.may_contain(*change));
 
     passed_on_executor
         && start_lacks_rollback

@@ -61,17 +61,19 @@ pub(super) fn keepers(
         .iter()
         .filter(|candidate| view.membership.is_present(candidate.node))
         .filter(|candidate| {
-            let has_room =
-                lineage.record(candidate.node).is_none_or(|record| record.refusal.is_none());
+            let has_room = lineage
+                .record(candidate.node)
+                .is_none_or(|record| record.refusal.is_none());
             has_room || sources.contains(&candidate.node)
         })
         .filter(|candidate| may_have_state(desired, candidate.node, view))
         .collect();
 
     eligible.sort_by_key(|candidate| {
-        let is_suitable =
-            candidate.summary.is_some_and(|summary| placement::is_suitable(desired.spec, summary))
-                && lineage.system_exclusion(desired.spec, candidate).is_none();
+        let is_suitable = candidate
+            .summary
+            .is_some_and(|summary| placement::is_suitable(desired.spec, summary))
+            && lineage.system_exclusion(desired.spec, candidate).is_none();
 
         Reverse(KeeperRank {
             is_uncordoned: !candidate.cordoned,
@@ -85,7 +87,11 @@ pub(super) fn keepers(
         })
     });
 
-    eligible.into_iter().take(COPIES).map(|candidate| candidate.node).collect()
+    eligible
+        .into_iter()
+        .take(COPIES)
+        .map(|candidate| candidate.node)
+        .collect()
 }
 
 /// Returns the version of this node's folder if the folder may be deleted.
@@ -110,7 +116,11 @@ pub(super) fn deletable_folder<'c>(
 
     // The original folders of a stack are needed until a person removes the stack.
     if catalog.has_originals {
-        return if lineage.is_removed(version) { Some(version) } else { None };
+        return if lineage.is_removed(version) {
+            Some(version)
+        } else {
+            None
+        };
     }
     if lineage.is_discarded(version) {
         return Some(version);
@@ -123,7 +133,11 @@ pub(super) fn deletable_folder<'c>(
     let is_safe = version.is_empty() || lineage.sources(version).iter().any(|node| *node != me);
     let is_intact = lineage.damaged_member().is_none();
 
-    if is_replaced && is_safe && is_intact { Some(version) } else { None }
+    if is_replaced && is_safe && is_intact {
+        Some(version)
+    } else {
+        None
+    }
 }
 
 /// Returns the snapshots that this node may delete:
@@ -140,8 +154,11 @@ pub(super) fn obsolete_snapshots(
     expire_history_at: Option<Wall>,
 ) -> Vec<SnapshotId> {
     let safe_head = lineage.head().filter(|head| {
-        let other_copies =
-            lineage.sources(&head.version).into_iter().filter(|node| *node != me).count();
+        let other_copies = lineage
+            .sources(&head.version)
+            .into_iter()
+            .filter(|node| *node != me)
+            .count();
         other_copies >= COPIES && lineage.damaged_member().is_none()
     });
     let folder_snapshot = catalog.folder_snapshot();

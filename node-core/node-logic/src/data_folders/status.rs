@@ -85,8 +85,14 @@ impl DataStatus {
             newest: lineage.head().map(|head| stored_snapshot(head, lineage)),
             holder: lineage.holder().map(|holder| holder.node),
             confirmation: confirmation(lineage).unwrap_or_default(),
-            conflicts: lineage.conflicts().map(|snapshot| conflict(snapshot, lineage)).collect(),
-            earlier: lineage.earlier().map(|snapshot| stored_snapshot(snapshot, lineage)).collect(),
+            conflicts: lineage
+                .conflicts()
+                .map(|snapshot| conflict(snapshot, lineage))
+                .collect(),
+            earlier: lineage
+                .earlier()
+                .map(|snapshot| stored_snapshot(snapshot, lineage))
+                .collect(),
             wait: None,
             risk: risk(lineage),
         }
@@ -102,12 +108,14 @@ fn stored_snapshot(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> StoredSnap
 
 /// Describes a snapshot that has diverged from the head.
 fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
-    let is_one_change =
-        lineage.head_version().is_some_and(|head| snapshot.version.work_beyond(&head) == 1);
+    let is_one_change = lineage
+        .head_version()
+        .is_some_and(|head| snapshot.version.work_beyond(&head) == 1);
     let is_minor =
         snapshot.cause == SnapshotCause::Crashed && is_one_change && snapshot.trial.is_none();
-    let is_undone =
-        lineage.head().is_some_and(|head| head.precedence.undone.contains(&snapshot.change));
+    let is_undone = lineage
+        .head()
+        .is_some_and(|head| head.precedence.undone.contains(&snapshot.change));
 
     let StoredSnapshot { snapshot, nodes } = stored_snapshot(snapshot, lineage);
     DataConflict { snapshot, nodes, is_minor, is_undone }
@@ -117,7 +125,11 @@ fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
 fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
     let home = lineage.home()?;
     let folder = lineage.record(home)?.folder.as_ref()?;
-    if folder.is_open() { Some(folder.confirmation) } else { None }
+    if folder.is_open() {
+        Some(folder.confirmation)
+    } else {
+        None
+    }
 }
 
 /// Returns the most serious danger to the data.
@@ -133,8 +145,9 @@ fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
     }
 
     if let Some((node, _)) = lineage.present().find(|(node, _)| is_only_on(lineage, *node)) {
-        let refusal =
-            lineage.present().find_map(|(member, record)| Some((member, record.refusal.clone()?)));
+        let refusal = lineage
+            .present()
+            .find_map(|(member, record)| Some((member, record.refusal.clone()?)));
         return Some(DataRisk::NoSecondCopy { node, refusal });
     }
 

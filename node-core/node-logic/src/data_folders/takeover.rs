@@ -54,7 +54,9 @@ pub(super) fn verdict(
     // These agents are configured to continue from any copy rather than to keep waiting.
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
     if is_unattended || desired.spec.class == PartitionClass::AnyPartition {
-        return lineage.written_head().map(|head| HolderState::Lost(head.version.clone()));
+        return lineage
+            .written_head()
+            .map(|head| HolderState::Lost(head.version.clone()));
     }
 
     // An agent that is pinned to a laptop stays with it when it sleeps or is carried away. A node
@@ -81,9 +83,15 @@ pub(super) fn verdict(
             }
 
             let record = lineage.record(holder.node)?;
-            let holder_folder =
-                record.folder.as_ref().filter(|state| state.holder.term == holder.term)?;
-            if holder_folder.is_open() { record.current.as_ref()? } else { &holder_folder.version }
+            let holder_folder = record
+                .folder
+                .as_ref()
+                .filter(|state| state.holder.term == holder.term)?;
+            if holder_folder.is_open() {
+                record.current.as_ref()?
+            } else {
+                &holder_folder.version
+            }
         }
     };
 

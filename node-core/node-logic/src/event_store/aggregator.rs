@@ -148,7 +148,8 @@ impl Aggregator {
     fn forget_old(&mut self, now: Instant) {
         if now.since(self.swept_at) >= Self::MAX_WAIT {
             self.swept_at = now;
-            self.backoffs.retain(|_, backoff| now.since(backoff.at) < Self::FORGET_AFTER);
+            self.backoffs
+                .retain(|_, backoff| now.since(backoff.at) < Self::FORGET_AFTER);
         }
     }
 }
@@ -160,7 +161,10 @@ impl PendingEvent {
 
         // A single subject is already named by the event itself.
         let names = if subjects.len() > 1 {
-            subjects.iter().filter_map(|subject| subject.agent().cloned()).collect()
+            subjects
+                .iter()
+                .filter_map(|subject| subject.agent().cloned())
+                .collect()
         } else {
             Vec::new()
         };

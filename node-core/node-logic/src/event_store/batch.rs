@@ -12,7 +12,10 @@ type Events = Vec<Arc<EventRecord>>;
 
 /// Removes an incomplete batch at the end.
 pub(super) fn complete_batches(mut events: Events) -> Events {
-    let end = events.iter().rposition(|event| event.ends_batch()).map_or(0, |last| last + 1);
+    let end = events
+        .iter()
+        .rposition(|event| event.ends_batch())
+        .map_or(0, |last| last + 1);
     events.truncate(end);
     events
 }

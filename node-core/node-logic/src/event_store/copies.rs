@@ -136,7 +136,8 @@ impl EventCopies {
 
     /// Adds a request that waits for a second replica of its events.
     pub(super) fn add_waiter(&mut self, now: Now, ticket: Ticket, receipt: Receipt) {
-        self.waiters.push(PendingReceipt { ticket, receipt, deadline: now.at + Self::TIMEOUT });
+        self.waiters
+            .push(PendingReceipt { ticket, receipt, deadline: now.at + Self::TIMEOUT });
     }
 
     /// Fails the requests whose events are not on this disk, after a write error.
@@ -175,8 +176,10 @@ impl EventCopies {
 
             // If no other member is up, waiting is pointless. The request then succeeds, and its
             // receipt says that there is only one copy.
-            let remote_copies =
-                acked.values().filter(|acked_seq| **acked_seq >= waiter.last()).count();
+            let remote_copies = acked
+                .values()
+                .filter(|acked_seq| **acked_seq >= waiter.last())
+                .count();
             let result = if remote_copies > 0 || !has_live_peer {
                 let copies = u32::try_from(remote_copies).unwrap_or(u32::MAX).saturating_add(1);
                 Ok(CommandOutcome::Reported(Receipt { copies, ..waiter.receipt }))

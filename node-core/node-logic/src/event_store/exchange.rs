@@ -174,7 +174,9 @@ impl EventStore {
 
     /// Sends events read from disk to the member that requested them.
     pub fn on_loaded(&mut self, ticket: Ticket, events: Vec<Arc<EventRecord>>, out: &mut Outbox) {
-        let Some(PendingLoad { requester, origin }) = self.loading.remove(&ticket) else { return };
+        let Some(PendingLoad { requester, origin }) = self.loading.remove(&ticket) else {
+            return;
+        };
         let Some(&range) = self.ranges.get(&origin) else { return };
 
         send_event_batch(requester, origin, range, events, out);
@@ -214,8 +216,10 @@ impl EventStore {
     /// the end. The search starts there and runs backwards.
     fn position_of(&self, origin: NodeId, first: u64) -> usize {
         let later_count = self.next_seq(origin).saturating_sub(first);
-        let upper_bound =
-            self.recent.len().saturating_sub(usize::try_from(later_count).unwrap_or(usize::MAX));
+        let upper_bound = self
+            .recent
+            .len()
+            .saturating_sub(usize::try_from(later_count).unwrap_or(usize::MAX));
 
         self.recent
             .iter()

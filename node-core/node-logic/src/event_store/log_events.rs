@@ -65,7 +65,8 @@ impl EventStore {
 
     /// Gives up on the missing events: the origin's range becomes empty, and restarts at `first`.
     pub(super) fn skip_to(&mut self, origin: NodeId, first: u64, out: &mut Outbox) {
-        self.ranges.insert(origin, SeqRange { first, last: first.saturating_sub(1) });
+        self.ranges
+            .insert(origin, SeqRange { first, last: first.saturating_sub(1) });
         out.record(StoreRecord::EventsFrom { origin, first });
     }
 

@@ -256,7 +256,11 @@ impl EventStore {
         let first = self.next_seq(self.me);
         let count = u32::try_from(reports.len()).unwrap_or(u32::MAX);
         for (index, report) in (0..).zip(reports) {
-            let batch = if count > 1 { Some(BatchPlace { index, size: count }) } else { None };
+            let batch = if count > 1 {
+                Some(BatchPlace { index, size: count })
+            } else {
+                None
+            };
             let kind = EventKind::Reported(AppEvent { class, batch, ..report });
             // Bypasses `append`, because deferred repetitions must not be recorded between the
             // events of a batch.
@@ -274,7 +278,9 @@ impl EventStore {
 
     /// Returns `true` if the event is known to exist, even if dropped since.
     fn is_known(&self, event: EventId) -> bool {
-        self.ranges.get(&event.origin).is_some_and(|range| (1..=range.last).contains(&event.seq))
+        self.ranges
+            .get(&event.origin)
+            .is_some_and(|range| (1..=range.last).contains(&event.seq))
     }
 
     /// Associates the events of the step with the disk write `ticket`.
@@ -286,7 +292,9 @@ impl EventStore {
 
     /// Releases events for publication once they are on disk.
     pub fn on_appended(&mut self, now: Now, ticket: Ticket) {
-        let Some(events) = self.unsynced.remove(&ticket) else { return };
+        let Some(events) = self.unsynced.remove(&ticket) else {
+            return;
+        };
 
         for event in events {
             self.copies.on_written(self.me, event.origin, event.seq);
@@ -303,7 +311,9 @@ impl EventStore {
 
     /// Queues an event for the next push, which comes sooner if a client waits for a replica.
     fn schedule_push(&mut self, now: Now, event: Arc<EventRecord>) {
-        let is_urgent = event.report().is_some_and(|report| report.class == EventClass::Replicated);
+        let is_urgent = event
+            .report()
+            .is_some_and(|report| report.class == EventClass::Replicated);
         let delay = if is_urgent { PUSH_DELAY } else { Self::COLLECT_DELAY };
         let due = now.at + delay;
 
@@ -363,7 +373,8 @@ impl EventStore {
             self.end_recovery_if_due(now, context() == StoreContext::Single, out);
         }
 
-        self.copies.finish_step(now, self.me, || context() == StoreContext::PeerUp, out);
+        self.copies
+            .finish_step(now, self.me, || context() == StoreContext::PeerUp, out);
 
         if self.schedule.next_timeout().is_some_and(|at| at <= now.at) {
             // Retention must not drop this node's events before another member has a copy, unless

@@ -74,9 +74,13 @@ impl EventStore {
         kind: EventKind,
         out: &mut Outbox,
     ) -> Option<EventKind> {
-        let Some(recovery) = &mut self.recovery else { return Some(kind) };
+        let Some(recovery) = &mut self.recovery else {
+            return Some(kind);
+        };
 
-        recovery.buffered.push(BufferedEvent { stamp: out.event_stamp(now), actor, kind });
+        recovery
+            .buffered
+            .push(BufferedEvent { stamp: out.event_stamp(now), actor, kind });
         if recovery.buffered.len() >= Self::MAX_BUFFERED {
             self.complete_recovery(now, out);
         }
@@ -124,7 +128,9 @@ impl EventStore {
 
     /// Ends the recovery: records the numbers that stay lost, and numbers the buffered events.
     fn complete_recovery(&mut self, now: Now, out: &mut Outbox) {
-        let Some(EventRecovery { buffered, .. }) = self.recovery.take() else { return };
+        let Some(EventRecovery { buffered, .. }) = self.recovery.take() else {
+            return;
+        };
 
         let next = self.next_seq(self.me);
         if next < self.first_own_seq {

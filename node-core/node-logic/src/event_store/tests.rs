@@ -173,7 +173,9 @@ fn batch_of_any_size_is_pushed_in_one_message() {
         let body = serde_json::json!({ "text": "x".repeat(10_000) });
         AppEvent { body: body.as_object().cloned().unwrap().into(), ..report() }
     };
-    store.report((0..50).map(large_event).collect(), EventClass::Local).unwrap();
+    store
+        .report((0..50).map(large_event).collect(), EventClass::Local)
+        .unwrap();
     let stored_events = store.sync();
 
     store.events.on_event_request(OTHER, ME, 1, &mut store.out);
@@ -303,7 +305,9 @@ fn gap_is_skipped_when_no_peer_fills_it() {
     let empty_batch =
         EventBatch { origin: OTHER, held: SeqRange { first: 5, last: 9 }, events: Vec::new() };
 
-    store.events.on_chunk(store.now, OTHER, empty_batch.clone(), &mut store.out);
+    store
+        .events
+        .on_chunk(store.now, OTHER, empty_batch.clone(), &mut store.out);
     assert_eq!(store.events.ranges()[&OTHER], SeqRange::up_to(1));
     store.advance(Duration::from_secs(3));
     store.out.take_records();
@@ -320,7 +324,9 @@ fn gap_that_a_peer_fills_is_not_skipped() {
     let mut store = Store::new();
     let empty_batch =
         EventBatch { origin: OTHER, held: SeqRange { first: 2, last: 2 }, events: Vec::new() };
-    store.events.on_chunk(store.now, THIRD, empty_batch.clone(), &mut store.out);
+    store
+        .events
+        .on_chunk(store.now, THIRD, empty_batch.clone(), &mut store.out);
     store.advance(Duration::from_secs(2));
 
     store.receive(vec![event(OTHER, 1, None)]);
@@ -403,7 +409,8 @@ impl Store {
         reports: Vec<AppEvent>,
         class: EventClass,
     ) -> Result<Option<Receipt>, ReportError> {
-        self.events.report(self.now, REPORT_TICKET, ME, reports, class, &mut self.out)
+        self.events
+            .report(self.now, REPORT_TICKET, ME, reports, class, &mut self.out)
     }
 
     fn receive(&mut self, events: Vec<Arc<EventRecord>>) {
@@ -412,7 +419,8 @@ impl Store {
     }
 
     fn receive_ack(&mut self, from: NodeId, last: u64) {
-        self.events.on_event_sync(self.now, from, &EventSync::Ack(last), &mut self.out);
+        self.events
+            .on_event_sync(self.now, from, &EventSync::Ack(last), &mut self.out);
     }
 
     /// Completes the pending writes, and returns the events among them.
@@ -421,8 +429,13 @@ impl Store {
         let ticket = Ticket(self.tickets);
         self.events.on_append(ticket);
         self.events.on_appended(self.now, ticket);
-        let event =
-            |record| if let StoreRecord::Event(event) = record { Some(event) } else { None };
+        let event = |record| {
+            if let StoreRecord::Event(event) = record {
+                Some(event)
+            } else {
+                None
+            }
+        };
         self.out.take_records().into_iter().filter_map(event).collect()
     }
 
@@ -437,7 +450,9 @@ impl Store {
         let is_reply = |effect: &mut Effect| matches!(effect, Effect::Reply { .. });
         let replies: Vec<_> = self.effects.extract_if(.., is_reply).collect();
         let to_result = |effect| {
-            let Effect::Reply { ticket, result } = effect else { return None };
+            let Effect::Reply { ticket, result } = effect else {
+                return None;
+            };
             assert_eq!(ticket, REPORT_TICKET);
             Some(result)
         };
@@ -453,23 +468,42 @@ impl Store {
     fn take_messages(&mut self) -> Vec<(NodeId, Message)> {
         self.collect_effects();
         let to_message = |effect| {
-            if let Effect::Send { to, message } = effect { Some((to, message)) } else { None }
+            if let Effect::Send { to, message } = effect {
+                Some((to, message))
+            } else {
+                None
+            }
         };
-        std::mem::take(&mut self.effects).into_iter().filter_map(to_message).collect()
+        std::mem::take(&mut self.effects)
+            .into_iter()
+            .filter_map(to_message)
+            .collect()
     }
 
     fn take_publications(&mut self) -> Vec<Publication> {
         self.collect_effects();
         let publication = |effect| {
-            if let Effect::Publish(publication) = effect { Some(publication) } else { None }
+            if let Effect::Publish(publication) = effect {
+                Some(publication)
+            } else {
+                None
+            }
         };
-        std::mem::take(&mut self.effects).into_iter().filter_map(publication).collect()
+        std::mem::take(&mut self.effects)
+            .into_iter()
+            .filter_map(publication)
+            .collect()
     }
 
     fn take_expiry(&mut self) -> Option<Expiry> {
         self.collect_effects();
-        let to_expiry =
-            |effect| if let Effect::DropEvents(expiry) = effect { Some(expiry) } else { None };
+        let to_expiry = |effect| {
+            if let Effect::DropEvents(expiry) = effect {
+                Some(expiry)
+            } else {
+                None
+            }
+        };
         std::mem::take(&mut self.effects).into_iter().find_map(to_expiry)
     }
 }

@@ -128,7 +128,11 @@ impl GossipState {
                     && replica.incarnation() >= incarnation
                 {
                     // Versions start over when the origin restarts. If it has, send everything.
-                    let start = if replica.incarnation() == incarnation { version } else { 0 };
+                    let start = if replica.incarnation() == incarnation {
+                        version
+                    } else {
+                        0
+                    };
                     send_shard(from, replica.shard(kind), start, out);
                 }
             }
@@ -219,8 +223,11 @@ impl GossipState {
     /// Sends the changes that the peer lacks according to `peer_digest`, smallest and most
     /// important kinds first. Requests the shards whose content has diverged on this node.
     fn send_missing(&self, to: NodeId, peer_digest: &Digest, out: &mut Outbox) {
-        let peer_copies: BTreeMap<NodeId, &NodeDigest> =
-            peer_digest.nodes.iter().map(|digest| (digest.origin, digest)).collect();
+        let peer_copies: BTreeMap<NodeId, &NodeDigest> = peer_digest
+            .nodes
+            .iter()
+            .map(|digest| (digest.origin, digest))
+            .collect();
         let mut diverged_shards = Vec::new();
 
         for (shard_index, kind) in RecordKind::ALL.into_iter().enumerate() {
@@ -336,10 +343,13 @@ impl GossipState {
     /// Returns a hash for each group of nodes and each bucket of shared values. A group consists of
     /// the nodes whose ids have the same first byte.
     fn outline(&self, events: &SeqRanges) -> StateOutline {
-        let record_fingerprints =
-            self.replicas.iter().map(|(origin, replica)| (*origin, replica.fingerprint()));
-        let event_fingerprints =
-            events.iter().map(|(origin, range)| (*origin, event_fingerprint(*origin, *range)));
+        let record_fingerprints = self
+            .replicas
+            .iter()
+            .map(|(origin, replica)| (*origin, replica.fingerprint()));
+        let event_fingerprints = events
+            .iter()
+            .map(|(origin, range)| (*origin, event_fingerprint(*origin, *range)));
 
         let mut groups: BTreeMap<u8, u64> = BTreeMap::new();
         for (origin, fingerprint) in record_fingerprints.chain(event_fingerprints) {
@@ -358,10 +368,14 @@ impl GossipState {
 
         for &group in &digest.groups {
             let replicas = self.replicas.range(nodes_of_group(group));
-            digest.nodes.extend(replicas.filter_map(|(_, replica)| replica.digest()));
+            digest
+                .nodes
+                .extend(replicas.filter_map(|(_, replica)| replica.digest()));
 
             let event_ranges = events.range(nodes_of_group(group));
-            digest.events.extend(event_ranges.map(|(origin, range)| (*origin, *range)));
+            digest
+                .events
+                .extend(event_ranges.map(|(origin, range)| (*origin, *range)));
         }
 
         digest

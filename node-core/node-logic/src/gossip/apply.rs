@@ -105,7 +105,11 @@ impl GossipState {
         self.requested.remove(&(origin, kind));
         let changed_keys = self.update_replica(origin, |node_copy| {
             let shard = node_copy.shard_mut(kind);
-            if is_whole { shard.replace(to, changes) } else { shard.extend(to, changes) }
+            if is_whole {
+                shard.replace(to, changes)
+            } else {
+                shard.extend(to, changes)
+            }
         });
 
         for key in changed_keys.unwrap_or_default() {

@@ -21,7 +21,9 @@ impl GossipState {
     }
 
     fn push_records(&mut self, out: &mut Outbox) {
-        let Some(own_replica) = self.replicas.get(&self.me) else { return };
+        let Some(own_replica) = self.replicas.get(&self.me) else {
+            return;
+        };
 
         for kind in RecordKind::ALL {
             let shard = own_replica.shard(kind);
@@ -39,7 +41,9 @@ impl GossipState {
         let mut writes = Vec::new();
 
         for key in std::mem::take(&mut self.unpushed) {
-            let Some(write) = self.shared.write_of(&key) else { continue };
+            let Some(write) = self.shared.write_of(&key) else {
+                continue;
+            };
 
             // A large value is only announced by its key and stamp, and the peers fetch it.
             if wire::encode(&write.value).len() > PUSH_SIZE {

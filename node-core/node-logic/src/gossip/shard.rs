@@ -205,8 +205,10 @@ impl Shard {
         let old = std::mem::replace(self, new_shard);
 
         let removed_keys = old.entries.keys().filter(|key| self.get(key).is_none());
-        let changed_keys =
-            self.iter().filter(|(key, value)| old.get(key) != Some(*value)).map(|(key, _)| key);
+        let changed_keys = self
+            .iter()
+            .filter(|(key, value)| old.get(key) != Some(*value))
+            .map(|(key, _)| key);
         removed_keys.chain(changed_keys).cloned().collect()
     }
 
@@ -259,7 +261,9 @@ impl Shard {
 
         let mut versions: Vec<u64> = self.removed.values().copied().collect();
         versions.sort_unstable();
-        let Some(floor) = versions.get(versions.len() / 2).copied() else { return };
+        let Some(floor) = versions.get(versions.len() / 2).copied() else {
+            return;
+        };
 
         self.removed.retain(|_, version| *version > floor);
         self.changes

@@ -69,7 +69,11 @@ impl SharedValues {
     #[must_use]
     pub fn get(&self, key: &SharedKey) -> Option<&SharedValue> {
         let value = self.entries.get(key)?.value.known();
-        if *value == SharedValue::Deleted { None } else { Some(value) }
+        if *value == SharedValue::Deleted {
+            None
+        } else {
+            Some(value)
+        }
     }
 
     /// Returns the stamp of `key`, deleted or not. Its node is the verified writer.
@@ -112,7 +116,9 @@ impl SharedValues {
 
     /// Iterates over all entries, including tombstones.
     pub fn entries(&self) -> impl Iterator<Item = (&SharedKey, Stamp, &SharedValue)> {
-        self.entries.iter().map(|(key, entry)| (key, entry.stamp, &entry.value))
+        self.entries
+            .iter()
+            .map(|(key, entry)| (key, entry.stamp, &entry.value))
     }
 
     /// Returns `true` if a write with `stamp` would replace the current write of `key`.

@@ -31,24 +31,34 @@ impl WriteVerifier {
 
     /// Returns `true` if the node in the stamp signed the write for `cluster`.
     pub fn is_authentic(&mut self, cluster: ClusterId, write: &SharedWrite) -> bool {
-        let Some(signature) = &write.signature else { return false };
+        let Some(signature) = &write.signature else {
+            return false;
+        };
         if signature.path.len() > MAX_PATH_LEN {
             return false;
         }
 
-        let root = signature.path.iter().fold(leaf(write), |hash, sibling| parent(&hash, sibling));
+        let root = signature
+            .path
+            .iter()
+            .fold(leaf(write), |hash, sibling| parent(&hash, sibling));
         let bytes = signed_bytes(cluster, &root);
         let signer = write.stamp.node.0;
         let of_root = signature.of_root.0;
 
         // All writes of a batch lead to the same root, so one verification covers them all.
-        let batch =
-            blake3::Hasher::new().update(&bytes).update(&signer).update(&of_root).finalize();
+        let batch = blake3::Hasher::new()
+            .update(&bytes)
+            .update(&signer)
+            .update(&of_root)
+            .finalize();
         if self.verified.contains(batch.as_bytes()) {
             return true;
         }
 
-        let Ok(key) = VerifyingKey::from_bytes(&signer) else { return false };
+        let Ok(key) = VerifyingKey::from_bytes(&signer) else {
+            return false;
+        };
         if key.verify_strict(&bytes, &Signature::from_bytes(&of_root)).is_err() {
             return false;
         }
@@ -107,9 +117,18 @@ fn leaf(write: &SharedWrite) -> [u8; 32] {
 
 /// Returns the hash of an inner node. The children are sorted, so a path needs no directions.
 fn parent(first: &[u8; 32], second: &[u8; 32]) -> [u8; 32] {
-    let (low, high) = if first <= second { (first, second) } else { (second, first) };
+    let (low, high) = if first <= second {
+        (first, second)
+    } else {
+        (second, first)
+    };
     let inner_node_prefix = [1];
-    *blake3::Hasher::new().update(&inner_node_prefix).update(low).update(high).finalize().as_bytes()
+    *blake3::Hasher::new()
+        .update(&inner_node_prefix)
+        .update(low)
+        .update(high)
+        .finalize()
+        .as_bytes()
 }
 
 /// Returns the bytes to sign, which bind a root to this purpose and to one cluster.

@@ -112,7 +112,9 @@ impl SyncSessions {
     /// for the latest offer.
     pub(super) fn on_answer(&mut self, now: Now, number: Option<u64>) {
         let number = number.unwrap_or(self.offer_count);
-        let Some(offer) = self.offers.iter().find(|offer| offer.number == number) else { return };
+        let Some(offer) = self.offers.iter().find(|offer| offer.number == number) else {
+            return;
+        };
 
         let [_, latest] = self.round_trips;
         self.round_trips = [latest, now.at.since(offer.sent_at)];
@@ -168,7 +170,8 @@ impl SyncSessions {
 
         self.offer_count += 1;
         self.offers.truncate(Self::MEASURED_OFFERS - 1);
-        self.offers.push_front(SentOffer { number: self.offer_count, sent_at: now.at });
+        self.offers
+            .push_front(SentOffer { number: self.offer_count, sent_at: now.at });
         self.current = Some(SyncSession {
             peer,
             number: self.offer_count,
@@ -193,7 +196,8 @@ impl SyncSessions {
 
     /// Returns `true` if a session is active.
     pub(super) fn is_busy(&self, now: Now) -> bool {
-        self.current.is_some_and(|session| now.at < session.last_message + self.timeout())
+        self.current
+            .is_some_and(|session| now.at < session.last_message + self.timeout())
     }
 
     /// Returns `true` if this node and `peer` have offered each other a session at the same time,
@@ -244,7 +248,8 @@ impl SyncSessions {
     /// Ends the session that this node offered to `peer`, because there are no differences. If the
     /// active session is one that `peer` has offered meanwhile, it continues.
     pub(super) fn finish_equal(&mut self, peer: NodeId) {
-        self.current.take_if(|session| session.peer == peer && session.is_offerer);
+        self.current
+            .take_if(|session| session.peer == peer && session.is_offerer);
     }
 
     /// Ends a session that found differences.

@@ -69,7 +69,11 @@ impl PhiEstimator {
         let odds = (-y * 0.070_566f64.mul_add(y * y, 1.5976)).exp();
         // Both forms are equal, but the first stays precise for tiny odds, and the second stays
         // finite for huge odds.
-        let probability = if y > 0.0 { odds / (1.0 + odds) } else { 1.0 - 1.0 / (1.0 + odds) };
+        let probability = if y > 0.0 {
+            odds / (1.0 + odds)
+        } else {
+            1.0 - 1.0 / (1.0 + odds)
+        };
 
         -probability.log10()
     }
@@ -93,8 +97,12 @@ impl PhiEstimator {
 
         let count = u32::try_from(self.gaps.len()).map_or(1.0, f64::from);
         let mean = self.gaps.iter().map(Duration::as_secs_f64).sum::<f64>() / count;
-        let variance =
-            self.gaps.iter().map(|gap| (gap.as_secs_f64() - mean).powi(2)).sum::<f64>() / count;
+        let variance = self
+            .gaps
+            .iter()
+            .map(|gap| (gap.as_secs_f64() - mean).powi(2))
+            .sum::<f64>()
+            / count;
 
         (mean.max(expected), variance.sqrt().max(min_deviation))
     }

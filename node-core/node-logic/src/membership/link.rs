@@ -160,7 +160,10 @@ impl Membership {
             .peers
             .iter()
             .any(|(other_node, peer)| *other_node != node && peer.state == PeerState::Alive);
-        let is_witnessed = peer.witnesses.values().any(|at| now.at.since(*at) < Self::REFUSAL_TTL);
+        let is_witnessed = peer
+            .witnesses
+            .values()
+            .any(|at| now.at.since(*at) < Self::REFUSAL_TTL);
 
         if is_witnessed || !has_other_members {
             self.set_state(now, node, PeerChange::Gone(DownCause::Refused), out);
@@ -195,7 +198,11 @@ impl Membership {
 
 /// Returns the wait before the next dial attempt to `peer`, and doubles its backoff.
 fn next_dial_wait(peer: &mut Peer) -> Duration {
-    let wait = if peer.state.is_present() { Membership::REDIAL_INTERVAL } else { peer.backoff };
+    let wait = if peer.state.is_present() {
+        Membership::REDIAL_INTERVAL
+    } else {
+        peer.backoff
+    };
     peer.backoff = (peer.backoff * 2).min(Peer::MAX_BACKOFF);
     wait
 }

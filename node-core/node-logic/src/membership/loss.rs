@@ -182,7 +182,11 @@ impl Membership {
     /// Requests a probe of the witness if one is due. Probes are more frequent while a takeover may
     /// depend on them. Also reclassifies members that have stopped refusing connections as silent.
     pub(super) fn watch_uplink(&mut self, now: Now, out: &mut Outbox) {
-        let mut rate = if self.peers.is_empty() { ProbeRate::Alone } else { ProbeRate::Idle };
+        let mut rate = if self.peers.is_empty() {
+            ProbeRate::Alone
+        } else {
+            ProbeRate::Idle
+        };
 
         for peer in self.peers.values_mut() {
             if peer.doubtful_since.is_some() {
@@ -264,9 +268,12 @@ impl Membership {
             // The loss is known at once, before any other member could be heard again, so all live
             // peers count. That still includes the lost member but not this node, which cancels
             // out.
-            AbsenceCause::Announced | AbsenceCause::Refused => {
-                self.peers.values().filter(|peer| peer.state == PeerState::Alive).count().max(1)
-            }
+            AbsenceCause::Announced | AbsenceCause::Refused => self
+                .peers
+                .values()
+                .filter(|peer| peer.state == PeerState::Alive)
+                .count()
+                .max(1),
         };
 
         Absence { at: now.at, silent_since, heard_at: lost.heard_at, cause, up_before, stayed }

@@ -150,13 +150,19 @@ impl Membership {
     /// Returns `true` if every other member is in `responders` or known to be gone.
     #[must_use]
     pub fn covers_all_members(&self, responders: &BTreeSet<NodeId>) -> bool {
-        self.peers.iter().all(|(node, peer)| responders.contains(node) || peer.state.is_gone())
+        self.peers
+            .iter()
+            .all(|(node, peer)| responders.contains(node) || peer.state.is_gone())
     }
 
     /// Returns the connected peers.
     #[must_use]
     pub fn connected(&self) -> Vec<NodeId> {
-        self.peers.iter().filter(|(_, peer)| peer.connected).map(|(node, _)| *node).collect()
+        self.peers
+            .iter()
+            .filter(|(_, peer)| peer.connected)
+            .map(|(node, _)| *node)
+            .collect()
     }
 
     /// Applies the roster: dials new members and drops former members.
@@ -169,8 +175,12 @@ impl Membership {
             }
         }
 
-        let former_members: Vec<NodeId> =
-            self.peers.keys().filter(|node| !members.contains(node)).copied().collect();
+        let former_members: Vec<NodeId> = self
+            .peers
+            .keys()
+            .filter(|node| !members.contains(node))
+            .copied()
+            .collect();
         for node in former_members {
             self.peers.remove(&node);
             out.effect(Effect::Disconnect { peer: node });
@@ -180,7 +190,11 @@ impl Membership {
 
     /// Returns the time that this node waits before it dials `node`.
     pub(super) fn dial_delay(&self, node: NodeId) -> Duration {
-        if self.me < node { Duration::ZERO } else { Self::DIAL_HEAD_START }
+        if self.me < node {
+            Duration::ZERO
+        } else {
+            Self::DIAL_HEAD_START
+        }
     }
 
     /// Handles a message of the failure detector.
@@ -319,7 +333,11 @@ impl Membership {
         }
 
         if old_state.is_present() != state.is_present() {
-            let liveness = if state.is_present() { Liveness::Present } else { Liveness::Absent };
+            let liveness = if state.is_present() {
+                Liveness::Present
+            } else {
+                Liveness::Absent
+            };
             out.internal_event(InternalEvent::LivenessChanged(node, liveness));
         }
     }

@@ -14,13 +14,18 @@ use crate::{
 impl Membership {
     /// Iterates over the present members whose heartbeats at this node are overdue.
     pub(crate) fn overdue(&self, now: Now) -> impl Iterator<Item = NodeId> {
-        self.peers.iter().filter(move |(_, peer)| self.is_overdue(now, peer)).map(|(node, _)| *node)
+        self.peers
+            .iter()
+            .filter(move |(_, peer)| self.is_overdue(now, peer))
+            .map(|(node, _)| *node)
     }
 
     /// Returns `true` if `node` is suspect, and this node has evidence that it is not cut off
     /// itself: its router or link (the *witness*) works, and it still hears half of the members.
     pub(crate) fn is_presumed_lost(&self, now: Now, node: NodeId) -> bool {
-        let Some(peer) = self.peers.get(&node) else { return false };
+        let Some(peer) = self.peers.get(&node) else {
+            return false;
+        };
         if peer.state != PeerState::Suspect || !self.may_accuse() {
             return false;
         }

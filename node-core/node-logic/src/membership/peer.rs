@@ -204,7 +204,11 @@ impl Peer {
     /// Returns the share of late echoes, in percent.
     #[must_use]
     pub fn late_percent(&self) -> u32 {
-        let late_count = self.round_trips.iter().filter(|round_trip| round_trip.is_none()).count();
+        let late_count = self
+            .round_trips
+            .iter()
+            .filter(|round_trip| round_trip.is_none())
+            .count();
         u32::try_from(late_count * 100 / self.round_trips.len().max(1)).unwrap_or(100)
     }
 }

@@ -76,7 +76,9 @@ impl Membership {
         out: &mut Outbox,
     ) {
         let may_accuse = self.may_accuse();
-        let Some(peer) = self.peers.get_mut(&target) else { return };
+        let Some(peer) = self.peers.get_mut(&target) else {
+            return;
+        };
 
         let silence = peer.phi.silence(now.at);
         let is_heard = peer.connected && peer.heartbeats > 0 && silence < Self::CONFIRMATION_TTL;
@@ -108,7 +110,9 @@ impl Membership {
         reach: Reachability,
         out: &mut Outbox,
     ) {
-        let Some(peer) = self.peers.get_mut(&target) else { return };
+        let Some(peer) = self.peers.get_mut(&target) else {
+            return;
+        };
 
         // Evidence about another run of the peer says nothing about this run.
         if incarnation != peer.stamp.incarnation || !peer.state.is_present() {

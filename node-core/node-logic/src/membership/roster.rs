@@ -156,7 +156,9 @@ impl Roster {
                     return false;
                 }
 
-                let Some(role) = required_role(writer, key, known_value) else { return false };
+                let Some(role) = required_role(writer, key, known_value) else {
+                    return false;
+                };
                 self.role(writer) >= Some(role) || self.is_kept(key, stamp, value, role)
             }
         }
@@ -232,12 +234,16 @@ pub(crate) fn successors_of(shared: &SharedValues, node: NodeId) -> &[Certificat
 /// 0 if there is no limit.
 pub(crate) fn limit_serial(shared: &SharedValues, node: NodeId) -> u64 {
     let key = SharedKey::Revoked(node);
-    let (Some(stamp), Some(value)) = (shared.stamp(&key), shared.get(&key)) else { return 0 };
+    let (Some(stamp), Some(value)) = (shared.stamp(&key), shared.get(&key)) else {
+        return 0;
+    };
 
     // The number is the first eight bytes of the limit's id, so an old succession cannot be reused
     // against a later limit.
     let id = write_id(&key, stamp, value);
-    id.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte))
+    id.iter()
+        .take(8)
+        .fold(0, |serial, byte| (serial << 8) | u64::from(*byte))
 }
 
 /// Returns `false` for a value that is stored under the wrong key.

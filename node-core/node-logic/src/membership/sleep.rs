@@ -96,7 +96,11 @@ impl Membership {
         self.last_step = now;
 
         // After an announced sleep any pause counts as the sleep.
-        let sleep_threshold = if self.is_asleep() { STALL_THRESHOLD } else { Self::MIN_SLEEP };
+        let sleep_threshold = if self.is_asleep() {
+            STALL_THRESHOLD
+        } else {
+            Self::MIN_SLEEP
+        };
         if timer_delay >= sleep_threshold || wall_jump >= sleep_threshold {
             self.resume(now, out);
         } else if timer_delay > STALL_THRESHOLD {

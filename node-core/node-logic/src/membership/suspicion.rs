@@ -84,7 +84,9 @@ impl Membership {
             return;
         }
 
-        let Some(peer) = self.peers.get_mut(&target) else { return };
+        let Some(peer) = self.peers.get_mut(&target) else {
+            return;
+        };
         if !peer.state.is_present() || stamp.incarnation != peer.stamp.incarnation {
             return;
         }
@@ -125,7 +127,9 @@ impl Membership {
         stamp: LivenessStamp,
         out: &mut Outbox,
     ) {
-        let Some(peer) = self.peers.get_mut(&target) else { return };
+        let Some(peer) = self.peers.get_mut(&target) else {
+            return;
+        };
 
         // A refutation from another run (incarnation) of the peer is ignored. A new run counts only
         // after its first heartbeat has arrived here.

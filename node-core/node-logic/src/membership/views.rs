@@ -47,8 +47,11 @@ impl Membership {
         }
 
         // A node that reaches all its peers withdraws the record.
-        let value =
-            if views.is_empty() { None } else { Some(NodeRecord::Views(Arc::new(views.clone()))) };
+        let value = if views.is_empty() {
+            None
+        } else {
+            Some(NodeRecord::Views(Arc::new(views.clone())))
+        };
         self.published = PublishedViews { views, at: now.at };
         out.publish_record(NodeRecordKey::Views, value);
     }

@@ -140,7 +140,11 @@ impl Referral {
     #[must_use]
     pub fn new(node: NodeId, addresses: &[String]) -> Option<Self> {
         let addresses = sanitize_addresses(addresses.to_vec());
-        if addresses.is_empty() { None } else { Some(Self { node, addresses }) }
+        if addresses.is_empty() {
+            None
+        } else {
+            Some(Self { node, addresses })
+        }
     }
 }
 

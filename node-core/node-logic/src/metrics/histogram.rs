@@ -84,7 +84,9 @@ impl Histogram {
     /// Returns the number of values.
     #[must_use]
     pub fn count(&self) -> u64 {
-        self.counts.values().fold(0, |total, count| total.saturating_add(*count))
+        self.counts
+            .values()
+            .fold(0, |total, count| total.saturating_add(*count))
     }
 
     /// Returns the exact sum of all values.

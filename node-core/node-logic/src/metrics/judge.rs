@@ -160,7 +160,10 @@ impl AlertEvaluator {
             }
         }
 
-        self.watches.values().filter_map(|state| state.breach.clone()).collect()
+        self.watches
+            .values()
+            .filter_map(|state| state.breach.clone())
+            .collect()
     }
 
     /// Updates one watch. A breach keeps the time and the value with which it began.
@@ -210,7 +213,8 @@ impl AgentHistory {
         if let Some(previous) = self.previous_crashes {
             let new_exits =
                 usize::try_from(agent.crashes.saturating_sub(previous)).unwrap_or(usize::MAX);
-            self.exits.extend(std::iter::repeat_n(at, new_exits.min(AlertEvaluator::MAX_EXITS)));
+            self.exits
+                .extend(std::iter::repeat_n(at, new_exits.min(AlertEvaluator::MAX_EXITS)));
         }
         self.previous_crashes = Some(agent.crashes);
         self.expire_exits(at);
@@ -234,7 +238,11 @@ impl AgentHistory {
 
         let calls = last.total.saturating_sub(first.total);
         let failed = last.failed.saturating_sub(first.failed);
-        if calls < AlertRule::MIN_CALLS { None } else { percent(failed, calls) }
+        if calls < AlertRule::MIN_CALLS {
+            None
+        } else {
+            percent(failed, calls)
+        }
     }
 
     fn exit_count(&self) -> f32 {
@@ -255,7 +263,11 @@ impl Readings {
 
 #[expect(clippy::cast_precision_loss, reason = "a percentage needs no more than seven digits")]
 fn percent(part: u64, total: u64) -> Option<f32> {
-    if total == 0 { None } else { Some(part as f32 / total as f32 * 100.0) }
+    if total == 0 {
+        None
+    } else {
+        Some(part as f32 / total as f32 * 100.0)
+    }
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "values are displayed in whole units")]

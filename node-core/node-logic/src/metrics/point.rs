@@ -48,7 +48,10 @@ impl Point {
     #[must_use]
     pub fn merge(self, other: Self) -> Self {
         // The higher maximum supplies the peak. Of two equal maxima, the earlier one does.
-        let order = self.max.total_cmp(&other.max).then(other.peak_after_s.cmp(&self.peak_after_s));
+        let order = self
+            .max
+            .total_cmp(&other.max)
+            .then(other.peak_after_s.cmp(&self.peak_after_s));
         let higher = if order.is_ge() { self } else { other };
 
         Self {

@@ -84,7 +84,10 @@ impl SourceSummary {
     pub fn add(&mut self, part: &Self, after_s: u64) {
         for (metric, point) in &part.points {
             let point = point.after(after_s);
-            self.points.entry(*metric).and_modify(|sum| *sum = sum.merge(point)).or_insert(point);
+            self.points
+                .entry(*metric)
+                .and_modify(|sum| *sum = sum.merge(point))
+                .or_insert(point);
         }
 
         self.latency.merge(&part.latency);

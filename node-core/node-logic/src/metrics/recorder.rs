@@ -150,7 +150,13 @@ impl Recorder {
         let Some(last) = self.last else { return };
         let from = self.slice_of(last).start.max((last + 1).saturating_sub(seconds));
 
-        let live = self.series.entry(source).or_default().values.entry(metric).or_default();
+        let live = self
+            .series
+            .entry(source)
+            .or_default()
+            .values
+            .entry(metric)
+            .or_default();
         for second in from..=last {
             live.push(second, mean);
         }
@@ -178,7 +184,10 @@ impl Recorder {
 
     /// Iterates over the metrics of a source that have series, except for quantiles.
     pub fn metrics(&self, source: &MetricSource) -> impl Iterator<Item = Metric> {
-        self.series.get(source).into_iter().flat_map(|series| series.values.keys().copied())
+        self.series
+            .get(source)
+            .into_iter()
+            .flat_map(|series| series.values.keys().copied())
     }
 
     /// Returns the current value of a metric; `None` unless it was measured in the last second.

@@ -53,8 +53,16 @@ impl AlertThresholds {
         let is_restart_count = rule == AlertRule::Restarts;
         Some(Self {
             raise: narrow(limit),
-            raise_after: if is_restart_count { Duration::ZERO } else { settings.alert_after },
-            clear: if is_restart_count { 1.0 } else { narrow(limit * (1.0 - margin)) },
+            raise_after: if is_restart_count {
+                Duration::ZERO
+            } else {
+                settings.alert_after
+            },
+            clear: if is_restart_count {
+                1.0
+            } else {
+                narrow(limit * (1.0 - margin))
+            },
             clear_after: settings.alert_clear_after,
             inverted: false,
         })
@@ -117,7 +125,11 @@ impl Watch {
             return self.raised;
         }
 
-        let delay = if self.raised { thresholds.clear_after } else { thresholds.raise_after };
+        let delay = if self.raised {
+            thresholds.clear_after
+        } else {
+            thresholds.raise_after
+        };
         let since = *self.since.get_or_insert(at);
         if at.since(since) >= delay {
             self.raised = !self.raised;

@@ -75,7 +75,9 @@ pub(crate) fn may_have_state(
         return false;
     }
 
-    let Some(summary) = summary_of(view.gossip, node) else { return false };
+    let Some(summary) = summary_of(view.gossip, node) else {
+        return false;
+    };
     is_permitted(desired.spec, &desired.intent, node, summary)
 }
 

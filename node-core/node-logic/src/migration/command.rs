@@ -215,15 +215,26 @@ impl Migration {
 
 /// Returns the current plan if it is in `phase`.
 fn plan_in_phase(phase: PlanPhase, view: LocalView<'_>) -> Result<RebalancePlan, CommandError> {
-    current_plan(view).filter(|plan| plan.phase == phase).cloned().ok_or(CommandError::NoPlan)
+    current_plan(view)
+        .filter(|plan| plan.phase == phase)
+        .cloned()
+        .ok_or(CommandError::NoPlan)
 }
 
 fn require_member(node: NodeId, view: LocalView<'_>) -> Result<(), CommandError> {
-    if view.roster.role(node).is_some() { Ok(()) } else { Err(CommandError::NoNode { node }) }
+    if view.roster.role(node).is_some() {
+        Ok(())
+    } else {
+        Err(CommandError::NoNode { node })
+    }
 }
 
 fn require_unfrozen(view: LocalView<'_>) -> Result<(), CommandError> {
-    if freeze_of(view.gossip).is_some() { Err(CommandError::Frozen) } else { Ok(()) }
+    if freeze_of(view.gossip).is_some() {
+        Err(CommandError::Frozen)
+    } else {
+        Ok(())
+    }
 }
 
 fn write_scheduling(node: NodeId, scheduling: Scheduling, out: &mut Outbox) {

@@ -149,7 +149,9 @@ impl SnapshotCopies {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let Some(status) = status_of(view.gossip, self.me, name) else { return };
+        let Some(status) = status_of(view.gossip, self.me, name) else {
+            return;
+        };
         let keeps_state =
             desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
 
@@ -208,7 +210,9 @@ impl SnapshotCopies {
 
     /// Whether this node stores `version` of the snapshot of `name`, or a later version.
     fn has_at_least(&self, name: &Name, version: SnapshotVersion) -> bool {
-        self.snapshots.get(name).is_some_and(|snapshot| snapshot.version >= version)
+        self.snapshots
+            .get(name)
+            .is_some_and(|snapshot| snapshot.version >= version)
     }
 
     /// Deletes the snapshot of `name`, also from the disk, and withdraws its published version.
@@ -248,8 +252,12 @@ impl SnapshotCopies {
 
     /// Sends the snapshot of `name` to its backup node, unless that node has it or is receiving it.
     fn send_copy(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
-        let Some(snapshot) = self.snapshots.get(name) else { return };
-        let Some(backup_node) = self.backup_nodes.choose(name, self.me, view) else { return };
+        let Some(snapshot) = self.snapshots.get(name) else {
+            return;
+        };
+        let Some(backup_node) = self.backup_nodes.choose(name, self.me, view) else {
+            return;
+        };
 
         let version = snapshot.version;
         let is_backed_up = published_snapshot(view.gossip, backup_node, name) >= Some(version);
@@ -280,7 +288,8 @@ impl SnapshotCopies {
         out: &mut Outbox,
     ) {
         // A new request replaces the sender's unfinished transfer for the same agent.
-        self.incoming.retain(|(sender, _), incoming| *sender != from || incoming.name != name);
+        self.incoming
+            .retain(|(sender, _), incoming| *sender != from || incoming.name != name);
 
         if self.has_at_least(&name, version) {
             let reason = "a newer copy is stored on this computer".to_owned();
@@ -289,7 +298,8 @@ impl SnapshotCopies {
         }
 
         let receiving = IncomingTransfer::default();
-        self.incoming.insert((from, id), IncomingSnapshot { name, version, receiving });
+        self.incoming
+            .insert((from, id), IncomingSnapshot { name, version, receiving });
     }
 
     /// Handles a request for the snapshot of `name`.
@@ -338,7 +348,9 @@ impl SnapshotCopies {
         chunk: Chunk<'_>,
         out: &mut Outbox,
     ) {
-        let Some(incoming) = self.incoming.get_mut(&(from, id)) else { return };
+        let Some(incoming) = self.incoming.get_mut(&(from, id)) else {
+            return;
+        };
 
         match incoming.receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
@@ -369,8 +381,10 @@ impl SnapshotCopies {
         chunk: Chunk<'_>,
         out: &mut Outbox,
     ) {
-        let found =
-            self.fetching.iter_mut().find(|(_, fetch)| fetch.from == from && fetch.id == id);
+        let found = self
+            .fetching
+            .iter_mut()
+            .find(|(_, fetch)| fetch.from == from && fetch.id == id);
         let Some((name, fetching)) = found else { return };
 
         fetching.last_message = now.at;
@@ -475,8 +489,10 @@ impl SnapshotCopies {
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Instant {
-        let deadlines =
-            self.fetching.values().map(|fetching| fetching.last_message + Self::RETRY_TIMEOUT);
+        let deadlines = self
+            .fetching
+            .values()
+            .map(|fetching| fetching.last_message + Self::RETRY_TIMEOUT);
         deadlines.fold(self.sweep_at + TIMER_SLACK, Instant::min)
     }
 }
@@ -507,7 +523,11 @@ fn published_copies(name: &Name, view: LocalView<'_>) -> Vec<PublishedCopy> {
 /// Returns the version of the snapshot of `name` that `node` has on its disk.
 fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option<SnapshotVersion> {
     let value = gossip.record_of(node, &NodeRecordKey::Snapshot(name.clone()))?;
-    if let NodeRecord::Snapshot(version) = value { Some(*version) } else { None }
+    if let NodeRecord::Snapshot(version) = value {
+        Some(*version)
+    } else {
+        None
+    }
 }
 
 fn publish_version(name: &Name, version: Option<SnapshotVersion>, out: &mut Outbox) {

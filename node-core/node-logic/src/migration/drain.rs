@@ -121,7 +121,9 @@ impl Evacuation {
 
     /// Returns the published progress of a drain.
     pub(super) fn progress(&self) -> Option<DrainProgress> {
-        let EvacuationDeadline::Drain(until) = self.until else { return None };
+        let EvacuationDeadline::Drain(until) = self.until else {
+            return None;
+        };
 
         let failed = self
             .failed
@@ -292,7 +294,9 @@ impl Evacuation {
         let me = outgoing.me;
         let is_past_deadline = self.is_past_deadline(now);
         let is_leaving = matches!(self.until, EvacuationDeadline::Leave(_));
-        let Some(desired) = desired_state(view.gossip, name) else { return };
+        let Some(desired) = desired_state(view.gossip, name) else {
+            return;
+        };
 
         // Leave instances alone that are in a short transition: stopping, still arriving here, or
         // finishing their last requests after the agent has moved.
@@ -310,7 +314,11 @@ impl Evacuation {
         }
 
         let stays_here = is_leaving && stays_on_laptop(me, &desired, view);
-        let target = if stays_here { None } else { context.choose(name, candidates) };
+        let target = if stays_here {
+            None
+        } else {
+            context.choose(name, candidates)
+        };
 
         // Waiting is no option after the deadline, or on a leaving node that cannot move the agent.
         let cannot_move = target.is_none() || failure.is_some();

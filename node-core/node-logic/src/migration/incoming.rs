@@ -135,7 +135,10 @@ impl IncomingHandOffs {
 
     /// Returns the node that hands an agent over to the instance with this epoch.
     pub(super) fn source(&self, name: &Name, epoch: Epoch) -> Option<NodeId> {
-        let incoming = self.hand_offs.values().find(|incoming| incoming.is_for(name, epoch))?;
+        let incoming = self
+            .hand_offs
+            .values()
+            .find(|incoming| incoming.is_for(name, epoch))?;
         Some(incoming.from)
     }
 
@@ -270,7 +273,9 @@ impl IncomingHandOffs {
         out: &mut Outbox,
     ) -> ChunkOutcome {
         let key = HandOffKey { from, id };
-        let Some(incoming) = self.hand_offs.get_mut(&key) else { return ChunkOutcome::Unrelated };
+        let Some(incoming) = self.hand_offs.get_mut(&key) else {
+            return ChunkOutcome::Unrelated;
+        };
         incoming.last_message = now.at;
         let IncomingStage::AwaitingState(receiving) = &mut incoming.stage else {
             return ChunkOutcome::Handled;
@@ -328,7 +333,9 @@ impl IncomingHandOffs {
         out: &mut Outbox,
     ) {
         let to = self.me;
-        let Some((key, incoming)) = self.find(name, epoch) else { return };
+        let Some((key, incoming)) = self.find(name, epoch) else {
+            return;
+        };
         let Some(version) = version else { return };
 
         let downtime_ms = if incoming.restores_state {
@@ -419,7 +426,9 @@ impl IncomingHandOffs {
 
     /// Cancels a hand-off, unless the instance has received its whole state already.
     fn cancel(&mut self, key: HandOffKey, reason: &str, out: &mut Outbox) {
-        let Some(incoming) = self.hand_offs.get(&key) else { return };
+        let Some(incoming) = self.hand_offs.get(&key) else {
+            return;
+        };
         if !incoming.awaits_state() {
             return;
         }
@@ -451,8 +460,10 @@ impl IncomingHandOffs {
 
     /// Returns the hand-off that started the local instance with this epoch.
     fn find(&mut self, name: &Name, epoch: Epoch) -> Option<(HandOffKey, &mut IncomingHandOff)> {
-        let (key, incoming) =
-            self.hand_offs.iter_mut().find(|(_, incoming)| incoming.is_for(name, epoch))?;
+        let (key, incoming) = self
+            .hand_offs
+            .iter_mut()
+            .find(|(_, incoming)| incoming.is_for(name, epoch))?;
         Some((*key, incoming))
     }
 }

@@ -142,7 +142,9 @@ impl Migration {
         }
 
         for (_, record) in gossip.records_of(self.me) {
-            let NodeRecord::Forwarding(ForwardingRecord { to, version }) = record else { continue };
+            let NodeRecord::Forwarding(ForwardingRecord { to, version }) = record else {
+                continue;
+            };
             let has_published = gossip.agent_records_version(*to) >= Some(*version);
             if membership.is_present(*to) && !has_published {
                 return false;
@@ -168,7 +170,8 @@ impl Migration {
             }
             InternalEvent::AgentRunning(spec, epoch) => {
                 let version = view.gossip.agent_records_version(self.me);
-                self.incoming.on_instance_running(now, &spec.name, *epoch, version, out);
+                self.incoming
+                    .on_instance_running(now, &spec.name, *epoch, version, out);
             }
             InternalEvent::ArrivalFailed(name, epoch, reason) => {
                 self.incoming.on_failed(name, *epoch, reason, out);
@@ -176,7 +179,8 @@ impl Migration {
             InternalEvent::AgentGone(name, epoch) => {
                 self.outgoing.on_instance_end(name, *epoch, out);
                 self.copies.on_instance_end(name, *epoch);
-                self.incoming.on_failed(name, *epoch, "the agent stopped before it ran", out);
+                self.incoming
+                    .on_failed(name, *epoch, "the agent stopped before it ran", out);
                 self.state_conflicts.on_instance_end(name, *epoch, view, out);
             }
             InternalEvent::ClaimLost { name, epoch, winner } => {
@@ -318,7 +322,11 @@ impl Migration {
             return;
         }
 
-        let until = if cordoned { drain_until.map(EvacuationDeadline::Drain) } else { None };
+        let until = if cordoned {
+            drain_until.map(EvacuationDeadline::Drain)
+        } else {
+            None
+        };
         if until == self.evacuation_deadline() {
             return;
         }
@@ -543,7 +551,10 @@ impl Migration {
             self.incoming.next_timeout(),
             self.state_conflicts.next_timeout(),
         ];
-        timeouts.into_iter().flatten().fold(self.copies.next_timeout(), Instant::min)
+        timeouts
+            .into_iter()
+            .flatten()
+            .fold(self.copies.next_timeout(), Instant::min)
     }
 
     /// Starts the migrations that are due, and publishes their progress.
@@ -610,7 +621,9 @@ impl Migration {
         for (name, to) in std::mem::take(&mut self.pinned_elsewhere) {
             // An agent that has exited is dropped from the queue, because supervision places it on
             // the pinned node.
-            let Some(status) = status_of(view.gossip, self.me, &name) else { continue };
+            let Some(status) = status_of(view.gossip, self.me, &name) else {
+                continue;
+            };
 
             // The move waits until the agent runs, its update and an earlier hand-off have ended,
             // and the pinned node has no earlier instance.
@@ -623,7 +636,10 @@ impl Migration {
                 continue;
             }
 
-            if !self.outgoing.begin(now, &name, to, HandOffCause::Requested, view, out) {
+            if !self
+                .outgoing
+                .begin(now, &name, to, HandOffCause::Requested, view, out)
+            {
                 let reason = if view.membership.is_present(to) {
                     "the agent was stopped, or cannot move while it runs".to_owned()
                 } else {
@@ -664,7 +680,9 @@ impl Migration {
 
 /// Returns `true` if the agent was updated, and the new version has yet to prove that it runs.
 fn is_on_trial(name: &Name, view: LocalView<'_>) -> bool {
-    let Some(desired) = desired_state(view.gossip, name) else { return false };
+    let Some(desired) = desired_state(view.gossip, name) else {
+        return false;
+    };
     Update::of(view.gossip, &desired.spec.name).is_some_and(|update| update.is_on_trial(name))
 }
 

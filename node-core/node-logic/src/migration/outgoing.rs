@@ -188,18 +188,26 @@ impl OutgoingHandOffs {
 
     /// Returns the number of hand-offs with this cause.
     pub(super) fn count(&self, cause: HandOffCause) -> usize {
-        self.hand_offs.values().filter(|outgoing| outgoing.cause == cause).count()
+        self.hand_offs
+            .values()
+            .filter(|outgoing| outgoing.cause == cause)
+            .count()
     }
 
     /// Returns the number of hand-offs of an evacuation.
     pub(super) fn evacuation_count(&self) -> usize {
-        self.hand_offs.values().filter(|outgoing| outgoing.cause.is_evacuation()).count()
+        self.hand_offs
+            .values()
+            .filter(|outgoing| outgoing.cause.is_evacuation())
+            .count()
     }
 
     /// Returns `true` if the target may have the whole state, and may therefore run the agent. From
     /// then on only the target can declare the hand-off failed.
     pub(super) fn may_run_at_target(&self, name: &Name) -> bool {
-        self.hand_offs.get(name).is_some_and(OutgoingHandOff::may_run_at_target)
+        self.hand_offs
+            .get(name)
+            .is_some_and(OutgoingHandOff::may_run_at_target)
     }
 
     /// Returns the hand-offs that completed since the last call.
@@ -219,8 +227,12 @@ impl OutgoingHandOffs {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
-        let Some(desired) = desired_state(view.gossip, name) else { return false };
-        let Some(status) = status_of(view.gossip, self.me, name) else { return false };
+        let Some(desired) = desired_state(view.gossip, name) else {
+            return false;
+        };
+        let Some(status) = status_of(view.gossip, self.me, name) else {
+            return false;
+        };
 
         let runs = desired.intent.run && status.phase == AgentPhase::Running;
         let is_moving = self.hand_offs.contains_key(name);
@@ -240,7 +252,8 @@ impl OutgoingHandOffs {
                     reason: reason.clone(),
                 });
             }
-            self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
+            self.ended
+                .push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
             return true;
         }
 
@@ -350,7 +363,9 @@ impl OutgoingHandOffs {
 
     /// Suspends an agent whose second instance is ready for the state.
     fn suspend(&mut self, now: Now, name: Name, out: &mut Outbox) {
-        let Some(outgoing) = self.hand_offs.get_mut(&name) else { return };
+        let Some(outgoing) = self.hand_offs.get_mut(&name) else {
+            return;
+        };
         let OutgoingHandOff { epoch, state, .. } = *outgoing;
 
         let timeout = match state {
@@ -379,7 +394,9 @@ impl OutgoingHandOffs {
         result: Result<AgentState, String>,
         out: &mut Outbox,
     ) {
-        let Some(outgoing) = self.hand_offs.get_mut(name) else { return };
+        let Some(outgoing) = self.hand_offs.get_mut(name) else {
+            return;
+        };
         if outgoing.epoch != epoch || !matches!(outgoing.stage, OutgoingStage::Suspending(_)) {
             return;
         }
@@ -416,7 +433,11 @@ impl OutgoingHandOffs {
 
     /// Handles the end of the instance for another reason than the hand-off.
     pub(super) fn on_instance_end(&mut self, name: &Name, epoch: Epoch, out: &mut Outbox) {
-        if self.hand_offs.get(name).is_none_or(|outgoing| outgoing.epoch != epoch) {
+        if self
+            .hand_offs
+            .get(name)
+            .is_none_or(|outgoing| outgoing.epoch != epoch)
+        {
             return;
         }
 
@@ -426,16 +447,21 @@ impl OutgoingHandOffs {
             return;
         }
 
-        let Some(outgoing) = self.hand_offs.remove(name) else { return };
+        let Some(outgoing) = self.hand_offs.remove(name) else {
+            return;
+        };
         send(outgoing.to, MigrationMessage::Cancel { id: outgoing.id }, out);
         let failure = Some("the agent stopped before the hand-off".to_owned());
-        self.ended.push(EndedHandOff { name: name.clone(), cause: outgoing.cause, failure });
+        self.ended
+            .push(EndedHandOff { name: name.clone(), cause: outgoing.cause, failure });
     }
 
     /// Handles the news that a later instance runs on another node, when that news arrives by
     /// gossip before the target's confirmation.
     pub(super) fn on_overtaken(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
-        let Some(outgoing) = self.hand_offs.get(name) else { return };
+        let Some(outgoing) = self.hand_offs.get(name) else {
+            return;
+        };
         if !outgoing.may_run_at_target() || outgoing.has_instance_ended {
             return;
         }
@@ -486,7 +512,8 @@ impl OutgoingHandOffs {
 
         let record = NodeRecord::Forwarding(ForwardingRecord { to, version });
         out.publish_record(NodeRecordKey::Forwarding(name.clone()), Some(record));
-        self.forwarded.push_back((now.at + ForwardingRecord::LIFETIME, name.clone()));
+        self.forwarded
+            .push_back((now.at + ForwardingRecord::LIFETIME, name.clone()));
     }
 
     /// Records that the instance on this node has ended, while its hand-off awaits the target.
@@ -554,7 +581,11 @@ impl OutgoingHandOffs {
             None
         };
 
-        self.hand_offs.values().map(OutgoingHandOff::next_timeout).chain(next_expiry).min()
+        self.hand_offs
+            .values()
+            .map(OutgoingHandOff::next_timeout)
+            .chain(next_expiry)
+            .min()
     }
 
     /// Completes a hand-off. `version` is the version of the target's records that contains the
@@ -566,7 +597,9 @@ impl OutgoingHandOffs {
         version: Option<RecordVersion>,
         out: &mut Outbox,
     ) {
-        let Some(outgoing) = self.hand_offs.remove(name) else { return };
+        let Some(outgoing) = self.hand_offs.remove(name) else {
+            return;
+        };
         let OutgoingHandOff { to, epoch, cause, has_instance_ended, .. } = outgoing;
 
         if let Some(version) = version {
@@ -577,18 +610,22 @@ impl OutgoingHandOffs {
         }
 
         out.event(EventKind::AgentHandedOver { name: name.clone(), to });
-        self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
+        self.ended
+            .push(EndedHandOff { name: name.clone(), cause, failure: None });
     }
 
     /// Ends a hand-off as failed, and resumes the agent here if it was suspended.
     fn fail(&mut self, name: &Name, reason: String, out: &mut Outbox) {
         let was_state_sent = self.may_run_at_target(name);
-        let Some(outgoing) = self.hand_offs.remove(name) else { return };
+        let Some(outgoing) = self.hand_offs.remove(name) else {
+            return;
+        };
         let OutgoingHandOff { id, to, epoch, cause, stage, has_instance_ended, .. } = outgoing;
 
         if has_instance_ended {
             // The instance here has ended: there is no agent to resume.
-            self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
+            self.ended
+                .push(EndedHandOff { name: name.clone(), cause, failure: None });
             return;
         }
 
@@ -603,7 +640,8 @@ impl OutgoingHandOffs {
         }
 
         out.event(EventKind::HandOverFailed { name: name.clone(), to, reason: reason.clone() });
-        self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
+        self.ended
+            .push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
     }
 }
 

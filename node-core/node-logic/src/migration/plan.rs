@@ -76,7 +76,9 @@ pub fn plan_moves(context: MigrationContext<'_>) -> RebalancePreview {
 
     let mut preview = RebalancePreview::default();
     while preview.moves.len() < RebalancePlan::MAX_MOVES {
-        let Some(planned_move) = next_move(&candidates, &loads, view) else { break };
+        let Some(planned_move) = next_move(&candidates, &loads, view) else {
+            break;
+        };
 
         // The agent does not become movable at its target, so no agent moves twice.
         if let Some(from) = loads.get_mut(&planned_move.from) {
@@ -153,7 +155,9 @@ struct LoadGap<'a> {
 fn gaps<'a>(candidates: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -> Vec<LoadGap<'a>> {
     let mut gaps = Vec::new();
     for from in candidates {
-        let Some(from_load) = loads.get(&from.node) else { continue };
+        let Some(from_load) = loads.get(&from.node) else {
+            continue;
+        };
 
         for to in candidates.iter().filter(|to| to.node != from.node) {
             let Some(to_load) = loads.get(&to.node) else { continue };
@@ -185,7 +189,9 @@ fn next_move(
     view: LocalView<'_>,
 ) -> Option<PlannedMove> {
     for LoadGap { from, to, .. } in gaps(candidates, loads) {
-        let Some(from_load) = loads.get(&from.node) else { continue };
+        let Some(from_load) = loads.get(&from.node) else {
+            continue;
+        };
 
         // Of the agents that may run on the target, take the one that placement favours there.
         let best_agent = from_load
@@ -237,9 +243,16 @@ fn immovable_agents(
             continue;
         }
 
-        let mut reasons: BTreeMap<String, u32> =
-            load.fixed.iter().map(|(reason, agents)| ((*reason).to_owned(), *agents)).collect();
-        for reason in load.movable.iter().filter_map(|name| exclusion_reason(name, &to, view)) {
+        let mut reasons: BTreeMap<String, u32> = load
+            .fixed
+            .iter()
+            .map(|(reason, agents)| ((*reason).to_owned(), *agents))
+            .collect();
+        for reason in load
+            .movable
+            .iter()
+            .filter_map(|name| exclusion_reason(name, &to, view))
+        {
             *reasons.entry(reason).or_default() += 1;
         }
 

@@ -91,7 +91,10 @@ impl NewNodeChecks {
             .into_iter()
             .filter(|candidate| !self.new_nodes.contains_key(&candidate.node))
             .collect();
-        if candidates.iter().any(|candidate| candidate.node == me && candidate.cordoned) {
+        if candidates
+            .iter()
+            .any(|candidate| candidate.node == me && candidate.cordoned)
+        {
             self.waiting.clear();
         }
 
@@ -260,14 +263,17 @@ impl PlannedMoves {
 
         let grace = desired.map(|desired| desired.spec.stop_grace()).unwrap_or_default();
         let until = now.at + grace + Self::RESTART_TIMEOUT;
-        self.restarting.insert(name.clone(), PlannedRestart { to, runs: false, until });
+        self.restarting
+            .insert(name.clone(), PlannedRestart { to, runs: false, until });
         Ok(())
     }
 
     /// Returns `true` if another replica of the same agent is on its way.
     fn is_moving_sibling_replica(&self, name: &Name) -> bool {
         let base = base_of(name);
-        self.restarting.keys().any(|other_name| other_name != name && base_of(other_name) == base)
+        self.restarting
+            .keys()
+            .any(|other_name| other_name != name && base_of(other_name) == base)
     }
 
     /// Unpins agents that have run on their planned node for a while, or have not started there in
@@ -281,8 +287,10 @@ impl PlannedMoves {
             }
         }
 
-        let expired_restarts: Vec<_> =
-            self.restarting.extract_if(.., |_, restart| restart.until <= now.at).collect();
+        let expired_restarts: Vec<_> = self
+            .restarting
+            .extract_if(.., |_, restart| restart.until <= now.at)
+            .collect();
         for (name, PlannedRestart { to, .. }) in expired_restarts {
             let pin = desired_state(view.gossip, &name).and_then(|desired| desired.intent.pin);
             // An operator may have pinned or removed the agent since.
@@ -332,5 +340,9 @@ fn runs_on(node: NodeId, name: &Name, view: LocalView<'_>) -> bool {
 /// Returns the current rebalance plan.
 pub(super) fn current_plan(view: LocalView<'_>) -> Option<&RebalancePlan> {
     let value = view.gossip.shared().get(&SharedKey::Rebalance)?;
-    if let SharedValue::Rebalance(plan) = value { Some(plan) } else { None }
+    if let SharedValue::Rebalance(plan) = value {
+        Some(plan)
+    } else {
+        None
+    }
 }

@@ -132,7 +132,9 @@ impl Returns {
         while outgoing.count(HandOffCause::Returned) < Self::MAX_CONCURRENT
             && let Some((name, to)) = self.waiting.pop_front()
         {
-            let Some(returned) = self.returned.get_mut(&to) else { continue };
+            let Some(returned) = self.returned.get_mut(&to) else {
+                continue;
+            };
 
             // An agent that cannot move right now is queued again by the next check.
             let runs = status_of(view.gossip, me, &name)
@@ -177,13 +179,17 @@ impl Returns {
             if returned.is_stable || returned.due <= now {
                 returned.is_stable = true;
                 returned.due = next_check;
-                returned.attempts.retain(|name, _| desired_state(view.gossip, name).is_some());
+                returned
+                    .attempts
+                    .retain(|name, _| desired_state(view.gossip, name).is_some());
             }
         }
 
         self.waiting.clear();
         for (name, _) in view.gossip.agents_of(self.me) {
-            let Some(desired) = desired_state(view.gossip, name) else { continue };
+            let Some(desired) = desired_state(view.gossip, name) else {
+                continue;
+            };
 
             for (node, returned) in self.returned.iter().filter(|(_, node)| node.is_stable) {
                 let is_paused = returned

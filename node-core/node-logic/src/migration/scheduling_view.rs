@@ -122,8 +122,11 @@ fn drain_view(node: NodeId, deadline: Wall, view: LocalView<'_>) -> DrainView {
 #[must_use]
 pub(crate) fn plan_view(supervision: &Supervision, view: LocalView<'_>) -> Option<PlanView> {
     let plan = current_plan(view)?;
-    let moves =
-        plan.moves.iter().map(|planned| move_view(plan.id, planned, supervision, view)).collect();
+    let moves = plan
+        .moves
+        .iter()
+        .map(|planned| move_view(plan.id, planned, supervision, view))
+        .collect();
 
     Some(PlanView {
         phase: plan.phase,
@@ -181,5 +184,9 @@ fn pin_of(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
 /// Returns the migration status that `node` has published.
 fn migration_status_of<'a>(node: NodeId, view: LocalView<'a>) -> Option<&'a MigrationStatus> {
     let value = view.gossip.record_of(node, &NodeRecordKey::Migration)?;
-    if let NodeRecord::Migration(status) = value { Some(status) } else { None }
+    if let NodeRecord::Migration(status) = value {
+        Some(status)
+    } else {
+        None
+    }
 }

@@ -55,7 +55,9 @@ fn may_hold(node: NodeId, name: &Name, view: LocalView<'_>) -> bool {
     if !may_run_agents(node, view) {
         return false;
     }
-    let Some(desired) = desired_state(view.gossip, name) else { return true };
+    let Some(desired) = desired_state(view.gossip, name) else {
+        return true;
+    };
 
     // Whether the agent's owner trusts `node` with its data can be checked even without a summary.
     if !is_keeper(desired.spec, &desired.intent, node, view.roster.role(node)) {

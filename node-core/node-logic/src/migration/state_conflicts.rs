@@ -105,7 +105,8 @@ impl StateConflicts {
         winner: NodeId,
         state: Option<AgentState>,
     ) {
-        self.lost.insert((name.clone(), epoch), LostInstance { winner, state });
+        self.lost
+            .insert((name.clone(), epoch), LostInstance { winner, state });
     }
 
     /// Offers the exported state of a losing instance.
@@ -168,7 +169,8 @@ impl StateConflicts {
             }
         }
 
-        self.offers.retain(|_, offer| !(offer.is_transfer(from, id) && offer.is_delivered()));
+        self.offers
+            .retain(|_, offer| !(offer.is_transfer(from, id) && offer.is_delivered()));
     }
 
     /// Accepts an offered state if the winning instance runs here; otherwise the sender retries
@@ -186,7 +188,8 @@ impl StateConflicts {
         }
 
         // A new offer replaces the sender's unfinished offer for the same agent.
-        self.incoming.retain(|(sender, _), incoming| *sender != from || incoming.name != name);
+        self.incoming
+            .retain(|(sender, _), incoming| *sender != from || incoming.name != name);
         let incoming = IncomingState { name, epoch, transfer: IncomingTransfer::default() };
         self.incoming.insert((from, id), incoming);
     }
@@ -207,7 +210,9 @@ impl StateConflicts {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let Some(incoming) = self.incoming.get_mut(&(from, id)) else { return };
+        let Some(incoming) = self.incoming.get_mut(&(from, id)) else {
+            return;
+        };
 
         match incoming.transfer.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
@@ -215,7 +220,9 @@ impl StateConflicts {
                 self.incoming.remove(&(from, id));
             }
             ChunkResult::Whole(state) => {
-                let Some(loser) = self.incoming.remove(&(from, id)) else { return };
+                let Some(loser) = self.incoming.remove(&(from, id)) else {
+                    return;
+                };
 
                 // The last chunk is acknowledged only after a merge, so that the sender retries if
                 // the winner has stopped meanwhile.
@@ -241,7 +248,9 @@ impl StateConflicts {
             return true;
         }
 
-        let Some(epoch) = self.winning_epoch(&name, lost_epoch, view) else { return false };
+        let Some(epoch) = self.winning_epoch(&name, lost_epoch, view) else {
+            return false;
+        };
         out.effect(Effect::MergeAgent { name, epoch, state });
 
         self.merged.push_back(loser);

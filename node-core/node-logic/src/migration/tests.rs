@@ -48,7 +48,9 @@ fn each_silent_holder_is_asked_equally_often() {
     }
 
     let requests = iter::from_fn(|| out.poll_effect()).filter_map(|effect| {
-        let Effect::Send { to, message: Message::Migration(message) } = effect else { return None };
+        let Effect::Send { to, message: Message::Migration(message) } = effect else {
+            return None;
+        };
         matches!(message, MigrationMessage::Fetch { .. }).then_some(to)
     });
     assert_eq!(requests.collect::<Vec<_>>(), HOLDERS.map(|holder| [holder; 9]).concat());

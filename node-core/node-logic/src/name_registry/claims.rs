@@ -368,7 +368,8 @@ impl Registry {
     /// replicated.
     pub(super) fn write(&self, name: &Name, claim: NameClaimRecord, out: &mut Outbox) {
         let is_agent = claim.epoch != Epoch(0);
-        self.claim_storage(name, is_agent).write(name, Some(Arc::new(claim)), out);
+        self.claim_storage(name, is_agent)
+            .write(name, Some(Arc::new(claim)), out);
     }
 
     /// Removes a claim of this node that [`Self::write`] wrote.

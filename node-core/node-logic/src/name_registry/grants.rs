@@ -70,7 +70,9 @@ impl NameGrants {
     /// A grant to another node is valid once applied. A grant to this node is valid only while this
     /// node holds the lease under which the name was granted, and has not released the name.
     pub(super) fn get(&self, name: &Name) -> Option<&NameLease> {
-        self.names.get(name).filter(|grant| grant.node != self.me || self.is_held(name, grant))
+        self.names
+            .get(name)
+            .filter(|grant| grant.node != self.me || self.is_held(name, grant))
     }
 
     /// Whether a grant to this node was made under the current lease, and has not been released.
@@ -147,8 +149,11 @@ impl NameGrants {
             LeaseUpdate::Granted { token, until } => {
                 let until = until.ago(Self::MARGIN);
                 // A lease that arrives less than `MARGIN` before its end is already unusable.
-                self.lease.granted =
-                    if now < until { Some(GrantedLease { token, until }) } else { None };
+                self.lease.granted = if now < until {
+                    Some(GrantedLease { token, until })
+                } else {
+                    None
+                };
             }
             LeaseUpdate::Lost { .. } => self.lease = NodeLease::default(),
         }

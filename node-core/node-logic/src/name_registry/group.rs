@@ -56,7 +56,9 @@ impl Groups {
         group: &Name,
         is_live: impl Fn(NodeId) -> bool,
     ) -> Vec<MemberView> {
-        let Some(members) = self.groups.get(group) else { return Vec::new() };
+        let Some(members) = self.groups.get(group) else {
+            return Vec::new();
+        };
 
         members
             .iter()
@@ -111,8 +113,14 @@ impl Groups {
         member: &GroupMember,
         claim: Arc<NameClaimRecord>,
     ) -> Option<Arc<NameClaimRecord>> {
-        self.by_node.entry(member.node).or_default().insert((group.clone(), member.agent.clone()));
-        self.groups.entry(group.clone()).or_default().insert(member.clone(), claim)
+        self.by_node
+            .entry(member.node)
+            .or_default()
+            .insert((group.clone(), member.agent.clone()));
+        self.groups
+            .entry(group.clone())
+            .or_default()
+            .insert(member.clone(), claim)
     }
 
     /// Removes a membership from both maps, and returns its record.
@@ -142,7 +150,9 @@ impl Groups {
     ) {
         for (group, agent) in self.of(node) {
             let member = GroupMember { node, agent: agent.clone() };
-            let Some(claim) = self.claim(group, &member).map(Arc::clone) else { continue };
+            let Some(claim) = self.claim(group, &member).map(Arc::clone) else {
+                continue;
+            };
 
             let change = if is_live {
                 ChangedItem::Joined(member, claim)

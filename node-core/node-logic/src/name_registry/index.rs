@@ -257,7 +257,11 @@ fn adjust_count(
     let counts = nodes.entry(row.node).or_default();
     // Only an agent's claim on its own name has a non-zero epoch.
     let is_agent = row.claim.epoch != Epoch(0);
-    let count = if is_agent { &mut counts.agents } else { &mut counts.names };
+    let count = if is_agent {
+        &mut counts.agents
+    } else {
+        &mut counts.names
+    };
     *count = match direction {
         CountDirection::Increment => *count + 1,
         CountDirection::Decrement => count.saturating_sub(1),

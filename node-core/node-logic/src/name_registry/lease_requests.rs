@@ -227,7 +227,9 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let Some(mut request) = self.lease_requests.in_flight.remove(&ticket) else { return };
+        let Some(mut request) = self.lease_requests.in_flight.remove(&ticket) else {
+            return;
+        };
 
         // If the lease ended before the request was committed, try once more with a new lease.
         if result == Err(NameCommandError::Refused(NameLeaseError::Lapsed)) && !request.is_retry {
@@ -333,7 +335,9 @@ impl Registry {
         lease_command: NameLeaseCommand,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let NameLeaseCommand::SetMetadata { name, .. } = &lease_command else { return Ok(()) };
+        let NameLeaseCommand::SetMetadata { name, .. } = &lease_command else {
+            return Ok(());
+        };
         if !self.lease_requests.voters.has_quorum() {
             return Err(no_quorum(self.lease_requests.voters));
         }
@@ -415,7 +419,9 @@ impl Registry {
     /// Sends the requests that no command waits for: claims on the names in `ungranted`, and
     /// releases of the names that this node has released locally.
     pub(super) fn send_background_requests(&mut self, now: Now, out: &mut Outbox) {
-        let is_due = self.next_background_retry().is_some_and(|retry_at| retry_at <= now.at);
+        let is_due = self
+            .next_background_retry()
+            .is_some_and(|retry_at| retry_at <= now.at);
         if !is_due {
             return;
         }
@@ -427,7 +433,9 @@ impl Registry {
 
         let mut claims = Vec::new();
         for name in &self.ungranted {
-            let Some(claim) = self.unleased_claim(name) else { continue };
+            let Some(claim) = self.unleased_claim(name) else {
+                continue;
+            };
             let released_token = self.grants.releasing().get(name).copied();
             let name_claim = NameClaim {
                 name: name.clone(),
@@ -461,7 +469,11 @@ impl Registry {
         let is_retry_needed = self.has_background_work()
             && self.lease_requests.voters.has_quorum()
             && !self.lease_requests.has_background_requests();
-        if is_retry_needed { Some(self.lease_requests.retry_at) } else { None }
+        if is_retry_needed {
+            Some(self.lease_requests.retry_at)
+        } else {
+            None
+        }
     }
 
     /// Gives up the lease if this node had no use for it at two renewals in a row.
@@ -481,8 +493,12 @@ impl Registry {
         request: LeaseRequest,
         result: Result<NameLeaseResponse, NameCommandError>,
     ) {
-        let Some(RequestOrigin { ticket, positions }) = request.origin else { return };
-        let Some(command) = self.lease_requests.commands.get_mut(&ticket) else { return };
+        let Some(RequestOrigin { ticket, positions }) = request.origin else {
+            return;
+        };
+        let Some(command) = self.lease_requests.commands.get_mut(&ticket) else {
+            return;
+        };
         if let Ok(response) = &result {
             command.index = command.index.max(response.index());
         }
@@ -505,7 +521,9 @@ impl Registry {
 
         // Refusals refer to positions in the request, which may be only a part of the command.
         for (request_position, position) in positions.into_iter().enumerate() {
-            let Some((name, outcome)) = command.names.get_mut(position) else { continue };
+            let Some((name, outcome)) = command.names.get_mut(position) else {
+                continue;
+            };
             let error = match refusals.remove(&request_position) {
                 Some(refusal) => Some(NameCommandError::Refused(refusal)),
                 None => failure.clone(),

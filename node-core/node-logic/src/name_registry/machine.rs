@@ -106,7 +106,10 @@ impl Registry {
 
     /// Returns every owned name, sorted.
     pub fn owners(&self) -> impl Iterator<Item = (&Name, NameOwner)> {
-        self.index.rows().iter().filter_map(|(name, row)| Some((name, row.owner()?)))
+        self.index
+            .rows()
+            .iter()
+            .filter_map(|(name, row)| Some((name, row.owner()?)))
     }
 
     /// Returns the claim of `node` on `name`.
@@ -282,13 +285,16 @@ impl Registry {
             NodeRecordKey::Joined(membership) => {
                 let is_live = self.live_nodes.contains(&origin);
                 let member = GroupMember { node: origin, agent: membership.agent.clone() };
-                self.groups.put(&membership.group, member, claim, is_live, &mut self.changes);
+                self.groups
+                    .put(&membership.group, member, claim, is_live, &mut self.changes);
             }
         }
     }
 
     fn remove_status(&mut self, origin: NodeId, name: &Name) {
-        let Some(statuses) = self.statuses.get_mut(name) else { return };
+        let Some(statuses) = self.statuses.get_mut(name) else {
+            return;
+        };
         statuses.remove(&origin);
         if statuses.is_empty() {
             self.statuses.remove(name);
@@ -320,8 +326,11 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let is_live = liveness == Liveness::Present;
-        let has_changed =
-            if is_live { self.live_nodes.insert(node) } else { self.live_nodes.remove(&node) };
+        let has_changed = if is_live {
+            self.live_nodes.insert(node)
+        } else {
+            self.live_nodes.remove(&node)
+        };
         if has_changed {
             self.groups.on_liveness_change(node, is_live, &mut self.changes);
         }
@@ -461,7 +470,8 @@ impl Registry {
 
     /// Returns the claim of this node on a name, or its applied grant.
     fn own_claim(&self, name: &Name) -> Option<&Arc<NameClaimRecord>> {
-        self.unleased_claim(name).or_else(|| self.grants.grant_of(name).map(|grant| &grant.claim))
+        self.unleased_claim(name)
+            .or_else(|| self.grants.grant_of(name).map(|grant| &grant.claim))
     }
 
     /// Returns a revision that is higher than every revision seen so far. If a name is released and

@@ -143,14 +143,21 @@ impl Registry {
 
         // This node keeps the claims that it made without consensus, and only starts or stops
         // publishing them. Agents' own names, whose epoch is not 0, are always published.
-        let claimed_names: Vec<Name> =
-            self.claims.keys().filter(|name| name.namespace() == namespace).cloned().collect();
+        let claimed_names: Vec<Name> = self
+            .claims
+            .keys()
+            .filter(|name| name.namespace() == namespace)
+            .cloned()
+            .collect();
         for name in &claimed_names {
             if let Some(claim) = self.unleased_claim(name)
                 && claim.epoch == Epoch(0)
             {
-                let replicated_claim =
-                    if new_backend == NameBackend::Local { None } else { Some(Arc::clone(claim)) };
+                let replicated_claim = if new_backend == NameBackend::Local {
+                    None
+                } else {
+                    Some(Arc::clone(claim))
+                };
                 ReplicatedClaims.write(name, replicated_claim, out);
             }
             self.track_ungranted(name);
@@ -205,7 +212,9 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let key = SharedKey::Cleanup(namespace.to_owned());
-        let Some(SharedValue::Cleanup(cleanup_time)) = gossip.shared().get(&key) else { return };
+        let Some(SharedValue::Cleanup(cleanup_time)) = gossip.shared().get(&key) else {
+            return;
+        };
 
         // Only names that clients registered (epoch 0) are released here. An agent's own name is
         // released when supervision removes the agent.

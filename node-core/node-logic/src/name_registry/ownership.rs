@@ -42,7 +42,11 @@ impl WinningClaim {
     fn into_row(self) -> IndexEntry {
         let Claimant { node, claim } = self.owner;
         let is_agent = claim.epoch != Epoch(0);
-        let state = if is_agent { NameState::Running } else { NameState::Registered };
+        let state = if is_agent {
+            NameState::Running
+        } else {
+            NameState::Registered
+        };
         IndexEntry { node, state, claim, token: self.token }
     }
 }
@@ -163,14 +167,17 @@ impl Registry {
         match (before, after) {
             (Some(before), Some(after)) if is_same_claim(&before, &after) => {
                 let IndexEntry { node, claim, .. } = after;
-                self.changes.push(name, ChangedItem::Updated(Claimant { node, claim }));
+                self.changes
+                    .push(name, ChangedItem::Updated(Claimant { node, claim }));
             }
             (before, after) => {
                 if let Some(IndexEntry { node, claim, .. }) = before {
-                    self.changes.push(name, ChangedItem::Removed(Claimant { node, claim }));
+                    self.changes
+                        .push(name, ChangedItem::Removed(Claimant { node, claim }));
                 }
                 if let Some(IndexEntry { node, claim, .. }) = after {
-                    self.changes.push(name, ChangedItem::Registered(Claimant { node, claim }));
+                    self.changes
+                        .push(name, ChangedItem::Registered(Claimant { node, claim }));
                 }
             }
         }

@@ -161,9 +161,9 @@ impl NameTerm {
             Self::Capabilities { all } if all.is_empty() || all.len() > NameQuery::MAX_TERMS => {
                 Err(QueryError::TooManyTerms { count: all.len(), max: NameQuery::MAX_TERMS })
             }
-            Self::Capabilities { all } => {
-                all.iter().try_for_each(|capability| check_text("capability", capability))
-            }
+            Self::Capabilities { all } => all
+                .iter()
+                .try_for_each(|capability| check_text("capability", capability)),
             Self::Equals { field, .. } | Self::Exists { field } => check_text("field", field),
             Self::BeginsWith { field, prefix } => {
                 check_text("field", field)?;
@@ -222,9 +222,9 @@ impl NameTerm {
                 offer.is_some_and(|offer| offer.capabilities.contains(capability))
             }),
             Self::Equals { field, value } => values_of(row, field).contains(value),
-            Self::BeginsWith { field, prefix } => {
-                values_of(row, field).iter().any(|item| item.starts_with(prefix.as_str()))
-            }
+            Self::BeginsWith { field, prefix } => values_of(row, field)
+                .iter()
+                .any(|item| item.starts_with(prefix.as_str())),
             Self::Exists { field } => row.claim.metadata.contains_key(field),
             Self::Between { field, min, max } => values_of(row, field)
                 .iter()
@@ -301,7 +301,9 @@ impl NameIndex {
     fn scan_source(&self, query: &NameQuery) -> ScanSource<'_> {
         let mut sets = Vec::new();
         for facet in query.terms.iter().flat_map(NameTerm::facets) {
-            let Some(set) = self.set(&facet) else { return ScanSource::Empty };
+            let Some(set) = self.set(&facet) else {
+                return ScanSource::Empty;
+            };
             sets.push(set);
         }
 
@@ -336,7 +338,9 @@ impl NameIndex {
                     .filter_map(|name| self.rows().get_key_value(name)),
             ),
             ScanSource::All => Box::new(
-                self.rows().range::<str, _>(bounds).take_while(move |(name, _)| has_prefix(name)),
+                self.rows()
+                    .range::<str, _>(bounds)
+                    .take_while(move |(name, _)| has_prefix(name)),
             ),
         }
     }

@@ -103,7 +103,9 @@ fn loser_learns_both_values_and_the_reason() {
     world.claim_with(SMALL, 1, (0, 100), &[("room", "7")]);
 
     let loss = world.events.iter().find_map(|kind| {
-        let EventKind::ClaimLost { winner, reason, lost, won, .. } = kind else { return None };
+        let EventKind::ClaimLost { winner, reason, lost, won, .. } = kind else {
+            return None;
+        };
         Some((*winner, *reason, lost.clone(), won.clone()))
     });
     let values = |room: &str| Metadata::from([("room".to_owned(), room.into())]);
@@ -119,11 +121,19 @@ fn hundred_concurrent_claims_have_one_winner() {
         world.start_agent(agent, 7);
     }
 
-    let outcomes: Vec<_> = agents.iter().map(|agent| world.register_for(agent, &name())).collect();
+    let outcomes: Vec<_> = agents
+        .iter()
+        .map(|agent| world.register_for(agent, &name()))
+        .collect();
 
     let held_error = NameError::HeldHere { name: name(), holder: agents.first().cloned() };
     assert_eq!(outcomes.iter().filter(|outcome| outcome.is_ok()).count(), 1);
-    assert!(outcomes.iter().skip(1).all(|outcome| *outcome == Err(held_error.clone().into())));
+    assert!(
+        outcomes
+            .iter()
+            .skip(1)
+            .all(|outcome| *outcome == Err(held_error.clone().into()))
+    );
 }
 
 /// An agent's names are released when it exits. Names of other agents stay.
@@ -133,7 +143,9 @@ fn names_of_an_agent_end_with_it() {
     let agent = world::named("printer");
     world.start_agent(&agent, 7);
     for n in 0..50 {
-        world.register_for(&agent, &world::named(&format!("queue-{n}"))).unwrap();
+        world
+            .register_for(&agent, &world::named(&format!("queue-{n}")))
+            .unwrap();
     }
     world.register().unwrap();
 

@@ -69,15 +69,19 @@ impl WaitingCommands {
         let Some(waits) = self.names.remove(name) else { return };
 
         for (ticket, deadline) in waits {
-            self.deadlines.remove(&NameWait { deadline, ticket, name: name.clone() });
-            self.answers.push((ticket, Ok(CommandOutcome::Name(NameOutcome::Owner(owner)))));
+            self.deadlines
+                .remove(&NameWait { deadline, ticket, name: name.clone() });
+            self.answers
+                .push((ticket, Ok(CommandOutcome::Name(NameOutcome::Owner(owner)))));
         }
     }
 
     /// Replies to the commands whose timeout has expired.
     pub(super) fn on_timeout(&mut self, now: Now) {
         while self.next_timeout().is_some_and(|deadline| deadline <= now.at) {
-            let Some(NameWait { ticket, name, .. }) = self.deadlines.pop_first() else { return };
+            let Some(NameWait { ticket, name, .. }) = self.deadlines.pop_first() else {
+                return;
+            };
             if let Some(waits) = self.names.get_mut(&name) {
                 waits.remove(&ticket);
                 if waits.is_empty() {

@@ -137,7 +137,10 @@ impl Node {
         if labels.len() > Self::MAX_LABELS {
             return false;
         }
-        labels.keys().chain(labels.values()).all(|text| text.chars().count() <= Self::MAX_NAME_LEN)
+        labels
+            .keys()
+            .chain(labels.values())
+            .all(|text| text.chars().count() <= Self::MAX_NAME_LEN)
     }
 
     /// Authorises and executes a command of `actor`, and queues the reply.
@@ -204,7 +207,8 @@ impl Node {
                 self.update_with_secrets(actor, name, spec, secrets)?;
             }
             Command::FixImages { name, images } => {
-                self.supervision.fix_images(actor, &name, &images, &self.gossip, &mut self.out);
+                self.supervision
+                    .fix_images(actor, &name, &images, &self.gossip, &mut self.out);
             }
             Command::StopAgent { name } => {
                 self.run_supervision(actor, name, Supervision::stop_agent)?;
@@ -242,7 +246,8 @@ impl Node {
                 DataService::dismiss_failure(name, local_view!(self), &mut self.out);
             }
             Command::MoveAgent { name, to } => {
-                self.supervision.move_agent(actor, name, to, local_view!(self), &mut self.out)?;
+                self.supervision
+                    .move_agent(actor, name, to, local_view!(self), &mut self.out)?;
             }
 
             // A node that has just woken up may not know yet which names were taken while it slept.
@@ -360,7 +365,9 @@ impl Node {
             return Err(CommandError::EventsMissing);
         }
 
-        let receipt = self.events.report(now, ticket, actor, reports, class, &mut self.out)?;
+        let receipt = self
+            .events
+            .report(now, ticket, actor, reports, class, &mut self.out)?;
         Ok(receipt.map(CommandOutcome::Reported))
     }
 
@@ -396,7 +403,8 @@ impl Node {
 
         for name in names {
             DataService::dismiss_failure(name.clone(), local_view!(self), &mut self.out);
-            self.out.event_by(actor, EventKind::DataReplaced { name, by: actor, restored: false });
+            self.out
+                .event_by(actor, EventKind::DataReplaced { name, by: actor, restored: false });
         }
         Ok(())
     }
@@ -432,7 +440,8 @@ impl Node {
         self.out.event_by(actor, EventKind::MemberRevoked { node });
         let remaining_role = None;
         self.write_revocation(now, node, remaining_role);
-        self.gossip.share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
+        self.gossip
+            .share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
         Ok(())
     }
 
@@ -470,14 +479,20 @@ impl Node {
 
         // The serial number consists of eight random bytes.
         let seed = self.out.seed();
-        let serial = seed.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte));
+        let serial = seed
+            .iter()
+            .take(8)
+            .fold(0, |serial, byte| (serial << 8) | u64::from(*byte));
         let expires = None;
-        let certificate =
-            self.profile.certificate.issue(&self.key, node, role, serial, issued, expires);
+        let certificate = self
+            .profile
+            .certificate
+            .issue(&self.key, node, role, serial, issued, expires);
 
         // The member still has its old certificate, so a revocation limits it to the new role.
         self.write_revocation(now, node, Some(role));
-        self.gossip.share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
+        self.gossip
+            .share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
         self.out.internal_event(InternalEvent::Event(
             Some(actor),
             EventKind::RoleChanged { node, role },

@@ -171,7 +171,9 @@ impl Node {
     }
 
     fn alive_member_count(&self) -> usize {
-        self.members().filter(|(_, _, state)| *state == PeerState::Alive).count()
+        self.members()
+            .filter(|(_, _, state)| *state == PeerState::Alive)
+            .count()
     }
 
     /// Returns the sighting of a single agent or replica.
@@ -210,7 +212,11 @@ impl Node {
         last_host: Option<NodeId>,
     ) -> Sighting {
         let is_single = desired.spec.replica_count() == 1;
-        let evidence = if host == self.me { Evidence::Own } else { Evidence::Reported };
+        let evidence = if host == self.me {
+            Evidence::Own
+        } else {
+            Evidence::Reported
+        };
 
         if let Some(mut cause) = self.outage_cause(desired, host, status) {
             // A takeover can begin the moment that the former host is lost, so the agent may never
@@ -274,7 +280,10 @@ impl Node {
 
         let has_ever_crashed = status.crash_epoch != Epoch(0);
         let follows_exit = has_ever_crashed
-            && status.exit_times.last().is_some_and(|at| status.since.since(*at) < SHORT_BACKOFF);
+            && status
+                .exit_times
+                .last()
+                .is_some_and(|at| status.since.since(*at) < SHORT_BACKOFF);
         let has_exited =
             follows_exit || matches!(phase, AgentPhase::BackingOff | AgentPhase::Failed);
         if has_exited && let Some(exit) = &status.last_exit {
@@ -312,8 +321,11 @@ impl Node {
             // witnessed only if this node saw the loss, or has stayed with the majority.
             let is_seen = matches!(self.membership.loss(self.now, host), Some(Loss::Seen { .. }));
             let has_majority = self.membership.has_kept_majority(host);
-            let evidence =
-                if is_seen || has_majority { Evidence::Witnessed } else { Evidence::Inferred };
+            let evidence = if is_seen || has_majority {
+                Evidence::Witnessed
+            } else {
+                Evidence::Inferred
+            };
             return Sighting::down(evidence, self.absence_cause(host));
         }
 
@@ -362,7 +374,9 @@ impl Node {
         host: NodeId,
         status: &AgentStatus,
     ) -> bool {
-        let Some(summary) = summary_of(&self.gossip, host) else { return false };
+        let Some(summary) = summary_of(&self.gossip, host) else {
+            return false;
+        };
         desired.spec.outlives_node() && status.since.since(summary.started) < MAX_SETTLE_TIME
     }
 
@@ -375,7 +389,9 @@ impl Node {
 
         // A computer that refuses connections is on, but runs no node.
         let Some(host) = last_host else {
-            return self.members().any(|(node, _, _)| self.membership.is_refusing(self.now, node));
+            return self
+                .members()
+                .any(|(node, _, _)| self.membership.is_refusing(self.now, node));
         };
 
         // A node that announced its stop or restart did not lose power, so its computer may be on

@@ -39,7 +39,9 @@ impl Node {
     pub(super) fn on_roster(&mut self, now: Now) {
         self.renew_certificate(now);
         let old_roster = self.roster.clone();
-        self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+        self.roster = self
+            .roster
+            .next(&self.profile.certificate, self.gossip.shared(), now.wall);
         self.on_limits(now, &old_roster);
         self.membership.on_roster(now, &self.roster, &mut self.out);
 
@@ -75,7 +77,8 @@ impl Node {
                 && let Some(SharedValue::Member(certificate)) =
                     self.gossip.shared().get(&SharedKey::Member(node))
             {
-                self.pairing.store_remote_certificate(now, node, Certificate::clone(certificate));
+                self.pairing
+                    .store_remote_certificate(now, node, Certificate::clone(certificate));
             }
         }
     }
@@ -91,8 +94,12 @@ impl Node {
             if host == self.me || role != Role::Admin || !self.membership.is_present(host) {
                 continue;
             }
-            let Some(summary) = summary_of(&self.gossip, host) else { continue };
-            let Some(direct_requests) = self.direct_requests.get(&host) else { continue };
+            let Some(summary) = summary_of(&self.gossip, host) else {
+                continue;
+            };
+            let Some(direct_requests) = self.direct_requests.get(&host) else {
+                continue;
+            };
 
             for request in &summary.requests {
                 // A forwarded summary is not signed and could be forged, so a request counts only
@@ -111,7 +118,9 @@ impl Node {
     /// change of role. It must be newer than the one in use, unless that one is no longer valid.
     fn renew_certificate(&mut self, now: Now) {
         let shared_value = self.gossip.shared().get(&SharedKey::Member(self.me));
-        let Some(SharedValue::Member(shared_certificate)) = shared_value else { return };
+        let Some(SharedValue::Member(shared_certificate)) = shared_value else {
+            return;
+        };
         let own_certificate = &self.profile.certificate;
 
         let is_newer = shared_certificate.issued() > own_certificate.issued();
@@ -198,7 +207,11 @@ impl Node {
         }
 
         if summary.portable != self.local_view().is_portable(self.me) {
-            let mark = if summary.portable { SharedValue::Portable } else { SharedValue::Deleted };
+            let mark = if summary.portable {
+                SharedValue::Portable
+            } else {
+                SharedValue::Deleted
+            };
             self.out.write_shared(SharedKey::Portable(self.me), mark);
         }
 
@@ -320,7 +333,8 @@ impl Node {
     /// Updates the roster at once if the shared values have changed the set of members.
     fn refresh_members(&mut self, now: Now) {
         let next_roster =
-            self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+            self.roster
+                .next(&self.profile.certificate, self.gossip.shared(), now.wall);
         if next_roster.members() != self.roster.members() {
             self.on_roster(now);
         }
@@ -366,7 +380,9 @@ impl Node {
     }
 
     fn remote_join_request_of(&self, node: NodeId) -> Option<RequestView> {
-        self.remote_join_requests().into_iter().find(|request| request.node == node)
+        self.remote_join_requests()
+            .into_iter()
+            .find(|request| request.node == node)
     }
 
     /// Carries out everything that pairing has queued.
@@ -452,7 +468,8 @@ impl Node {
             // This copy only bridges the time until gossip delivers the real entry. It gets the
             // oldest possible timestamp, so that any other write replaces it.
             let value = SharedValue::Member(Arc::new(certificate));
-            self.gossip.adopt(now, key, Stamp::oldest(self.me), value, &mut self.out);
+            self.gossip
+                .adopt(now, key, Stamp::oldest(self.me), value, &mut self.out);
             self.refresh_members(now);
         }
 

@@ -37,7 +37,9 @@ impl Node {
             },
         };
 
-        let outcome = self.crdt.on_command(now, actor, command, &self.gossip, &mut self.out)?;
+        let outcome = self
+            .crdt
+            .on_command(now, actor, command, &self.gossip, &mut self.out)?;
         if let Some((name, kind)) = self.change_event(target, outcome) {
             self.record_limited(now, Some(actor), name, kind);
         }
@@ -52,7 +54,9 @@ impl Node {
     ) -> Option<(Name, EventKind)> {
         match target {
             ChangedValue::Counter { counter, by } => {
-                let CrdtOutcome::Counted { value } = outcome else { return None };
+                let CrdtOutcome::Counted { value } = outcome else {
+                    return None;
+                };
                 let value = value.to_string();
                 Some((counter.clone(), EventKind::CounterChanged { counter, by, value }))
             }
@@ -109,7 +113,11 @@ impl Node {
             CrdtScope::Global => self.crdt.variables().collect(),
         };
 
-        names.into_iter().filter_map(|name| self.crdt_variable(name, scope)).take(limit).collect()
+        names
+            .into_iter()
+            .filter_map(|name| self.crdt_variable(name, scope))
+            .take(limit)
+            .collect()
     }
 }
 

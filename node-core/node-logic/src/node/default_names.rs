@@ -21,7 +21,9 @@ impl Node {
     /// Renames this node, such as to `raspberrypi-2`, if its name comes from the host name and an
     /// older member has the same name.
     pub(super) fn resolve_name_conflict(&mut self) {
-        let Some(host_name) = self.machine.host_name.as_deref() else { return };
+        let Some(host_name) = self.machine.host_name.as_deref() else {
+            return;
+        };
 
         let own_admission = self.admission_order(self.me);
         let mut others = Vec::new();
@@ -54,7 +56,9 @@ struct OtherMember<'a> {
 /// Returns the first free numbered name, if `own` is a default name that an older member has too.
 fn name_after_conflict(host_name: &str, own: &str, others: &[OtherMember<'_>]) -> Option<String> {
     let suffix = own.strip_prefix(host_name)?;
-    let is_numbered = suffix.strip_prefix('-').is_some_and(|text| text.parse::<u32>().is_ok());
+    let is_numbered = suffix
+        .strip_prefix('-')
+        .is_some_and(|text| text.parse::<u32>().is_ok());
     let is_default = suffix.is_empty() || is_numbered;
     let is_taken = others.iter().any(|other| other.is_older && other.name == own);
     if !is_default || !is_taken {

@@ -63,7 +63,9 @@ impl Node {
 
     /// Begins the second step: the agents have moved, and the members have to learn where they are.
     pub(super) fn on_handed_over(&mut self, now: Now) {
-        let Some(PendingHandOver { reason, until, .. }) = self.hand_over else { return };
+        let Some(PendingHandOver { reason, until, .. }) = self.hand_over else {
+            return;
+        };
 
         let until = match reason {
             // Copying the agents' data may take much longer than this. The caller waits for that
@@ -86,10 +88,16 @@ impl Node {
     /// Replies to the pending hand-over command. After a hand-over for a sleep or a stop, the node
     /// accepts no agents until [`Self::end_hand_over`].
     pub(super) fn finish_hand_over(&mut self) {
-        let Some(PendingHandOver { ticket, reason, .. }) = self.hand_over.take() else { return };
+        let Some(PendingHandOver { ticket, reason, .. }) = self.hand_over.take() else {
+            return;
+        };
 
         // A stopping node waits for the members in the same way, and that wait must continue.
-        if self.graceful_leave.as_ref().is_some_and(GracefulLeave::is_for_hand_over) {
+        if self
+            .graceful_leave
+            .as_ref()
+            .is_some_and(GracefulLeave::is_for_hand_over)
+        {
             self.graceful_leave = None;
         }
         self.replies.push((ticket, Ok(CommandOutcome::Done)));
@@ -109,7 +117,10 @@ impl Node {
     /// Accepts agents again after a sleep, or after a cancelled one.
     pub(super) fn end_sleep(&mut self) {
         // A hand-over for a shutdown or a departure is not affected by the end of a sleep.
-        if self.hand_over.is_none_or(|pending| pending.reason == HandOverReason::Sleep) {
+        if self
+            .hand_over
+            .is_none_or(|pending| pending.reason == HandOverReason::Sleep)
+        {
             self.end_hand_over();
         }
     }

@@ -134,14 +134,17 @@ impl Node {
             if self.spec(&agent.id).is_some_and(|spec| spec.data.is_some()) {
                 names.push(agent.id.clone());
             }
-            exposure.logs.push(HeldCopy { is_certain: agent.node == Some(node), agent: agent.id });
+            exposure
+                .logs
+                .push(HeldCopy { is_certain: agent.node == Some(node), agent: agent.id });
         }
 
         names.sort_unstable();
         names.dedup();
         for agent in names {
-            let is_certain =
-                self.data_status(&agent).is_some_and(|status| has_known_copy(&status, node));
+            let is_certain = self
+                .data_status(&agent)
+                .is_some_and(|status| has_known_copy(&status, node));
             exposure.data.push(HeldCopy { agent, is_certain });
         }
     }

@@ -62,7 +62,9 @@ impl Node {
         let view = self.local_view();
         let mut agents = self.data.outgoing_copies(&self.supervision, view);
         agents.retain(|name| {
-            let Some(desired) = desired_state(&self.gossip, name) else { return false };
+            let Some(desired) = desired_state(&self.gossip, name) else {
+                return false;
+            };
             // An agent that "travels" is tied to its laptop, and is not taken over automatically.
             let should_continue = desired.intent.run && !desired.travels(view);
 
@@ -108,12 +110,17 @@ impl Node {
         }
 
         for peer in pending.keys() {
-            self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
+            self.gossip
+                .schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
         }
 
         // A stop (which has a ticket) may wait longer for data to be copied. A hand-over must keep
         // its caller's deadline, because a sleep cannot be postponed.
-        let hard_deadline = if ticket.is_some() { now.at + Self::COPY_TIMEOUT } else { until };
+        let hard_deadline = if ticket.is_some() {
+            now.at + Self::COPY_TIMEOUT
+        } else {
+            until
+        };
         self.graceful_leave = Some(GracefulLeave { ticket, pending, until, hard_deadline });
         self.finish_leave_if_synced(now);
     }
@@ -123,8 +130,12 @@ impl Node {
     /// The peer has to learn that the agents now run on their new nodes. A comparison can pass on
     /// only what this node knows, so it counts only once those nodes' reports have arrived here.
     pub(super) fn on_leave_synced(&mut self, now: Now, peer: NodeId) {
-        let Some(graceful_leave) = &mut self.graceful_leave else { return };
-        let Some(remaining_comparisons) = graceful_leave.pending.get_mut(&peer) else { return };
+        let Some(graceful_leave) = &mut self.graceful_leave else {
+            return;
+        };
+        let Some(remaining_comparisons) = graceful_leave.pending.get_mut(&peer) else {
+            return;
+        };
 
         if self.migration.all_targets_published(&self.gossip, &self.membership) {
             *remaining_comparisons -= 1;
@@ -132,7 +143,8 @@ impl Node {
         if *remaining_comparisons == 0 {
             graceful_leave.pending.remove(&peer);
         } else {
-            self.gossip.schedule_sync(now, peer, self.events.ranges(), &mut self.out);
+            self.gossip
+                .schedule_sync(now, peer, self.events.ranges(), &mut self.out);
         }
 
         self.finish_leave_if_synced(now);
@@ -159,7 +171,10 @@ impl Node {
         if !self.awaited_copies().is_empty()
             && let Some(leave) = &mut self.graceful_leave
         {
-            leave.until = leave.until.max(now.at + GracefulLeave::TIMEOUT).min(leave.hard_deadline);
+            leave.until = leave
+                .until
+                .max(now.at + GracefulLeave::TIMEOUT)
+                .min(leave.hard_deadline);
         }
 
         let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());

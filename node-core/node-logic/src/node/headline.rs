@@ -71,8 +71,9 @@ impl Node {
             // The lineage is the history of all snapshots under this name. `earlier` yields the
             // last snapshot of each data set that is no longer in use.
             let lineage = Lineage::of(name, self.local_view());
-            let lacks_copy =
-                lineage.earlier().any(|tip| lineage.intact_copies(&tip.version).count() < 2);
+            let lacks_copy = lineage
+                .earlier()
+                .any(|tip| lineage.intact_copies(&tip.version).count() < 2);
             if lacks_copy {
                 names.push(name.as_str());
             }

@@ -41,7 +41,10 @@ pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState>
     // An agent that has moved here brings its exit times along, but its `crash_epoch` is 0 again.
     // Checking both keeps a move from looking like a restart after a crash.
     let has_exited = status.crash_epoch != Epoch(0)
-        && status.exit_times.last().is_some_and(|end| now.since(*end) < RECENT_EXIT_WINDOW);
+        && status
+            .exit_times
+            .last()
+            .is_some_and(|end| now.since(*end) < RECENT_EXIT_WINDOW);
     let is_unstable = match status.phase {
         AgentPhase::Failed => return Some(CrashState::Failed),
         AgentPhase::BackingOff => true,
@@ -113,7 +116,11 @@ impl Node {
         }
         if node != self.me && self.membership.state(node) == PeerState::Suspect {
             let has_spare = self.supervision.has_spare(&desired.name);
-            let note = if has_spare { "served by a standby" } else { "does not answer" };
+            let note = if has_spare {
+                "served by a standby"
+            } else {
+                "does not answer"
+            };
             return with_note(AgentHealth::Waiting, note);
         }
         if status.phase != AgentPhase::Starting && self.lacks_engine(desired.spec, node) {

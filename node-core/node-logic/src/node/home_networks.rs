@@ -43,7 +43,9 @@ impl Whereabouts {
     /// a moment before the route to the router, so a home network may briefly look like this.
     fn may_be_home(&self, network: &NetworkId) -> bool {
         let Some(homes) = &self.homes else { return false };
-        homes.iter().any(|home| NetworkId { router: None, ..*home } == *network)
+        homes
+            .iter()
+            .any(|home| NetworkId { router: None, ..*home } == *network)
     }
 
     fn add_homes(&mut self, networks: &[NetworkId]) {
@@ -83,7 +85,10 @@ impl Node {
 
     /// Returns the members that are known to be portable, including this node.
     pub fn portable_members(&self) -> impl Iterator<Item = NodeId> {
-        self.roster.iter().map(|(node, _)| node).filter(|node| self.local_view().is_portable(*node))
+        self.roster
+            .iter()
+            .map(|(node, _)| node)
+            .filter(|node| self.local_view().is_portable(*node))
     }
 
     /// Handles the current networks of the machine.
@@ -128,7 +133,9 @@ impl Node {
             if node == self.me || !self.membership.is_present(node) {
                 continue;
             }
-            let Some(summary) = summary_of(&self.gossip, node) else { continue };
+            let Some(summary) = summary_of(&self.gossip, node) else {
+                continue;
+            };
 
             // Two portable computers can meet anywhere.
             if summary.portable && self.is_portable() {
@@ -175,7 +182,10 @@ impl Node {
         }
 
         self.relocate(|whereabouts, networks| {
-            whereabouts.homes.get_or_insert_default().retain(|home| !networks.contains(home));
+            whereabouts
+                .homes
+                .get_or_insert_default()
+                .retain(|home| !networks.contains(home));
         });
         Ok(())
     }
@@ -193,7 +203,11 @@ impl Node {
         change(&mut self.profile.whereabouts, &self.networks);
 
         // A fixed computer is never away, whichever network it is in.
-        let location = if self.is_portable() { self.location() } else { Location::Home };
+        let location = if self.is_portable() {
+            self.location()
+        } else {
+            Location::Home
+        };
         self.profile.whereabouts.away_since = match location {
             Location::Home => None,
             Location::Foreign => {
@@ -212,7 +226,11 @@ impl Node {
             self.supervision.schedule_all_evaluations(&self.gossip);
         }
 
-        let homes = self.networks.iter().copied().filter(|network| whereabouts.is_home(network));
+        let homes = self
+            .networks
+            .iter()
+            .copied()
+            .filter(|network| whereabouts.is_home(network));
         self.out.effect(Effect::AdmitNetworks(homes.collect()));
         self.publish_summary();
     }
@@ -224,7 +242,10 @@ impl Node {
     /// Returns the current network of this machine, preferring a home network; `None` without a
     /// network.
     pub(super) fn network_view(&self) -> Option<NetworkView> {
-        let home = self.networks.iter().find(|network| self.profile.whereabouts.is_home(network));
+        let home = self
+            .networks
+            .iter()
+            .find(|network| self.profile.whereabouts.is_home(network));
         let network = home.or(self.networks.first())?;
         Some(NetworkView { name: network.to_string(), home: home.is_some() })
     }

@@ -109,10 +109,15 @@ impl Node {
     /// restarted.
     pub(super) fn resume_departure(&mut self, now: Now) {
         let key = self.departure_key();
-        let Some(SharedValue::Left(departure)) = self.gossip.shared().get(&key) else { return };
+        let Some(SharedValue::Left(departure)) = self.gossip.shared().get(&key) else {
+            return;
+        };
 
-        let own_agents =
-            if departure.is_retirement { OwnAgents::LeftBehind } else { OwnAgents::Transferred };
+        let own_agents = if departure.is_retirement {
+            OwnAgents::LeftBehind
+        } else {
+            OwnAgents::Transferred
+        };
         let due = now.at + Self::DEPARTURE_DELAY;
         self.departure = Some(PendingDeparture { tickets: Vec::new(), due, own_agents });
     }
@@ -161,7 +166,8 @@ impl Node {
         } else if !state.is_empty() {
             // A newly started node has no previous cluster to report.
             let agents = u32::try_from(self.imported.len()).unwrap_or(u32::MAX);
-            self.out.event(EventKind::ClusterEntered { from: state.cluster_name.clone(), agents });
+            self.out
+                .event(EventKind::ClusterEntered { from: state.cluster_name.clone(), agents });
         }
         self.out.effect(Effect::Archive(Box::new(state)));
 
@@ -207,7 +213,9 @@ impl Node {
     /// reported. If such an agent existed but was deleted, its tombstone has just erased the
     /// transferred agent, so the transferred agent is written again with a current timestamp.
     pub(super) fn on_imported_agent(&mut self, now: Now, key: &SharedKey) {
-        let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
+        let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else {
+            return;
+        };
         let Some(agent) = self.imported.get(name) else { return };
 
         let shared = self.gossip.shared();
@@ -241,7 +249,9 @@ impl Node {
 
         for (key, _) in self.gossip.shared().iter() {
             let SharedKey::Intent(name) = key else { continue };
-            let Some(intent) = intent_of(&self.gossip, name) else { continue };
+            let Some(intent) = intent_of(&self.gossip, name) else {
+                continue;
+            };
 
             match spec_of(&self.gossip, name) {
                 Some(spec) if owner_of(&self.gossip, name) == Some(self.me) => {

@@ -64,7 +64,8 @@ impl Node {
         };
 
         let key = self.departure_key();
-        self.gossip.share(now, key, SharedValue::Left(Arc::new(departure)), &mut self.out);
+        self.gossip
+            .share(now, key, SharedValue::Left(Arc::new(departure)), &mut self.out);
     }
 
     /// Returns the key under which this node announces the end of its current membership.
@@ -117,8 +118,10 @@ impl Node {
     /// limit tells which of the member's earlier writes stay valid.
     pub(super) fn on_limits(&mut self, now: Now, old_roster: &Roster) {
         let have_limits_changed = old_roster.revoked() != self.roster.revoked();
-        let has_higher_role =
-            self.roster.iter().any(|(node, role)| old_roster.role(node) < Some(role));
+        let has_higher_role = self
+            .roster
+            .iter()
+            .any(|(node, role)| old_roster.role(node) < Some(role));
 
         // A higher role can make a void write valid again.
         if have_limits_changed || (has_higher_role && self.gossip.shared().has_void_writes()) {
@@ -163,15 +166,23 @@ impl Node {
             &mut self.out,
         );
 
-        self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+        self.roster = self
+            .roster
+            .next(&self.profile.certificate, self.gossip.shared(), now.wall);
         void_values
     }
 
     /// Stops the local instances of an agent whose specification or intent has become void. If an
     /// earlier, valid version says that the agent should run, it is then started from that version.
     fn stop_voided_agent(&mut self, key: &SharedKey, void_value: &SharedValue) {
-        let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
-        let void_spec = if let SharedValue::Spec(spec) = void_value { Some(spec) } else { None };
+        let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else {
+            return;
+        };
+        let void_spec = if let SharedValue::Spec(spec) = void_value {
+            Some(spec)
+        } else {
+            None
+        };
         let valid_spec = spec_of(&self.gossip, name);
 
         if void_spec.is_some() && valid_spec.is_none() {

@@ -41,7 +41,9 @@ impl Node {
         if role >= Some(Role::Operator) {
             return true;
         }
-        let Some(desired) = desired_state(&self.gossip, agent) else { return false };
+        let Some(desired) = desired_state(&self.gossip, agent) else {
+            return false;
+        };
 
         let is_member = role.is_some();
         let has_default_keepers = desired.spec.placement.keepers == Audience::Operators;

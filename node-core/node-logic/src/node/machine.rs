@@ -225,7 +225,8 @@ impl Node {
             Input::Found(discovered_node) => self.pairing.on_found(now, discovered_node),
             Input::LobbyAsked { from, source, ticket, request } => {
                 let admins = self.other_admins();
-                self.pairing.on_lobby_request(now, from, source, ticket, request, admins);
+                self.pairing
+                    .on_lobby_request(now, from, source, ticket, request, admins);
             }
             Input::LobbyAnswered { ticket, result } => {
                 self.pairing.on_answered(now, ticket, result);
@@ -239,7 +240,8 @@ impl Node {
             Input::EventsDropped { firsts, more } => self.events.on_dropped(now, &firsts, more),
             Input::EventsGrown => self.events.on_store_growth(now),
             Input::AgentStarted { name, epoch } => {
-                self.supervision.on_host(now, &name, epoch, HostReport::Started, &mut self.out);
+                self.supervision
+                    .on_host(now, &name, epoch, HostReport::Started, &mut self.out);
                 // An instance that needs no state is ready for its hand-off once it has started.
                 self.migration.on_ready(now, &name, epoch, &mut self.out);
             }
@@ -287,7 +289,8 @@ impl Node {
             Input::Unmet(unmet) => self.on_unmet(unmet),
             Input::Images { name, finding } => self.on_images(name, finding),
             Input::ProjectHealth { name, epoch, health } => {
-                self.supervision.on_project_health(now, &name, epoch, health, &mut self.out);
+                self.supervision
+                    .on_project_health(now, &name, epoch, health, &mut self.out);
             }
             Input::StoppedServices { name, epoch, services } => {
                 self.supervision.on_stopped_services(
@@ -329,7 +332,8 @@ impl Node {
         if self.roster.role(peer).is_some() {
             self.membership.on_connected(now, peer, &mut self.out);
             self.events.on_connected(peer);
-            self.gossip.on_connected(now, peer, self.events.ranges(), &mut self.out);
+            self.gossip
+                .on_connected(now, peer, self.events.ranges(), &mut self.out);
         }
     }
 
@@ -344,7 +348,8 @@ impl Node {
         // it would block the sessions with all other members until its timeout.
         let mut peers = self.membership.connected();
         peers.retain(|peer| self.membership.is_present(*peer));
-        self.gossip.on_timeout(now, &peers, self.events.ranges(), &mut self.out);
+        self.gossip
+            .on_timeout(now, &peers, self.events.ranges(), &mut self.out);
 
         self.events.on_timeout(now, &mut self.out);
         self.pairing.on_timeout(now);
@@ -400,7 +405,8 @@ impl Node {
 
     fn on_disconnected(&mut self, now: Now, peer: NodeId) {
         self.membership.on_disconnected(now, peer, &mut self.out);
-        self.gossip.on_disconnected(now, peer, self.events.ranges(), &mut self.out);
+        self.gossip
+            .on_disconnected(now, peer, self.events.ranges(), &mut self.out);
     }
 
     /// Passes a message to its service, unless the sender is not a member.

@@ -62,7 +62,11 @@ impl ModelKeyState {
             BudgetPeriod::Month => self.usage.month_tokens,
         };
 
-        if used_tokens >= budget.tokens { Some(budget) } else { None }
+        if used_tokens >= budget.tokens {
+            Some(budget)
+        } else {
+            None
+        }
     }
 }
 
@@ -108,7 +112,9 @@ impl Node {
     /// Returns all keys for the models, with their usage on `date`.
     #[must_use]
     pub fn model_keys(&self, date: UsageDate) -> Vec<ModelKeyState> {
-        self.model_key_ids().filter_map(|id| self.model_key(id, date)).collect()
+        self.model_key_ids()
+            .filter_map(|id| self.model_key(id, date))
+            .collect()
     }
 
     /// Returns `true` if this node offers the models to the devices of the local network. If
@@ -124,10 +130,13 @@ impl Node {
         let first = SharedKey::ModelKey(ModelKeyId([0; 8]));
         let last = SharedKey::ModelKey(ModelKeyId([u8::MAX; 8]));
 
-        self.gossip.shared().range(first..=last).filter_map(|(key, _)| match key {
-            SharedKey::ModelKey(id) => Some(*id),
-            _ => None,
-        })
+        self.gossip
+            .shared()
+            .range(first..=last)
+            .filter_map(|(key, _)| match key {
+                SharedKey::ModelKey(id) => Some(*id),
+                _ => None,
+            })
     }
 
     pub(super) fn change_model_keys(
@@ -166,7 +175,8 @@ impl Node {
             Some(budget) => SharedValue::ModelBudget(Arc::new(budget)),
             None => SharedValue::Deleted,
         };
-        self.gossip.share(now, SharedKey::ModelBudget(key), value, &mut self.out);
+        self.gossip
+            .share(now, SharedKey::ModelBudget(key), value, &mut self.out);
     }
 
     /// Adds to the usage record of this node. Keys that were revoked, or not used in this month,

@@ -51,7 +51,9 @@ impl Node {
         match command {
             NameCommand::RegisterFor { holder, names } => {
                 self.refuse_if_draining()?;
-                return self.registry.register(now, ticket, Some(&holder), names, &mut self.out);
+                return self
+                    .registry
+                    .register(now, ticket, Some(&holder), names, &mut self.out);
             }
             NameCommand::DeregisterMatching { query } => {
                 return registry.deregister_matching(now, ticket, &query, out);
@@ -64,7 +66,8 @@ impl Node {
             }
             NameCommand::Join { group, agent, metadata } => {
                 self.refuse_if_draining()?;
-                self.registry.join(now, &group, agent.as_ref(), metadata, &mut self.out)?;
+                self.registry
+                    .join(now, &group, agent.as_ref(), metadata, &mut self.out)?;
             }
             NameCommand::Quit { group, agent } => registry.quit(group, agent, out)?,
             NameCommand::SetBackend { namespace, backend } => {
@@ -115,7 +118,8 @@ impl Node {
         whole: bool,
         names: Vec<(Name, Option<NameLease>)>,
     ) {
-        self.registry.on_grants(now, index, whole, names, &self.gossip, &mut self.out);
+        self.registry
+            .on_grants(now, index, whole, names, &self.gossip, &mut self.out);
     }
 
     pub(super) fn on_name_response(
@@ -124,7 +128,8 @@ impl Node {
         ticket: Ticket,
         result: Result<NameLeaseResponse, NameCommandError>,
     ) {
-        self.registry.on_name_response(now, ticket, result, &self.gossip, &mut self.out);
+        self.registry
+            .on_name_response(now, ticket, result, &self.gossip, &mut self.out);
     }
 
     pub(super) fn on_voters(&mut self, now: Now, voters: Voters) {

@@ -106,14 +106,19 @@ impl Node {
             problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
         }
 
-        problems.into_iter().map(|problem| problem.on_computer(&self.profile.name)).collect()
+        problems
+            .into_iter()
+            .map(|problem| problem.on_computer(&self.profile.name))
+            .collect()
     }
 
     /// Returns the problem of a Raft group without a majority, unless the shell reports it.
     fn quorum_problem(&self, nodes: &[NodeView]) -> Option<ProblemView> {
         let voters = self.supervision.voters();
-        let is_reported =
-            self.shell_problems.iter().any(|problem| problem.kind == ProblemKind::NoQuorum);
+        let is_reported = self
+            .shell_problems
+            .iter()
+            .any(|problem| problem.kind == ProblemKind::NoQuorum);
         if !voters.is_lost() || is_reported {
             return None;
         }
@@ -206,7 +211,9 @@ fn member_problem(kind: ProblemKind, node: &NodeView, text: String) -> ProblemVi
 fn node_down_problem(node: &NodeView) -> ProblemView {
     let text = format!("No connection to {}", node.name);
     let detail = format!("Check the power and network of {}, or start Covey there.", node.name);
-    member_problem(ProblemKind::NodeDown, node, text).detail(detail).since(node.since)
+    member_problem(ProblemKind::NodeDown, node, text)
+        .detail(detail)
+        .since(node.since)
 }
 
 fn clock_problem(node: &NodeView) -> ProblemView {

@@ -88,12 +88,17 @@ impl Node {
     /// Returns the number of members that are alive or suspect, including this node.
     #[must_use]
     pub fn present(&self) -> usize {
-        self.roster.iter().filter(|(node, _)| self.membership.is_present(*node)).count()
+        self.roster
+            .iter()
+            .filter(|(node, _)| self.membership.is_present(*node))
+            .count()
     }
 
     /// Returns every member with its role and liveness, including this node.
     pub fn members(&self) -> impl Iterator<Item = (NodeId, Role, PeerState)> {
-        self.roster.iter().map(|(node, role)| (node, role, self.membership.state(node)))
+        self.roster
+            .iter()
+            .map(|(node, role)| (node, role, self.membership.state(node)))
     }
 
     /// Returns `true` if this node founded its cluster.
@@ -167,10 +172,14 @@ impl Node {
                 matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
             })
             .collect();
-        let converged_count =
-            present_nodes.iter().filter(|node| node.this || self.gossip.is_equal(node.id)).count();
-        let running_count =
-            agents.iter().filter(|agent| agent.phase == Some(AgentPhase::Running)).count();
+        let converged_count = present_nodes
+            .iter()
+            .filter(|node| node.this || self.gossip.is_equal(node.id))
+            .count();
+        let running_count = agents
+            .iter()
+            .filter(|agent| agent.phase == Some(AgentPhase::Running))
+            .count();
         let problems = self.problems_with(&nodes);
 
         StatusView {
@@ -219,7 +228,10 @@ impl Node {
     /// Returns every member, ordered by id.
     #[must_use]
     pub fn nodes(&self) -> Vec<NodeView> {
-        self.roster.iter().map(|(node, role)| self.node_view(node, role)).collect()
+        self.roster
+            .iter()
+            .map(|(node, role)| self.node_view(node, role))
+            .collect()
     }
 
     fn node_view(&self, id: NodeId, role: Role) -> NodeView {
@@ -227,8 +239,14 @@ impl Node {
         let peer = self.membership.peer(id);
         let peer_state = self.judged_state(id);
         let resuming = peer_state == PeerState::Alive && self.membership.is_resuming(id);
-        let state = if resuming { NodeState::Resuming } else { displayed_state(peer_state) };
-        let link = peer.filter(|peer| peer.connected).map(|peer| self.link_view(id, peer));
+        let state = if resuming {
+            NodeState::Resuming
+        } else {
+            displayed_state(peer_state)
+        };
+        let link = peer
+            .filter(|peer| peer.connected)
+            .map(|peer| self.link_view(id, peer));
         let certificate = self.certificate_of(id);
 
         // Summaries are not stored on disk, so a member that is offline may have none.
@@ -404,7 +422,11 @@ impl Node {
 
         // An agent whose start has failed everywhere has no host, and thus no status. The failure
         // then provides the phase and the last exit.
-        let failure = if holder.is_none() { inputs.failure(desired) } else { None };
+        let failure = if holder.is_none() {
+            inputs.failure(desired)
+        } else {
+            None
+        };
         let failed_at = failure.as_ref().map(|(at, _)| *at);
         let failed_exit = failure.as_ref().map(|(_, exit)| exit);
         let phase = match status {
@@ -444,12 +466,24 @@ impl Node {
             restarts: status.map_or(0, |status| status.restarts),
             last_exit,
             last_exit_at: status.and_then(|status| status.last_exit_at).or(failed_at),
-            replica_of: if spec.name == *name { None } else { Some(spec.name.clone()) },
+            replica_of: if spec.name == *name {
+                None
+            } else {
+                Some(spec.name.clone())
+            },
             waiting: waiting_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
-            data: if spec.data.is_some() { self.data_view(name, host) } else { None },
+            data: if spec.data.is_some() {
+                self.data_view(name, host)
+            } else {
+                None
+            },
             unprotected: self.unprotected_places(spec, name),
             group: spec.group.clone(),
-            depends_on: spec.depends_on.iter().map(|dependency| dependency.on.clone()).collect(),
+            depends_on: spec
+                .depends_on
+                .iter()
+                .map(|dependency| dependency.on.clone())
+                .collect(),
             updated: self.update_time(&spec.name),
         }
     }
@@ -577,7 +611,11 @@ impl Node {
                 .iter()
                 .map(|rating| candidate_view(rating, desired, holder, inputs))
                 .collect(),
-            waiting: explanation.hold_reasons.iter().map(|hold| inputs.sentence(hold)).collect(),
+            waiting: explanation
+                .hold_reasons
+                .iter()
+                .map(|hold| inputs.sentence(hold))
+                .collect(),
         }
     }
 
@@ -655,7 +693,11 @@ impl Node {
     /// Returns the default role of the next member: admin until the cluster has two, so that it
     /// survives the loss of either.
     pub(super) fn default_role(&self) -> Role {
-        if self.admin_count() < 2 { Role::Admin } else { Role::Operator }
+        if self.admin_count() < 2 {
+            Role::Admin
+        } else {
+            Role::Operator
+        }
     }
 
     pub(super) fn admin_count(&self) -> usize {
@@ -687,7 +729,10 @@ fn candidate_view(
 
     CandidateView {
         node: rating.node,
-        name: inputs.candidate(rating.node).map(PlacementCandidate::title).unwrap_or_default(),
+        name: inputs
+            .candidate(rating.node)
+            .map(PlacementCandidate::title)
+            .unwrap_or_default(),
         score,
         ask: inputs.auction_ask(desired, rating.node),
         colocated_replicas: rating.replicas,

@@ -79,13 +79,19 @@ impl Node {
     #[must_use]
     pub fn present_data_holder(&self, name: &Name) -> Option<NodeId> {
         let holder = Lineage::of(name, self.local_view()).holder()?.node;
-        if self.membership.is_present(holder) { Some(holder) } else { None }
+        if self.membership.is_present(holder) {
+            Some(holder)
+        } else {
+            None
+        }
     }
 
     /// Returns `true` if another node, present or not, has used the folder of an agent last.
     #[must_use]
     pub fn has_data_elsewhere(&self, name: &Name) -> bool {
-        Lineage::of(name, self.local_view()).holder().is_some_and(|holder| holder.node != self.me)
+        Lineage::of(name, self.local_view())
+            .holder()
+            .is_some_and(|holder| holder.node != self.me)
     }
 
     /// Returns `true` if a present member has yet to take the last snapshot of an instance. The
@@ -93,7 +99,10 @@ impl Node {
     #[must_use]
     pub fn has_open_folder(&self, name: &Name) -> bool {
         let lineage = Lineage::of(name, self.local_view());
-        lineage.present().filter_map(|(_, record)| record.folder.as_ref()).any(FolderState::is_open)
+        lineage
+            .present()
+            .filter_map(|(_, record)| record.folder.as_ref())
+            .any(FolderState::is_open)
     }
 
     /// Returns `true` if `member` reports a snapshot or a folder that includes `version` of the
@@ -101,12 +110,18 @@ impl Node {
     #[must_use]
     pub fn has_heard_of(&self, name: &Name, member: NodeId, version: &Version) -> bool {
         let lineage = Lineage::of(name, self.local_view());
-        lineage.present().filter(|(node, _)| *node == member).any(|(_, record)| {
-            let is_in_snapshot = record.tips.iter().any(|tip| tip.version.descends_from(version));
-            let is_in_folder =
-                record.folder.as_ref().is_some_and(|folder| folder.version.descends_from(version));
-            is_in_snapshot || is_in_folder
-        })
+        lineage
+            .present()
+            .filter(|(node, _)| *node == member)
+            .any(|(_, record)| {
+                let is_in_snapshot =
+                    record.tips.iter().any(|tip| tip.version.descends_from(version));
+                let is_in_folder = record
+                    .folder
+                    .as_ref()
+                    .is_some_and(|folder| folder.version.descends_from(version));
+                is_in_snapshot || is_in_folder
+            })
     }
 
     /// Returns the problems of operations on data that have failed, or lost their executor.

@@ -64,7 +64,9 @@ impl Node {
     /// here.
     #[must_use]
     pub fn requirements_of(&self, name: &Name) -> Vec<Requirement> {
-        let Some(desired) = self.desired_first_instance(name) else { return Vec::new() };
+        let Some(desired) = self.desired_first_instance(name) else {
+            return Vec::new();
+        };
         if !self.may_check(&desired) {
             return Vec::new();
         }
@@ -99,7 +101,9 @@ impl Node {
     /// A check reveals to the cluster whether a path exists on this computer. So the node does it
     /// only for agents that it would also agree to run.
     pub(super) fn may_check(&self, desired: &DesiredState<'_>) -> bool {
-        let Some(summary) = summary_of(&self.gossip, self.me) else { return false };
+        let Some(summary) = summary_of(&self.gossip, self.me) else {
+            return false;
+        };
 
         self.roster.role(self.me) >= Some(Role::Worker)
             && placement::is_suitable(desired.spec, summary)
@@ -118,7 +122,9 @@ impl Node {
         // The record must fit into one gossip message.
         let mut room = MAX_UNMET_LEN;
         unmet.retain(|requirement, cause| {
-            let Ok(entry) = wire::to_bytes(&(requirement, &*cause)) else { return false };
+            let Ok(entry) = wire::to_bytes(&(requirement, &*cause)) else {
+                return false;
+            };
             if entry.len() > room {
                 return false;
             }

@@ -196,7 +196,8 @@ impl Node {
 
             let readers_key = SharedKey::SecretReaders(name.clone(), self.me);
             let readers_value = SharedValue::SecretReaders(Arc::new(audience.clone()));
-            self.gossip.adopt(now, readers_key, oldest_stamp, readers_value, &mut self.out);
+            self.gossip
+                .adopt(now, readers_key, oldest_stamp, readers_value, &mut self.out);
             for (key, value) in sealed {
                 self.gossip.adopt(now, key, oldest_stamp, value, &mut self.out);
             }

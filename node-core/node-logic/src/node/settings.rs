@@ -36,6 +36,10 @@ impl Node {
     /// Returns the name of the cluster: the setting, or else the name from its founding.
     pub(super) fn cluster_name(&self) -> String {
         let name = &self.settings.cluster_name;
-        if name.is_empty() { self.profile.cluster_name.clone() } else { name.clone() }
+        if name.is_empty() {
+            self.profile.cluster_name.clone()
+        } else {
+            name.clone()
+        }
     }
 }

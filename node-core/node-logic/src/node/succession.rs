@@ -51,7 +51,9 @@ impl Node {
 
     /// Returns the members, other than admins, that have not accepted this node as a successor.
     fn unconfirmed_members(&self) -> Vec<NodeId> {
-        let Some(own_link) = self.profile.certificate.succession() else { return Vec::new() };
+        let Some(own_link) = self.profile.certificate.succession() else {
+            return Vec::new();
+        };
 
         let mut unconfirmed = Vec::new();
         for (node, role) in self.roster.iter() {
@@ -94,9 +96,11 @@ impl Node {
         let mut successors = successors_of(self.gossip.shared(), self.me).to_vec();
         successors.push(certificate);
         let value = SharedValue::Successors(Arc::new(successors));
-        self.gossip.share(now, SharedKey::Successors(self.me), value, &mut self.out);
+        self.gossip
+            .share(now, SharedKey::Successors(self.me), value, &mut self.out);
 
-        self.out.event_by(self.me, EventKind::RoleChanged { node, role: Role::Admin });
+        self.out
+            .event_by(self.me, EventKind::RoleChanged { node, role: Role::Admin });
         self.on_roster(now);
         if node == self.me {
             self.limit_departed_successors(now);
@@ -123,7 +127,8 @@ impl Node {
         self.out.record(StoreRecord::Profile(self.profile.clone()));
 
         let value = SharedValue::Member(Arc::new(certificate.clone()));
-        self.gossip.share(now, SharedKey::Member(self.me), value, &mut self.out);
+        self.gossip
+            .share(now, SharedKey::Member(self.me), value, &mut self.out);
         Ok(certificate)
     }
 
@@ -147,13 +152,20 @@ impl Node {
     /// Returns an admin that cannot be considered lost: it is this node, it is online, or this node
     /// has started so recently that the admin may still connect.
     fn available_admin(&self) -> Option<NodeId> {
-        self.roster.iter().filter(|(_, role)| *role == Role::Admin).map(|(node, _)| node).find(
-            |node| self.membership.is_present(*node) || self.membership.is_awaited(self.now, *node),
-        )
+        self.roster
+            .iter()
+            .filter(|(_, role)| *role == Role::Admin)
+            .map(|(node, _)| node)
+            .find(|node| {
+                self.membership.is_present(*node) || self.membership.is_awaited(self.now, *node)
+            })
     }
 
     fn claimants(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.roster.iter().map(|(node, _)| node).filter(|node| self.claim_of(*node).is_some())
+        self.roster
+            .iter()
+            .map(|(node, _)| node)
+            .filter(|node| self.claim_of(*node).is_some())
     }
 
     /// Returns the unconfirmed succession of a member. It lapses when an admin changes the role of

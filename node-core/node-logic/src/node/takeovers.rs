@@ -54,8 +54,12 @@ impl Node {
         }
 
         let lineage = Lineage::of(name, self.local_view());
-        let Some(record) = lineage.record(host) else { return false };
-        let Some(head) = lineage.head_version() else { return false };
+        let Some(record) = lineage.record(host) else {
+            return false;
+        };
+        let Some(head) = lineage.head_version() else {
+            return false;
+        };
         if head.is_empty() {
             // There is nothing to copy, provided that the host has just checked that the folder is
             // still empty.
@@ -83,6 +87,11 @@ impl Node {
 
         // The record may also hold snapshots of a removed agent of the same name.
         let set = desired_state(&self.gossip, name)?.intent.data_set;
-        record.tips.iter().filter(|tip| tip.version.set == set).map(|tip| tip.taken).max()
+        record
+            .tips
+            .iter()
+            .filter(|tip| tip.version.set == set)
+            .map(|tip| tip.taken)
+            .max()
     }
 }

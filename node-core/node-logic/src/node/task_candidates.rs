@@ -35,7 +35,9 @@ impl Node {
 
         let mut candidates = Vec::new();
         for _ in 0..MAX_PAGES {
-            let Ok(page) = self.registry().index().search(&query) else { break };
+            let Ok(page) = self.registry().index().search(&query) else {
+                break;
+            };
 
             for name in page.names {
                 if name.state == NameState::Running
@@ -78,8 +80,9 @@ impl Node {
     /// The concurrency of each node is its number of CPUs.
     fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
         let members = self.supervision.candidates(self.local_view());
-        let submitter =
-            members.iter().find(|member| job.is_from(member.node) && member.role >= Role::Operator);
+        let submitter = members
+            .iter()
+            .find(|member| job.is_from(member.node) && member.role >= Role::Operator);
         let Some(submitter) = submitter else { return Vec::new() };
 
         // Make up an agent for the jobs, and ask placement where that agent would be allowed to
@@ -102,7 +105,9 @@ impl Node {
             if !job.permits(node) || !exclusions(&spec, &intent, member).is_empty() {
                 continue;
             }
-            let Some(summary) = summary_of(&self.gossip, node) else { continue };
+            let Some(summary) = summary_of(&self.gossip, node) else {
+                continue;
+            };
 
             candidates.push(TaskCandidate {
                 agent: Name::from_node_id(node),
@@ -129,7 +134,11 @@ fn stand_in_spec(job: &JobQueue, owner: NodeId) -> AgentSpec {
     let is_confined = job.isolation != Isolation::Unconfined;
     let shares_paths = job.isolation == Isolation::SharedPaths;
     let program = Program {
-        confinement: if is_confined { Some(Confinement::default()) } else { None },
+        confinement: if is_confined {
+            Some(Confinement::default())
+        } else {
+            None
+        },
         // Placement only asks whether the program uses a folder of the computer, not which one. So
         // an empty path will do.
         folder: if shares_paths { Some(String::new()) } else { None },

@@ -408,7 +408,12 @@ impl TestNode {
 
     /// Returns the name and epoch of the latest started instance of an agent.
     fn latest_instance(&self, name: &str) -> (Name, Epoch) {
-        self.started.iter().rev().find(|(started, _)| started.as_str() == name).cloned().unwrap()
+        self.started
+            .iter()
+            .rev()
+            .find(|(started, _)| started.as_str() == name)
+            .cloned()
+            .unwrap()
     }
 
     fn report_started(&mut self, name: &str) {
@@ -441,11 +446,18 @@ impl TestNode {
     /// Returns the rules of the active alerts.
     fn alerts(&self) -> Vec<AlertRule> {
         let alerts = crate::problems::alerts(&self.node.gossip);
-        alerts.filter(|(_, alert)| alert.is_active()).map(|(key, _)| key.rule).collect()
+        alerts
+            .filter(|(_, alert)| alert.is_active())
+            .map(|(key, _)| key.rule)
+            .collect()
     }
 
     fn phase(&self, name: &str) -> Option<AgentPhase> {
-        self.node.agents().into_iter().find(|agent| agent.id.as_str() == name)?.phase
+        self.node
+            .agents()
+            .into_iter()
+            .find(|agent| agent.id.as_str() == name)?
+            .phase
     }
 }
 

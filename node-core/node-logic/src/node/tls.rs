@@ -19,14 +19,18 @@ impl Node {
     #[must_use]
     pub fn tls_authority(&self) -> Option<Arc<TlsAuthority>> {
         let value = self.gossip.shared().get(&SharedKey::TlsAuthority)?;
-        let SharedValue::TlsAuthority(authority) = value else { return None };
+        let SharedValue::TlsAuthority(authority) = value else {
+            return None;
+        };
         Some(Arc::clone(authority))
     }
 
     /// Returns the nodes that were given the key of the current authority.
     #[must_use]
     pub fn tls_key_holders(&self) -> Vec<NodeId> {
-        let Some(authority) = self.tls_authority() else { return Vec::new() };
+        let Some(authority) = self.tls_authority() else {
+            return Vec::new();
+        };
 
         // Shared values are sorted, so this range covers all nodes for this authority.
         let first = SharedKey::TlsKeyHolder(authority.id, NodeId([0; 32]));
@@ -61,7 +65,11 @@ impl Node {
 
     /// Returns a problem if a node that has the authority's key is no longer an admin.
     pub(super) fn tls_problem(&self) -> Option<ProblemView> {
-        if self.tls_key_holders().iter().all(|node| self.roster.role(*node) == Some(Role::Admin)) {
+        if self
+            .tls_key_holders()
+            .iter()
+            .all(|node| self.roster.role(*node) == Some(Role::Admin))
+        {
             return None;
         }
 

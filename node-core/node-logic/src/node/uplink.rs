@@ -28,7 +28,9 @@ impl Node {
     /// time counts only from the moment since which this node itself has been reachable.
     #[must_use]
     pub fn has_stayed_away(&self, node: NodeId) -> bool {
-        let Some(since) = self.membership.reachable_since(self.now, node) else { return false };
+        let Some(since) = self.membership.reachable_since(self.now, node) else {
+            return false;
+        };
 
         let is_late = self.now.at.since(since) >= Membership::RETURN_TIME;
         is_late && self.loss(node).is_some()
@@ -62,7 +64,9 @@ impl Node {
 
     /// Returns `true` if `router` is the computer of another member.
     fn is_router_a_member(&self, router: Router) -> bool {
-        self.roster.iter().any(|(node, _)| node != self.me && self.has_router_address(node, router))
+        self.roster
+            .iter()
+            .any(|(node, _)| node != self.me && self.has_router_address(node, router))
     }
 
     /// Returns `true` if an interface or a listening address of a member matches `router`.
@@ -77,6 +81,8 @@ impl Node {
         }
 
         let prefix = format!("/ip4/{}/", router.ip);
-        self.addresses_of(node).iter().any(|address| address.starts_with(&prefix))
+        self.addresses_of(node)
+            .iter()
+            .any(|address| address.starts_with(&prefix))
     }
 }

@@ -64,7 +64,9 @@ impl SpecVersionView {
             }
         }
 
-        let previous = versions.iter().find(|version| Some(version.number) == latest.previous)?;
+        let previous = versions
+            .iter()
+            .find(|version| Some(version.number) == latest.previous)?;
         Some((latest, previous))
     }
 }
@@ -157,14 +159,20 @@ impl Node {
     #[must_use]
     pub fn spec_version(&self, name: &Name, number: u32) -> Option<&Arc<AgentSpec>> {
         let versions = versions_of(&self.gossip, &self.spec(name)?.name);
-        versions.into_iter().find(|version| version.number == number).map(|version| version.spec)
+        versions
+            .into_iter()
+            .find(|version| version.number == number)
+            .map(|version| version.spec)
     }
 
     /// Returns the specifications of all stored versions of an agent. `name` must not be a
     /// replica's.
     #[must_use]
     pub fn kept_specs(&self, name: &Name) -> Vec<Arc<AgentSpec>> {
-        versions_of(&self.gossip, name).iter().map(|version| Arc::clone(version.spec)).collect()
+        versions_of(&self.gossip, name)
+            .iter()
+            .map(|version| Arc::clone(version.spec))
+            .collect()
     }
 
     /// Returns an error if an update to `spec` would be refused because the agent would lose access
@@ -224,7 +232,8 @@ impl Node {
     pub(super) fn update_problems(&self) -> Vec<ProblemView> {
         self.specs()
             .filter_map(|spec| {
-                self.failed_update_problem(spec).or_else(|| self.overwrite_notice(spec))
+                self.failed_update_problem(spec)
+                    .or_else(|| self.overwrite_notice(spec))
             })
             .collect()
     }
@@ -264,7 +273,12 @@ impl Node {
         );
         let problem =
             ProblemView::new(ProblemKind::UpdateFailed, Subject::Agent(instance.clone()), text);
-        Some(problem.quiet().detail(detail).remedy(Remedy::view_versions(&instance)))
+        Some(
+            problem
+                .quiet()
+                .detail(detail)
+                .remedy(Remedy::view_versions(&instance)),
+        )
     }
 
     /// Returns part of a sentence that names the secrets that were changed together with a failed
@@ -300,8 +314,10 @@ fn failure_reason(update: Update<'_>) -> Option<String> {
             "{reason}; any data that it saved is kept as a conflict (`covey data ls {name}`)"
         );
 
-        let passed =
-            update.spec.instances().find(|other| other != name && update.has_passed(other));
+        let passed = update
+            .spec
+            .instances()
+            .find(|other| other != name && update.has_passed(other));
         if let Some(other) = passed {
             reason = format!(
                 "{reason}; replicas that had passed, such as {other}, keep the new version's \

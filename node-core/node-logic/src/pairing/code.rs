@@ -37,8 +37,13 @@ impl Transcript {
         let (number_bytes, word_bytes) = hash.split_at(8);
 
         // The modulo bias of 2^64 values over 10^6 codes is below 1 in 10^13.
-        let number = number_bytes.iter().fold(0_u64, |sum, byte| (sum << 8) | u64::from(*byte));
-        let words = word_bytes.iter().take(4).filter_map(|byte| WORDS.get(usize::from(*byte)));
+        let number = number_bytes
+            .iter()
+            .fold(0_u64, |sum, byte| (sum << 8) | u64::from(*byte));
+        let words = word_bytes
+            .iter()
+            .take(4)
+            .filter_map(|byte| WORDS.get(usize::from(*byte)));
 
         PairingCode {
             digits: format!("{:06}", number % 1_000_000),

@@ -44,7 +44,9 @@ impl Pairing {
         source: IpAddr,
         request: LobbyRequest,
     ) -> LobbyAnswer {
-        let Some(hello) = self.hello.clone() else { return LobbyAnswer::Refused(Refusal::Busy) };
+        let Some(hello) = self.hello.clone() else {
+            return LobbyAnswer::Refused(Refusal::Busy);
+        };
 
         let result = match request {
             LobbyRequest::Hello(peer_hello) => {
@@ -85,7 +87,8 @@ impl Pairing {
         self.check_joiner(now, from, &peer_hello)?;
 
         let nonce = self.nonce();
-        self.join_requests.open(now, from, source, peer_hello.sanitized(), commitment, nonce)?;
+        self.join_requests
+            .open(now, from, source, peer_hello.sanitized(), commitment, nonce)?;
         Ok(nonce)
     }
 
@@ -333,9 +336,12 @@ impl Pairing {
         let identity = self.check_may_admit(now, node)?;
         let expires = None;
         let certificate =
-            identity.certificate.issue(&identity.key, node, role, serial, now.wall, expires);
+            identity
+                .certificate
+                .issue(&identity.key, node, role, serial, now.wall, expires);
 
-        self.join_requests.issue(now.at, node, certificate.clone(), redemption);
+        self.join_requests
+            .issue(now.at, node, certificate.clone(), redemption);
         self.push(PairingOutput::Admitted { node, name: name.to_owned(), certificate });
         Ok(())
     }
@@ -348,7 +354,11 @@ impl Pairing {
         peer: NodeId,
     ) -> Result<(), Refusal> {
         self.check_may_admit(now, peer)?;
-        if self.nearby.get(peer).is_some_and(|neighbour| neighbour.hello.members > 1) {
+        if self
+            .nearby
+            .get(peer)
+            .is_some_and(|neighbour| neighbour.hello.members > 1)
+        {
             return Err(Refusal::Member);
         }
 

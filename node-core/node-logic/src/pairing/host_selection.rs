@@ -49,7 +49,9 @@ impl Pairing {
 
     /// Starts a join request with the join key, if a host is due.
     pub(super) fn start_automatic_join(&mut self, now: Now) {
-        let Some(candidate) = self.candidate(now.at) else { return };
+        let Some(candidate) = self.candidate(now.at) else {
+            return;
+        };
         if candidate.due > now.at {
             return;
         }

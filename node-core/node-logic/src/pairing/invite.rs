@@ -60,7 +60,8 @@ impl Invites {
 
     /// Removes expired invites. Both clocks count, because the monotonic clock may stop in sleep.
     pub(super) fn sweep(&mut self, now: Now) {
-        self.invites.retain(|_, invite| invite.until > now.at && invite.record.expires > now.wall);
+        self.invites
+            .retain(|_, invite| invite.until > now.at && invite.record.expires > now.wall);
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {

@@ -244,7 +244,11 @@ impl Pairing {
         }
 
         // Repeating the command leaves a pending request, and thus its code, unchanged.
-        if self.attempt.as_ref().is_some_and(|attempt| attempt.is_live() && attempt.host == peer) {
+        if self
+            .attempt
+            .as_ref()
+            .is_some_and(|attempt| attempt.is_live() && attempt.host == peer)
+        {
             return Ok(Some(CommandOutcome::Done));
         }
 
@@ -260,7 +264,8 @@ impl Pairing {
         let result = if host == self.me {
             Err(CommandError::Invalid { field: "host", value: host.to_string() })
         } else {
-            self.start_join_request(now, host, Some(key)).map_err(CommandError::Pairing)
+            self.start_join_request(now, host, Some(key))
+                .map_err(CommandError::Pairing)
         };
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
 
@@ -299,7 +304,11 @@ impl Pairing {
             .iter()
             .any(|(node, neighbour)| node != host && neighbour.hello.cluster == cluster);
 
-        if members > 1 || has_other_member_nearby { Some(cluster) } else { None }
+        if members > 1 || has_other_member_nearby {
+            Some(cluster)
+        } else {
+            None
+        }
     }
 
     /// Forgets the join request of this node, and tells the host if the request was still pending.
@@ -341,10 +350,18 @@ impl Pairing {
             name,
             cluster_name,
             key,
-            chosen_cluster: if is_by_code { self.cluster_unless_alone(host) } else { None },
+            chosen_cluster: if is_by_code {
+                self.cluster_unless_alone(host)
+            } else {
+                None
+            },
             unconfirmed: is_by_code,
             nonce: self.nonce(),
-            step: if is_by_code { JoinStep::Asking } else { JoinStep::Redeeming },
+            step: if is_by_code {
+                JoinStep::Asking
+            } else {
+                JoinStep::Redeeming
+            },
             code: None,
             in_flight: None,
             next_request_at: now.at,
@@ -526,7 +543,9 @@ impl Pairing {
         }
 
         let Some(hello) = self.hello.clone() else { return };
-        let Some(request) = attempt.request(self.me, hello) else { return };
+        let Some(request) = attempt.request(self.me, hello) else {
+            return;
+        };
 
         let host = attempt.host;
         let ticket = self.send(now, host, PendingRequestKind::Join, request);

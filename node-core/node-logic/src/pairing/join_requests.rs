@@ -157,11 +157,23 @@ impl JoinRequests {
 
         // The limit applies per IP address. A limit per node would not help, because an attacker
         // can create any number of node keys.
-        let open = self.requests.values().filter(|request| request.source == source).count();
-        let cooling = self.cooldowns.iter().filter(|cooldown| cooldown.source == source).count();
+        let open = self
+            .requests
+            .values()
+            .filter(|request| request.source == source)
+            .count();
+        let cooling = self
+            .cooldowns
+            .iter()
+            .filter(|cooldown| cooldown.source == source)
+            .count();
         let exceeds_share = open + cooling >= Self::MAX_PER_SOURCE;
 
-        if is_backing_off || is_full || exceeds_share { Err(Refusal::Busy) } else { Ok(()) }
+        if is_backing_off || is_full || exceeds_share {
+            Err(Refusal::Busy)
+        } else {
+            Ok(())
+        }
     }
 
     pub(super) fn request(&self, node: NodeId) -> Option<&JoinRequest> {
@@ -185,7 +197,9 @@ impl JoinRequests {
 
     /// Closes a request without a result; returns `false` if the node has no request.
     pub(super) fn close(&mut self, node: NodeId) -> bool {
-        let Some(request) = self.requests.remove(&node) else { return false };
+        let Some(request) = self.requests.remove(&node) else {
+            return false;
+        };
 
         let free_at = request.requested_at + Self::SLOT_COOLDOWN;
         self.cooldowns.push(Cooldown { source: request.source, free_at });
@@ -236,7 +250,8 @@ impl JoinRequests {
         self.refusals.remove(&node);
 
         let until = at + Pairing::REQUEST_TIMEOUT;
-        self.issued.insert(node, IssuedCertificate { certificate, redemption, until });
+        self.issued
+            .insert(node, IssuedCertificate { certificate, redemption, until });
     }
 
     pub(super) fn issued(&self, node: NodeId) -> Option<&IssuedCertificate> {
@@ -250,7 +265,9 @@ impl JoinRequests {
 
     /// Returns the reason for the end of a node's last request.
     pub(super) fn refusal(&self, node: NodeId) -> Refusal {
-        self.refusals.get(&node).map_or(Refusal::NoRequest, |refusal| refusal.reason)
+        self.refusals
+            .get(&node)
+            .map_or(Refusal::NoRequest, |refusal| refusal.reason)
     }
 
     /// Closes all requests: this node joins a different cluster.
@@ -302,7 +319,9 @@ impl JoinRequests {
     pub(super) fn view(&self) -> Vec<RequestView> {
         let mut views = Vec::new();
         for (node, request) in &self.requests {
-            let RequestStage::Shown(_, code) = &request.stage else { continue };
+            let RequestStage::Shown(_, code) = &request.stage else {
+                continue;
+            };
 
             views.push(RequestView {
                 node: *node,

@@ -76,8 +76,9 @@ impl LocalIdentity {
         node: NodeId,
         certificate: &Certificate,
     ) -> Result<(), Refusal> {
-        let (subject, _) =
-            certificate.verify(self.cluster(), wall).map_err(|_| Refusal::BadCertificate)?;
+        let (subject, _) = certificate
+            .verify(self.cluster(), wall)
+            .map_err(|_| Refusal::BadCertificate)?;
         if subject != node {
             return Err(Refusal::BadCertificate);
         }

@@ -230,8 +230,11 @@ impl Pairing {
     /// Returns the due time of [`Self::on_timeout`].
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        let pending =
-            self.pending.values().map(|request| request.sent_at + Self::PENDING_TIMEOUT).min();
+        let pending = self
+            .pending
+            .values()
+            .map(|request| request.sent_at + Self::PENDING_TIMEOUT)
+            .min();
         let nearby = self.nearby.next_timeout(self.cluster());
         let attempt_timeout = self.attempt.as_ref().and_then(JoinAttempt::next_timeout);
 
@@ -304,7 +307,8 @@ impl Pairing {
         let ticket = Ticket(1 << 63 | self.tickets);
         self.tickets += 1;
 
-        self.pending.insert(ticket, PendingRequest { to, kind, sent_at: now.at });
+        self.pending
+            .insert(ticket, PendingRequest { to, kind, sent_at: now.at });
         self.outputs.push_back(PairingOutput::Request { ticket, to, request });
         ticket
     }
@@ -333,12 +337,16 @@ impl Pairing {
 
     /// Whether the latest hello of `node` named this node's cluster. A hello is not a proof.
     fn claims_same_cluster(&self, node: NodeId) -> bool {
-        let Some(neighbour) = self.nearby.get(node) else { return false };
+        let Some(neighbour) = self.nearby.get(node) else {
+            return false;
+        };
         Some(neighbour.hello.cluster) == self.cluster()
     }
 
     fn was_greeted_recently(&self, now: Now, node: NodeId) -> bool {
-        let Some(neighbour) = self.nearby.get(node) else { return false };
+        let Some(neighbour) = self.nearby.get(node) else {
+            return false;
+        };
         now.at < neighbour.last_hello + Self::MIN_HELLO_INTERVAL
     }
 
@@ -392,10 +400,13 @@ impl Pairing {
     /// Sends our certificate to a nearby node of the same cluster, as proof of our membership.
     fn send_proof(&mut self, now: Now, node: NodeId) {
         let Some(identity) = &self.identity else { return };
-        let Some(neighbour) = self.nearby.get_mut(node) else { return };
+        let Some(neighbour) = self.nearby.get_mut(node) else {
+            return;
+        };
 
-        let is_too_early =
-            neighbour.proven_at.is_some_and(|proven_at| now.at < proven_at + Self::PROVE_INTERVAL);
+        let is_too_early = neighbour
+            .proven_at
+            .is_some_and(|proven_at| now.at < proven_at + Self::PROVE_INTERVAL);
         if is_too_early || self.pending.len() >= Self::PENDING_CAPACITY {
             return;
         }
@@ -444,7 +455,8 @@ impl Pairing {
         self.nearby.sweep(now.at);
         self.join_requests.sweep(now.at);
         self.invites.sweep(now);
-        self.pending.retain(|_, request| request.sent_at + Self::PENDING_TIMEOUT > now.at);
+        self.pending
+            .retain(|_, request| request.sent_at + Self::PENDING_TIMEOUT > now.at);
     }
 
     /// Runs the steps that are due, at the end of every input.

@@ -96,7 +96,9 @@ impl Nearby {
         let candidate = self
             .iter()
             .min_by_key(|(_, neighbour)| (neighbour.was_discovered(), neighbour.seen.at));
-        let Some((node, neighbour)) = candidate else { return false };
+        let Some((node, neighbour)) = candidate else {
+            return false;
+        };
 
         // Anyone can send hellos, so a hello alone must not displace a discovered node.
         if by == DiscoveryMethod::Inbound && neighbour.was_discovered() {
@@ -240,7 +242,10 @@ impl Hello {
 
 /// Returns at most `len` printable characters of `text`.
 pub(super) fn sanitize(text: &str, len: usize) -> String {
-    text.chars().filter(|c| !c.is_control() && !changes_direction(*c)).take(len).collect()
+    text.chars()
+        .filter(|c| !c.is_control() && !changes_direction(*c))
+        .take(len)
+        .collect()
 }
 
 /// Whether `c` is a Unicode control that changes the direction of the surrounding text.

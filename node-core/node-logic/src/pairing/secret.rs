@@ -93,7 +93,9 @@ impl Verifier {
 
     /// Returns `true` if a holder of the secret created `proof` for `context`.
     pub(super) fn confirms_joiner(&self, context: &ProofContext, proof: &JoinerProof) -> bool {
-        let Ok(key) = VerifyingKey::from_bytes(&self.0) else { return false };
+        let Ok(key) = VerifyingKey::from_bytes(&self.0) else {
+            return false;
+        };
 
         let [r, s] = proof.signature;
         let signature = Signature::from_components(r, s);

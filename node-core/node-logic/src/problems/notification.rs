@@ -75,7 +75,10 @@ impl Deliveries {
     const MAX_PAUSE: Duration = Duration::from_mins(1);
 
     pub(crate) fn sequence(&self, target: &AlertTarget) -> u64 {
-        self.sequences.get(&ReceiverId::from(target)).copied().unwrap_or_default()
+        self.sequences
+            .get(&ReceiverId::from(target))
+            .copied()
+            .unwrap_or_default()
     }
 
     pub(crate) fn failure(&self, target: &AlertTarget) -> Option<&DeliveryFailure> {
@@ -103,6 +106,7 @@ impl Deliveries {
 
     /// Forgets the failures of all receivers but `targets`.
     pub(crate) fn retain(&mut self, targets: &[AlertTarget]) {
-        self.failures.retain(|id, _| targets.iter().any(|target| ReceiverId::from(target) == *id));
+        self.failures
+            .retain(|id, _| targets.iter().any(|target| ReceiverId::from(target) == *id));
     }
 }

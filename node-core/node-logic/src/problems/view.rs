@@ -109,7 +109,11 @@ impl ProblemView {
         // hash are replaced with constants.
         let is_incident =
             matches!(self.kind, DataConflict | OperationFailed | SecretExposed | UpdateFailed);
-        let text = if is_incident || self.is_notice() { self.text.as_str() } else { "" };
+        let text = if is_incident || self.is_notice() {
+            self.text.as_str()
+        } else {
+            ""
+        };
         let since = match self.since {
             Some(since) if is_incident => since.0,
             _ => 0,

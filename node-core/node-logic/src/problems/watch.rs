@@ -41,7 +41,8 @@ impl ProblemWatch {
 
     /// Returns `true` if the next evaluation is due.
     pub(crate) fn is_due(&self, now: Instant) -> bool {
-        self.evaluated.is_none_or(|last| now.since(last.at) >= Self::EVALUATION_INTERVAL)
+        self.evaluated
+            .is_none_or(|last| now.since(last.at) >= Self::EVALUATION_INTERVAL)
     }
 
     /// Records the open problems, and those with an active alert that appear to have ended.
@@ -70,11 +71,15 @@ impl ProblemWatch {
     }
 
     pub(crate) fn is_open_for(&self, key: &ProblemKey, span: Duration, now: Instant) -> bool {
-        self.open_since.get(key).is_some_and(|since| now.since(*since) >= span)
+        self.open_since
+            .get(key)
+            .is_some_and(|since| now.since(*since) >= span)
     }
 
     pub(crate) fn is_ended_for(&self, key: &ProblemKey, span: Duration, now: Instant) -> bool {
-        self.ended_since.get(key).is_some_and(|since| now.since(*since) >= span)
+        self.ended_since
+            .get(key)
+            .is_some_and(|since| now.since(*since) >= span)
     }
 
     /// Whether this node would see the problem if it still existed. A node that has just started
@@ -92,7 +97,9 @@ impl ProblemWatch {
     /// Whether this node has been the steward for long enough to know what was already delivered.
     pub(crate) fn may_send(&self, now: Now) -> bool {
         self.is_current(now)
-            && self.steward_since.is_some_and(|since| now.at.since(since) >= Self::HAND_OVER_TIME)
+            && self
+                .steward_since
+                .is_some_and(|since| now.at.since(since) >= Self::HAND_OVER_TIME)
     }
 
     /// Whether the latest evaluation is recent enough for the observation to be uninterrupted.
@@ -111,5 +118,6 @@ fn start_times<'a>(
     previous: &BTreeMap<ProblemKey, Instant>,
     now: Instant,
 ) -> BTreeMap<ProblemKey, Instant> {
-    keys.map(|key| (key.clone(), previous.get(key).copied().unwrap_or(now))).collect()
+    keys.map(|key| (key.clone(), previous.get(key).copied().unwrap_or(now)))
+        .collect()
 }

@@ -54,7 +54,9 @@ pub struct DataRecord {
 impl DataRecord {
     /// Iterates over the undamaged tips, because only they count as a copy.
     pub(crate) fn intact_tips(&self) -> impl Iterator<Item = &DataSnapshot> {
-        self.tips.iter().filter(|tip| !self.damaged.contains(&tip.files.content))
+        self.tips
+            .iter()
+            .filter(|tip| !self.damaged.contains(&tip.files.content))
     }
 }
 
@@ -74,7 +76,9 @@ impl Discarded {
     /// Returns `true` if the snapshot with this version is to be deleted.
     #[must_use]
     pub fn covers(&self, version: &Version) -> bool {
-        let Some(kept) = &self.kept else { return self.version.may_descend_from(version) };
+        let Some(kept) = &self.kept else {
+            return self.version.may_descend_from(version);
+        };
 
         // Ancestors go with the discarded version, unless the kept version may share them.
         *version == self.version

@@ -41,6 +41,8 @@ pub struct InviteKey {
 // Written by hand, so that the secret never appears in a log.
 impl fmt::Debug for InviteKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("InviteKey").field("cluster", &self.cluster).finish_non_exhaustive()
+        f.debug_struct("InviteKey")
+            .field("cluster", &self.cluster)
+            .finish_non_exhaustive()
     }
 }

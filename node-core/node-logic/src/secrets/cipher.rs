@@ -34,12 +34,16 @@ pub(super) fn label(name: &SecretName, owner: NodeId, version: u64) -> Vec<u8> {
 /// Encrypts `text`. AES-GCM refuses only texts of more than 64 GiB; for such a text the result is
 /// empty, and no key decrypts it.
 pub(super) fn encrypt(key: [u8; 32], label: &[u8], text: &[u8]) -> Vec<u8> {
-    cipher(key).encrypt(&NONCE.into(), Payload { msg: text, aad: label }).unwrap_or_default()
+    cipher(key)
+        .encrypt(&NONCE.into(), Payload { msg: text, aad: label })
+        .unwrap_or_default()
 }
 
 /// Decrypts the result of [`encrypt`]; `None` if the key or the label differs.
 pub(super) fn decrypt(key: [u8; 32], label: &[u8], sealed: &[u8]) -> Option<Vec<u8>> {
-    cipher(key).decrypt(&NONCE.into(), Payload { msg: sealed, aad: label }).ok()
+    cipher(key)
+        .decrypt(&NONCE.into(), Payload { msg: sealed, aad: label })
+        .ok()
 }
 
 /// Encrypts `key` for `reader`, with an ephemeral key pair from `seed`; `None` if the id of the

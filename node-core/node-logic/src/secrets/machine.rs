@@ -67,10 +67,13 @@ impl Secrets {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let Some((owner, audience)) = view.secret_rights().audience(name) else { return };
+        let Some((owner, audience)) = view.secret_rights().audience(name) else {
+            return;
+        };
         let version = secret.version;
-        let keys: BTreeMap<NodeId, &WrappedKey> =
-            wrapped_keys(name, view.gossip).filter(|(_, key)| key.version == version).collect();
+        let keys: BTreeMap<NodeId, &WrappedKey> = wrapped_keys(name, view.gossip)
+            .filter(|(_, key)| key.version == version)
+            .collect();
         let has_key = |node: &NodeId| keys.get(node).is_some_and(|key| key.sealed.is_some());
         let is_reader = |node: &NodeId| audience.includes(owner, *node, view.roster.role(*node));
 
@@ -98,7 +101,9 @@ impl Secrets {
             return;
         }
 
-        let Some(content_key) = content_key(name, secret, identity, view.gossip) else { return };
+        let Some(content_key) = content_key(name, secret, identity, view.gossip) else {
+            return;
+        };
         for reader in new_readers {
             if let Some((key, value)) = wrap(name, secret, content_key, reader, out) {
                 out.write_shared(key, value);

@@ -156,7 +156,9 @@ pub(super) fn content_key(
 ) -> Option<[u8; 32]> {
     let reader = NodeId(identity.verifying_key().to_bytes());
     let value = gossip.shared().get(&SharedKey::WrappedKey(name.clone(), reader))?;
-    let SharedValue::WrappedKey(wrapped) = value else { return None };
+    let SharedValue::WrappedKey(wrapped) = value else {
+        return None;
+    };
 
     let label = cipher::label(name, secret.owner, secret.version);
     cipher::unwrap(identity, &label, wrapped.sealed.as_ref()?)
@@ -184,12 +186,15 @@ pub(super) fn wrapped_keys<'a>(
     let first = SharedKey::WrappedKey(name.clone(), NodeId([0; 32]));
     let last = SharedKey::WrappedKey(name.clone(), NodeId([u8::MAX; 32]));
 
-    gossip.shared().range(first..=last).filter_map(|(key, value)| match (key, value) {
-        (SharedKey::WrappedKey(_, node), SharedValue::WrappedKey(wrapped)) => {
-            Some((*node, &**wrapped))
-        }
-        _ => None,
-    })
+    gossip
+        .shared()
+        .range(first..=last)
+        .filter_map(|(key, value)| match (key, value) {
+            (SharedKey::WrappedKey(_, node), SharedValue::WrappedKey(wrapped)) => {
+                Some((*node, &**wrapped))
+            }
+            _ => None,
+        })
 }
 
 /// Returns every list of readers for the secret `name`, each with its current or former owner.
@@ -200,12 +205,15 @@ pub(super) fn reader_lists<'a>(
     let first = SharedKey::SecretReaders(name.clone(), NodeId([0; 32]));
     let last = SharedKey::SecretReaders(name.clone(), NodeId([u8::MAX; 32]));
 
-    gossip.shared().range(first..=last).filter_map(|(key, value)| match (key, value) {
-        (SharedKey::SecretReaders(_, owner), SharedValue::SecretReaders(audience)) => {
-            Some((*owner, &**audience))
-        }
-        _ => None,
-    })
+    gossip
+        .shared()
+        .range(first..=last)
+        .filter_map(|(key, value)| match (key, value) {
+            (SharedKey::SecretReaders(_, owner), SharedValue::SecretReaders(audience)) => {
+                Some((*owner, &**audience))
+            }
+            _ => None,
+        })
 }
 
 fn node_name(node: NodeId, gossip: &GossipState) -> String {

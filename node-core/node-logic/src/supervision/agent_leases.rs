@@ -115,7 +115,9 @@ impl AgentLeases {
         claim: Epoch,
         lease_update: LeaseUpdate,
     ) -> bool {
-        let Some(lease) = self.claims.get_mut(name) else { return false };
+        let Some(lease) = self.claims.get_mut(name) else {
+            return false;
+        };
         if lease.claim != claim {
             return false;
         }
@@ -159,7 +161,11 @@ impl AgentLeases {
 
     /// Returns the next time at which an agent has to end.
     pub(super) fn next_expiry(&self, now: Instant) -> Option<Instant> {
-        self.claims.values().filter_map(AgentLease::stop_time).filter(|at| *at > now).min()
+        self.claims
+            .values()
+            .filter_map(AgentLease::stop_time)
+            .filter(|at| *at > now)
+            .min()
     }
 }
 

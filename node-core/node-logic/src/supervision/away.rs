@@ -44,7 +44,9 @@ impl DecisionInputs<'_> {
     /// Returns `true` if this computer is away from home, and must not run the agent while it is
     /// away.
     pub(super) fn is_barred_away(&self, desired: &DesiredState<'_>) -> bool {
-        let Some(summary) = summary_of(self.view.gossip, self.me) else { return false };
+        let Some(summary) = summary_of(self.view.gossip, self.me) else {
+            return false;
+        };
         placement::is_barred_away(desired.spec, &desired.intent, self.me, summary)
     }
 
@@ -55,8 +57,12 @@ impl DecisionInputs<'_> {
     /// node, or requested it on this node since the computer went away.
     pub(super) fn is_left_at_home(&self, desired: &DesiredState<'_>) -> bool {
         let gossip = self.view.gossip;
-        let Some(own_summary) = summary_of(gossip, self.me) else { return false };
-        let Some(away_since) = own_summary.away_since else { return false };
+        let Some(own_summary) = summary_of(gossip, self.me) else {
+            return false;
+        };
+        let Some(away_since) = own_summary.away_since else {
+            return false;
+        };
 
         // A replica is requested either by its own name or by the name of the replicated agent.
         let is_requested = [&desired.name, &desired.spec.name].into_iter().any(|name| {

@@ -366,7 +366,9 @@ impl Supervision {
         intent: &Intent,
         view: LocalView<'_>,
     ) -> Result<(), CommandError> {
-        let Some(node) = intent.pin else { return check_needs_no_pin(spec) };
+        let Some(node) = intent.pin else {
+            return check_needs_no_pin(spec);
+        };
 
         let candidates = self.candidates(view);
         let Some(pinned_candidate) = candidates.iter().find(|candidate| candidate.node == node)

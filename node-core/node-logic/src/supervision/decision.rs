@@ -219,14 +219,19 @@ impl DecisionInputs<'_> {
         if self.view.roster.role(self.me) == Some(Role::Observer) {
             return false;
         }
-        let Some(summary) = summary_of(self.view.gossip, self.me) else { return false };
+        let Some(summary) = summary_of(self.view.gossip, self.me) else {
+            return false;
+        };
 
         placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
             && self.may_use_secrets(desired.spec, desired.intent.owner)
     }
 
     fn may_use_secrets(&self, spec: &AgentSpec, owner: NodeId) -> bool {
-        !spec.secrets.iter().any(|name| self.view.secret_rights().denies_use(name, owner))
+        !spec
+            .secrets
+            .iter()
+            .any(|name| self.view.secret_rights().denies_use(name, owner))
     }
 
     /// Returns `false` if the local instance has ended and another node now hosts the agent. If
@@ -252,7 +257,11 @@ impl DecisionInputs<'_> {
                 )
         });
 
-        if was_lost { PlacementReason::NodeDown } else { PlacementReason::Unplaced }
+        if was_lost {
+            PlacementReason::NodeDown
+        } else {
+            PlacementReason::Unplaced
+        }
     }
 
     /// Returns `true` if this node, as steward, has to delete the assignment of a removed agent.

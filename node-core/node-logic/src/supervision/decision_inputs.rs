@@ -74,7 +74,9 @@ impl<'a> DecisionInputs<'a> {
             return false;
         }
 
-        let Some(left_at) = self.partition.lost_since(node) else { return false };
+        let Some(left_at) = self.partition.lost_since(node) else {
+            return false;
+        };
         self.view.now.at.since(left_at) < SHUTDOWN_GRACE
     }
 

@@ -53,7 +53,9 @@ impl DesiredState<'_> {
     #[must_use]
     pub fn travels(&self, view: LocalView<'_>) -> bool {
         let Some(pin) = self.intent.pin else { return false };
-        let Some(summary) = summary_of(view.gossip, pin) else { return false };
+        let Some(summary) = summary_of(view.gossip, pin) else {
+            return false;
+        };
 
         placement::travels_with(self.spec, &self.intent, pin, summary)
     }
@@ -75,7 +77,9 @@ pub fn stored_agent<'a>(
 /// then the sum of both generations, so that a restart through either intent takes effect.
 #[must_use]
 pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
-    let Some(spec) = spec_of(gossip, name) else { return replica_state(gossip, name) };
+    let Some(spec) = spec_of(gossip, name) else {
+        return replica_state(gossip, name);
+    };
     if spec.replica_count() != 1 {
         return None;
     }
@@ -147,7 +151,11 @@ fn in_effect<'a>(gossip: &'a GossipState, latest: &'a Arc<AgentSpec>) -> &'a Arc
 /// Returns the version that an agent has fallen back to; `None` unless its update has failed.
 fn fallback_in_effect<'a>(gossip: &'a GossipState, name: &Name) -> Option<KnownVersion<'a>> {
     let update = Update::of(gossip, name)?;
-    if update.failure().is_some() { update.fallback() } else { None }
+    if update.failure().is_some() {
+        update.fallback()
+    } else {
+        None
+    }
 }
 
 /// Returns the intent under exactly this name, with its amendment. A replica has one only if a user
@@ -184,7 +192,9 @@ pub(super) fn amend(
     change: impl FnOnce(&mut Amendment),
     out: &mut Outbox,
 ) {
-    let Some((stamp, _)) = requested_intent(gossip, name) else { return };
+    let Some((stamp, _)) = requested_intent(gossip, name) else {
+        return;
+    };
 
     let empty_amendment = Amendment { of: stamp, finished: false, moves: 0, pin: None };
     let mut amendment = amendment_of(gossip, name).unwrap_or(empty_amendment);
@@ -197,7 +207,9 @@ pub(super) fn amend(
 /// Returns the amendment under `name`, unless a user has written a newer intent since.
 fn amendment_of(gossip: &GossipState, name: &Name) -> Option<Amendment> {
     let value = gossip.shared().get(&SharedKey::Amendment(name.clone()))?;
-    let SharedValue::Amendment(amendment) = value else { return None };
+    let SharedValue::Amendment(amendment) = value else {
+        return None;
+    };
 
     let (stamp, _) = requested_intent(gossip, name)?;
     if stamp == amendment.of { Some(**amendment) } else { None }

@@ -105,7 +105,9 @@ impl DecisionInputs<'_> {
 
         for (name, _) in self.view.gossip.agents_of(node) {
             let is_hosted_there = self.holder(name).is_some_and(|(holder, _)| holder == node);
-            let Some(desired) = self.desired_state(name) else { continue };
+            let Some(desired) = self.desired_state(name) else {
+                continue;
+            };
             if !is_hosted_there || !desired.intent.run {
                 continue;
             }

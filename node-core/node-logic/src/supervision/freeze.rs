@@ -58,7 +58,10 @@ impl DecisionInputs<'_> {
             return None;
         }
 
-        let (node, _) = freeze.agents.iter().find(|(_, agents)| agents.contains(&desired.name))?;
+        let (node, _) = freeze
+            .agents
+            .iter()
+            .find(|(_, agents)| agents.contains(&desired.name))?;
         let is_eligible = self
             .candidate(*node)
             .is_some_and(|candidate| exclusions_of(self.view, desired, candidate).is_empty());

@@ -62,7 +62,9 @@ impl<'a> DecisionInputs<'a> {
 
     /// Returns the siblings whose exits restart this agent.
     fn restart_siblings(&self, desired: &DesiredState<'_>) -> Vec<Sibling<'a>> {
-        let Some(group) = &desired.spec.group else { return Vec::new() };
+        let Some(group) = &desired.spec.group else {
+            return Vec::new();
+        };
 
         let mut siblings = self.siblings(desired, group);
         siblings.retain(|sibling| match group.strategy {
@@ -77,7 +79,9 @@ impl<'a> DecisionInputs<'a> {
     fn siblings(&self, desired: &DesiredState<'_>, group: &SupervisionGroup) -> Vec<Sibling<'a>> {
         let mut siblings = Vec::new();
         for member in self.relations.members(&group.name) {
-            let Some((spec, _)) = stored_agent(self.view.gossip, member) else { continue };
+            let Some((spec, _)) = stored_agent(self.view.gossip, member) else {
+                continue;
+            };
             let order = spec.group.as_ref().map_or(0, |group| group.order);
 
             for name in spec.instances() {

@@ -93,8 +93,10 @@ impl ReportingNodes {
     /// still be running. We remember such stacks, so that they are not started a second time.
     pub(super) fn record_withdrawal(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
         let is_member = view.roster.role(node).is_some();
-        let has_restarted =
-            view.gossip.agent_records_version(node).is_none_or(|records| records.version == 0);
+        let has_restarted = view
+            .gossip
+            .agent_records_version(node)
+            .is_none_or(|records| records.version == 0);
         if !is_member || !has_restarted {
             return;
         }
@@ -102,7 +104,8 @@ impl ReportingNodes {
         if let Some(desired) = desired_state(view.gossip, name)
             && desired.spec.outlives_node()
         {
-            self.returning.insert(name.clone(), ReturningHost { node, returned_at: view.now.at });
+            self.returning
+                .insert(name.clone(), ReturningHost { node, returned_at: view.now.at });
         }
     }
 
@@ -119,7 +122,9 @@ impl ReportingNodes {
     /// Returns `true` if `name` was moved to an online node that has not reported since.
     #[must_use]
     pub fn is_moving(&self, name: &Name, view: LocalView<'_>) -> bool {
-        self.moved.get(name).is_some_and(|forwarding| forwarding.is_under_way(view))
+        self.moved
+            .get(name)
+            .is_some_and(|forwarding| forwarding.is_under_way(view))
     }
 
     /// Returns the number of agents on `node`.
@@ -135,7 +140,9 @@ impl ReportingNodes {
         gossip: &'a GossipState,
     ) -> impl Iterator<Item = (NodeId, &'a AgentStatus)> {
         let nodes = self.nodes.get(name).map(Vec::as_slice).unwrap_or_default();
-        nodes.iter().filter_map(|node| Some((*node, status_of(gossip, *node, name)?)))
+        nodes
+            .iter()
+            .filter_map(|node| Some((*node, status_of(gossip, *node, name)?)))
     }
 
     /// Returns the online host of `name`, with the status. If several nodes report the agent, an

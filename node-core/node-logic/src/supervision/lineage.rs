@@ -222,7 +222,10 @@ impl<'a> Lineage<'a> {
 
     /// Returns the records of the present members.
     pub fn present(&self) -> impl Iterator<Item = (NodeId, &'a DataRecord)> {
-        self.records.iter().copied().filter(|(node, _)| self.view.membership.is_present(*node))
+        self.records
+            .iter()
+            .copied()
+            .filter(|(node, _)| self.view.membership.is_present(*node))
     }
 
     /// Returns the patterns of files that are excluded from snapshots, and that some member,
@@ -234,7 +237,10 @@ impl<'a> Lineage<'a> {
     /// Returns the last known record of a member.
     #[must_use]
     pub fn record(&self, node: NodeId) -> Option<&'a DataRecord> {
-        self.records.iter().find(|(member, _)| *member == node).map(|(_, record)| *record)
+        self.records
+            .iter()
+            .find(|(member, _)| *member == node)
+            .map(|(_, record)| *record)
     }
 
     /// Returns the members, present or not, that store a version or a descendant of it.
@@ -280,7 +286,9 @@ impl<'a> Lineage<'a> {
     /// Returns the present members that store a version or a descendant of it.
     #[must_use]
     pub fn sources(&self, version: &Version) -> Vec<NodeId> {
-        self.members_with(version).filter(|node| self.view.membership.is_present(*node)).collect()
+        self.members_with(version)
+            .filter(|node| self.view.membership.is_present(*node))
+            .collect()
     }
 
     /// Returns the latest version on a present member that contains `ancestor`.
@@ -296,7 +304,11 @@ impl<'a> Lineage<'a> {
         }
 
         // An empty folder needs no snapshot, so every member has it.
-        if ancestor.is_empty() { Some(ancestor.clone()) } else { None }
+        if ancestor.is_empty() {
+            Some(ancestor.clone())
+        } else {
+            None
+        }
     }
 
     /// Returns where the agent may start now without losing data, or which node it has to wait for.
@@ -339,13 +351,19 @@ impl<'a> Lineage<'a> {
 
         // After a network split, we may hear of the holder from a third member first. Wait for the
         // holder's own record, which lists its snapshots.
-        let Some(record) = self.record(node) else { return DataGate::Closing(node) };
+        let Some(record) = self.record(node) else {
+            return DataGate::Closing(node);
+        };
         if record.holder.as_ref() != Some(holder) {
             return DataGate::Closing(node);
         }
 
         // If the folder is still open at this point, its snapshot has failed.
-        if self.has_open_folder(record) { DataGate::Only(node) } else { DataGate::Open }
+        if self.has_open_folder(record) {
+            DataGate::Only(node)
+        } else {
+            DataGate::Open
+        }
     }
 
     /// Whether `record` shows an open folder of the agent's data set.
@@ -418,8 +436,11 @@ impl<'a> Lineage<'a> {
             Some(snapshot) => self.sources(&snapshot.version),
             None => Vec::new(),
         };
-        let conflicts =
-            self.conflicts().filter(|tip| Some(*tip) != snapshot).map(|tip| tip.change).collect();
+        let conflicts = self
+            .conflicts()
+            .filter(|tip| Some(*tip) != snapshot)
+            .map(|tip| tip.change)
+            .collect();
 
         Some(DataStart {
             snapshot: snapshot.cloned(),
@@ -438,7 +459,11 @@ impl<'a> Lineage<'a> {
         let (node, record) = self.present().find(|(node, _)| *node == holder.node)?;
         let folder = record.folder.as_ref()?;
 
-        if folder.holder.term == holder.term { Some(node) } else { None }
+        if folder.holder.term == holder.term {
+            Some(node)
+        } else {
+            None
+        }
     }
 
     /// Whether the instance on `me` has to stop, because another node has become the holder or has
@@ -456,8 +481,9 @@ impl<'a> Lineage<'a> {
 
         let is_other_data_set = !self.is_current(&folder.version);
         let has_later_holder = self.holder.is_some_and(|holder| holder.term > folder.holder.term);
-        let is_outranked =
-            self.head.is_some_and(|head| !folder.version.descends_from(&head.version));
+        let is_outranked = self
+            .head
+            .is_some_and(|head| !folder.version.descends_from(&head.version));
         let can_take_snapshot = record.failure.is_none();
 
         is_other_data_set || has_later_holder || (is_outranked && can_take_snapshot)

@@ -208,7 +208,9 @@ impl Supervision {
     /// state.
     #[must_use]
     pub fn is_restart_requested(&self, name: &Name, epoch: Epoch) -> bool {
-        let Some(hosted) = self.hosted.get(name) else { return false };
+        let Some(hosted) = self.hosted.get(name) else {
+            return false;
+        };
         hosted.status.epoch == epoch && hosted.restart_reason == Some(PlacementReason::Requested)
     }
 

@@ -208,7 +208,10 @@ impl DecisionInputs<'_> {
     /// Returns the partition of this node.
     #[must_use]
     pub fn side(&self) -> PartitionSide {
-        let members = self.candidates.iter().map(|member| (member.node, member.reachability));
+        let members = self
+            .candidates
+            .iter()
+            .map(|member| (member.node, member.reachability));
         PartitionSide::of(members, self.view)
     }
 

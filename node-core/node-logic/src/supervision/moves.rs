@@ -109,7 +109,9 @@ impl MoveTracker {
             self.last_runs.insert(name.clone(), run);
         }
 
-        let Some(last) = self.last_runs.get_mut(name) else { return };
+        let Some(last) = self.last_runs.get_mut(name) else {
+            return;
+        };
         let status = status_of(view.gossip, last.node, name);
         let has_ended = status.is_none_or(|status| status.phase == AgentPhase::Stopping);
         if has_ended && last.ended_at.is_none() {
@@ -133,7 +135,11 @@ impl MoveTracker {
         let (from, cause) = if desired.intent.generation == last.generation {
             // Nobody has asked for a new instance, so the cause usually lies with the last node.
             let is_preferred = desired.intent.pin == Some(me);
-            let fallback = if is_preferred { MoveCause::Return } else { MoveCause::Placement };
+            let fallback = if is_preferred {
+                MoveCause::Return
+            } else {
+                MoveCause::Placement
+            };
             (last.node, departure_cause(last.node, loss, view).unwrap_or(fallback))
         } else if desired.intent.moves > 0 {
             // The agent was restarted because it was pinned to another node.
@@ -219,9 +225,10 @@ fn pin_cause(
     }
 
     let is_planned = match view.gossip.shared().get(&SharedKey::Rebalance) {
-        Some(SharedValue::Rebalance(plan)) if plan.started >= last.since => {
-            plan.moves.iter().any(|planned| planned.name == desired.name && planned.to == me)
-        }
+        Some(SharedValue::Rebalance(plan)) if plan.started >= last.since => plan
+            .moves
+            .iter()
+            .any(|planned| planned.name == desired.name && planned.to == me),
         _ => false,
     };
 

@@ -68,7 +68,8 @@ impl PlacementCandidate<'_> {
     /// Returns the weight of the node in the distribution of agents.
     #[must_use]
     pub fn weight(&self) -> u8 {
-        self.summary.map_or(NodeSummary::DEFAULT_WEIGHT, |summary| summary.weight)
+        self.summary
+            .map_or(NodeSummary::DEFAULT_WEIGHT, |summary| summary.weight)
     }
 
     /// Returns `true` if the node gets an agent only when no other node can run it. This applies to
@@ -116,8 +117,9 @@ pub fn best_node<'a>(
     intent: &Intent,
     candidates: impl IntoIterator<Item = &'a PlacementCandidate<'a>>,
 ) -> Option<NodeId> {
-    let eligible =
-        candidates.into_iter().filter(|candidate| exclusions(spec, intent, candidate).is_empty());
+    let eligible = candidates
+        .into_iter()
+        .filter(|candidate| exclusions(spec, intent, candidate).is_empty());
 
     // The node id breaks ties, so that every node arrives at the same choice.
     let best = eligible.max_by_key(|candidate| {

@@ -61,7 +61,11 @@ pub(super) fn fallback_host(gossip: &GossipState, desired: &DesiredState<'_>) ->
 /// Returns the node on which an agent last ran well.
 pub(super) fn proven_host(gossip: &GossipState, name: &Name) -> Option<NodeId> {
     let value = gossip.shared().get(&SharedKey::ProvenHost(name.clone()))?;
-    if let SharedValue::ProvenHost(node) = value { Some(**node) } else { None }
+    if let SharedValue::ProvenHost(node) = value {
+        Some(**node)
+    } else {
+        None
+    }
 }
 
 impl DecisionInputs<'_> {
@@ -89,7 +93,9 @@ impl DecisionInputs<'_> {
         desired: &DesiredState<'_>,
     ) -> Decision {
         let gossip = self.view.gossip;
-        let Some(fault) = lasting_fault(hosted) else { return Decision::Nothing };
+        let Some(fault) = lasting_fault(hosted) else {
+            return Decision::Nothing;
+        };
         let Some(target) = fallback_host(gossip, desired).filter(|node| *node != self.me) else {
             return Decision::Nothing;
         };
@@ -124,5 +130,8 @@ fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
     }
 
     // A service that was stopped by hand says nothing about this node.
-    status.service_fault.clone().filter(|text| !text.contains(ServiceStatus::BY_HAND))
+    status
+        .service_fault
+        .clone()
+        .filter(|text| !text.contains(ServiceStatus::BY_HAND))
 }

@@ -46,8 +46,9 @@ impl Relations {
             self.majority.remove(name);
         }
 
-        let declared =
-            spec.map(DeclaredRelations::from_spec).filter(|declared| !declared.is_empty());
+        let declared = spec
+            .map(DeclaredRelations::from_spec)
+            .filter(|declared| !declared.is_empty());
         if self.declared.get(name) == declared.as_ref() {
             return;
         }

@@ -22,7 +22,9 @@ pub(crate) fn replacement_of<'a>(
     name: &Name,
 ) -> Option<(Stamp, &'a ReplacementRecord)> {
     let key = SharedKey::Replacement(name.clone());
-    let SharedValue::Replacement(record) = gossip.shared().get(&key)? else { return None };
+    let SharedValue::Replacement(record) = gossip.shared().get(&key)? else {
+        return None;
+    };
     Some((gossip.shared().stamp(&key)?, &**record))
 }
 
@@ -69,5 +71,9 @@ pub(super) fn replacing_node(
 
     let stage = lineage.record(node)?.replacement?;
     let is_prepared = stage.id() == id && stage.prepared_tree().is_some();
-    if is_prepared && view.membership.is_present(node) { Some(node) } else { None }
+    if is_prepared && view.membership.is_present(node) {
+        Some(node)
+    } else {
+        None
+    }
 }

@@ -23,7 +23,11 @@ use crate::{
 /// Returns the requirements that `node` reports as unmet; `None` if there are none.
 pub(crate) fn unmet_of(gossip: &GossipState, node: NodeId) -> Option<&UnmetRequirements> {
     let record = gossip.record_of(node, &NodeRecordKey::Unmet)?;
-    if let NodeRecord::Unmet(unmet) = record { Some(unmet) } else { None }
+    if let NodeRecord::Unmet(unmet) = record {
+        Some(unmet)
+    } else {
+        None
+    }
 }
 
 impl DecisionInputs<'_> {

@@ -74,7 +74,9 @@ impl DecisionInputs<'_> {
                 UpdateStep::Fail(update.verdict(&desired.name, fault.unwrap_or_default()))
             }
             AgentPhase::Running | AgentPhase::Migrating
-                if hosted.running_since.is_some_and(|since| self.has_run_long_enough(since))
+                if hosted
+                    .running_since
+                    .is_some_and(|since| self.has_run_long_enough(since))
                     && !self.is_in_extended_trial(hosted, &update) =>
             {
                 UpdateStep::Pass(update.id)
@@ -207,7 +209,9 @@ impl DecisionInputs<'_> {
         if spec.update_mode() != UpdateMode::Automatic {
             return false;
         }
-        let Some(fallback) = update.fallback() else { return false };
+        let Some(fallback) = update.fallback() else {
+            return false;
+        };
         if !spec.runtime.has_newer_image(&fallback.spec.runtime) {
             return false;
         }
@@ -220,7 +224,9 @@ impl DecisionInputs<'_> {
     /// Returns `true` if a replica with a lower number has not passed its trial yet. A replica
     /// that no node may run does not delay the others.
     fn awaits_turn(&self, desired: &DesiredState<'_>) -> bool {
-        let Some(update) = self.trial_of(desired) else { return false };
+        let Some(update) = self.trial_of(desired) else {
+            return false;
+        };
 
         update
             .pending()
@@ -235,7 +241,9 @@ impl DecisionInputs<'_> {
             return true;
         }
 
-        let Some(desired) = self.desired_state(replica) else { return false };
+        let Some(desired) = self.desired_state(replica) else {
+            return false;
+        };
 
         // Replicas are placed by a single member, the steward. Predict what it would choose.
         let as_steward = true;

@@ -172,7 +172,11 @@ impl DecisionInputs<'_> {
 
         let gossip = self.view.gossip;
         let exists = stored_agent(gossip, name).is_some() || self.desired_state(name).is_some();
-        Some(if exists { hold(name.clone()) } else { HoldReason::Unknown(name.clone()) })
+        Some(if exists {
+            hold(name.clone())
+        } else {
+            HoldReason::Unknown(name.clone())
+        })
     }
 
     /// Checks whether a local instance may keep running. An instance that has already failed,
@@ -210,7 +214,11 @@ impl DecisionInputs<'_> {
         if desired.spec.group.is_some() && self.has_sibling_failed(desired, epoch) {
             // An agent that cannot restart at once is stopped, which frees its place on this node.
             let must_wait = !self.hold_reasons(desired).is_empty();
-            return if must_wait { HostedDecision::Stop } else { HostedDecision::Restart };
+            return if must_wait {
+                HostedDecision::Stop
+            } else {
+                HostedDecision::Restart
+            };
         }
 
         HostedDecision::Keep

@@ -20,11 +20,21 @@ pub(super) fn exclusion(gossip: &GossipState, spec: &AgentSpec, node: NodeId) ->
     }
 
     for other in agent_specs(gossip).filter(|other| other.name != spec.name) {
-        let Some(other_project) = other.compose_project() else { continue };
-        let Some(shared_part) = project.shared_with(other_project) else { continue };
-        let Some(desired) = desired_state(gossip, &other.name) else { continue };
+        let Some(other_project) = other.compose_project() else {
+            continue;
+        };
+        let Some(shared_part) = project.shared_with(other_project) else {
+            continue;
+        };
+        let Some(desired) = desired_state(gossip, &other.name) else {
+            continue;
+        };
 
-        let other_node = if other.is_pinned() { desired.intent.pin } else { other_project.home };
+        let other_node = if other.is_pinned() {
+            desired.intent.pin
+        } else {
+            other_project.home
+        };
         if desired.intent.run && other_node == Some(home) {
             return Some(Exclusion::SharedWith(other.name.clone(), shared_part));
         }

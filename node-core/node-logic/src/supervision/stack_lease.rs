@@ -54,7 +54,11 @@ pub(crate) fn lease_hold(
     }
 
     let left = status.lease.times(desired.spec).takeover.saturating_sub(silence);
-    if left > Duration::ZERO { Some(HoldReason::StackLease { node, left }) } else { None }
+    if left > Duration::ZERO {
+        Some(HoldReason::StackLease { node, left })
+    } else {
+        None
+    }
 }
 
 /// Returns what is known about the loss of `node`, which holds an agent's data. If the node has
@@ -81,5 +85,9 @@ fn stack_status<'a>(
     node: NodeId,
 ) -> Option<&'a AgentStatus> {
     let status = status_of(view.gossip, node, &desired.name)?;
-    if desired.spec.outlives_node() && status.phase.is_active() { Some(status) } else { None }
+    if desired.spec.outlives_node() && status.phase.is_active() {
+        Some(status)
+    } else {
+        None
+    }
 }

@@ -29,10 +29,16 @@ pub(super) fn start_failure<'a>(
     node: NodeId,
 ) -> Option<&'a StartFailure> {
     let record = gossip.record_of(node, &NodeRecordKey::StartFailure(desired.name.clone()))?;
-    let NodeRecord::StartFailure(failure) = record else { return None };
+    let NodeRecord::StartFailure(failure) = record else {
+        return None;
+    };
 
     // A restart begins a new generation, which gives every node another chance.
-    if failure.generation == desired.intent.generation { Some(failure) } else { None }
+    if failure.generation == desired.intent.generation {
+        Some(failure)
+    } else {
+        None
+    }
 }
 
 /// Returns the failure that keeps an agent off `candidate`.
@@ -156,7 +162,10 @@ impl<'a> DecisionInputs<'a> {
         let mut latest_failure = None;
         for candidate in self.candidates.iter().filter(|candidate| candidate.present()) {
             if let Some(node_failure) = start_failure(self.view.gossip, desired, candidate.node) {
-                nodes_by_error.entry(&node_failure.error).or_default().push(candidate.title());
+                nodes_by_error
+                    .entry(&node_failure.error)
+                    .or_default()
+                    .push(candidate.title());
                 latest_failure = latest_failure.max(Some(node_failure.at));
             }
         }

@@ -111,7 +111,9 @@ impl NodeRating {
 
 /// Returns `true` if `node` is among `ratings` and violates no constraint.
 pub(super) fn is_eligible(ratings: &[NodeRating], node: NodeId) -> bool {
-    ratings.iter().any(|rating| rating.node == node && rating.excluded.is_empty())
+    ratings
+        .iter()
+        .any(|rating| rating.node == node && rating.excluded.is_empty())
 }
 
 /// Target of an agent.
@@ -255,7 +257,9 @@ impl DecisionInputs<'_> {
 
     /// Returns the zone of a node. All nodes that lack the `spread_by` label share the empty key.
     fn zone_of(&self, spec: &AgentSpec, candidate: &PlacementCandidate<'_>) -> ZoneKey {
-        let Some(label) = &spec.placement.spread_by else { return candidate.node.0.to_vec() };
+        let Some(label) = &spec.placement.spread_by else {
+            return candidate.node.0.to_vec();
+        };
         let value = candidate.summary.and_then(|summary| summary.labels.get(label));
         value.map(|value| value.clone().into_bytes()).unwrap_or_default()
     }
@@ -306,7 +310,9 @@ impl DecisionInputs<'_> {
     /// Explains a node's rating in short phrases for users; empty if it is random or a price.
     #[must_use]
     pub fn rating_terms(&self, desired: &DesiredState<'_>, node: NodeId) -> Vec<String> {
-        let Some(candidate) = self.candidate(node) else { return Vec::new() };
+        let Some(candidate) = self.candidate(node) else {
+            return Vec::new();
+        };
         let weight = format!("weight {}", candidate.weight());
 
         match desired.spec.placement.strategy {
@@ -333,7 +339,11 @@ impl DecisionInputs<'_> {
     pub fn choose_capable(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
         // The lineage (the history of the agent's data) matters only while no node hosts the agent.
         let is_unplaced = desired.spec.data.is_some() && self.holder(&desired.name).is_none();
-        let lineage = if is_unplaced { Some(Lineage::of(&desired.name, self.view)) } else { None };
+        let lineage = if is_unplaced {
+            Some(Lineage::of(&desired.name, self.view))
+        } else {
+            None
+        };
 
         // The rules are tried in order of precedence.
         if let Some(lineage) = &lineage
@@ -482,7 +492,10 @@ impl DecisionInputs<'_> {
             return eligible.iter().map(|rating| rating.node).collect();
         }
 
-        match eligible.iter().max_by_key(|rated| (rated.rating, rated.score, rated.node)) {
+        match eligible
+            .iter()
+            .max_by_key(|rated| (rated.rating, rated.score, rated.node))
+        {
             Some(best) => vec![best.node],
             None => Vec::new(),
         }
@@ -490,7 +503,9 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` if a node is below its limit of agents, including its pending assignments.
     fn has_room_for_agent(&self, node: NodeId) -> bool {
-        let Some(candidate) = self.candidate(node) else { return false };
+        let Some(candidate) = self.candidate(node) else {
+            return false;
+        };
 
         let max_agents = candidate.summary.map_or(0, |summary| summary.max_agents);
         candidate.agents.saturating_add(self.assignments.count(node)) < max_agents

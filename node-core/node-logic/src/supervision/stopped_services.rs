@@ -40,7 +40,9 @@ pub(super) fn record(
     out: &mut Outbox,
 ) {
     let name = &hosted.spec.name;
-    let Some(desired) = desired_state(gossip, name) else { return };
+    let Some(desired) = desired_state(gossip, name) else {
+        return;
+    };
 
     let restart = last_restart(desired.intent);
     let is_restarting =

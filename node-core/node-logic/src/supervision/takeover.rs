@@ -40,7 +40,11 @@ impl DecisionInputs<'_> {
             .max_by_key(|(node, status)| (status.epoch, *node))?;
 
         let is_current = status.generation >= desired.intent.generation;
-        if is_current && !self.view.membership.is_present(node) { Some(node) } else { None }
+        if is_current && !self.view.membership.is_present(node) {
+            Some(node)
+        } else {
+            None
+        }
     }
 
     /// Returns the reason to wait for an offline member that may still run an agent. This is called
@@ -93,9 +97,17 @@ impl DecisionInputs<'_> {
         let is_unseen_laptop = membership.state(node) == PeerState::Unseen
             && self.view.is_portable(node)
             && !self.view.is_portable(self.me);
-        let wait = if is_unseen_laptop { PORTABLE_RETURN_TIME } else { Membership::RETURN_TIME };
+        let wait = if is_unseen_laptop {
+            PORTABLE_RETURN_TIME
+        } else {
+            Membership::RETURN_TIME
+        };
         let left = (since + wait).since(now.at);
-        if left.is_zero() { None } else { Some(HoldReason::MayReturn { node, left }) }
+        if left.is_zero() {
+            None
+        } else {
+            Some(HoldReason::MayReturn { node, left })
+        }
     }
 
     /// Returns `true` if a user asked for the agent after the start of this node.
@@ -123,7 +135,9 @@ impl DecisionInputs<'_> {
     fn has_left(&self, node: NodeId) -> bool {
         self.present_peers().any(|peer| {
             let record = self.view.gossip.record_of(peer, &NodeRecordKey::Views);
-            let Some(NodeRecord::Views(views)) = record else { return false };
+            let Some(NodeRecord::Views(views)) = record else {
+                return false;
+            };
             matches!(views.get(&node), Some(PeerState::Left | PeerState::Sleeping))
         })
     }

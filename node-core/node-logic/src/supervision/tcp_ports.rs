@@ -57,7 +57,9 @@ struct ListenerConsent {
 
 impl ListenerConsent {
     fn of(me: NodeId, view: LocalView<'_>) -> Self {
-        let Some(summary) = summary_of(view.gossip, me) else { return Self::default() };
+        let Some(summary) = summary_of(view.gossip, me) else {
+            return Self::default();
+        };
         let requested = summary
             .labels
             .keys()
@@ -202,17 +204,20 @@ impl TcpPorts {
         // The two sides of a partition may have given the same number to different agents. Later
         // inserts overwrite earlier ones, so going in reverse lets the first name win everywhere.
         for name in self.specs.iter().rev() {
-            let Some(spec) = spec_of(view.gossip, name) else { continue };
+            let Some(spec) = spec_of(view.gossip, name) else {
+                continue;
+            };
             if !should_any_instance_run(spec, view.gossip) {
                 continue;
             }
 
             let is_remote =
-                spec.instances().all(|instance| match holders.holder(&instance, view) {
-                    Some((node, _)) => !site.neighbours.contains(&node),
-                    // An instance that has no node yet may start on a neighbour at any moment.
-                    None => site.neighbours.is_empty(),
-                });
+                spec.instances()
+                    .all(|instance| match holders.holder(&instance, view) {
+                        Some((node, _)) => !site.neighbours.contains(&node),
+                        // An instance that has no node yet may start on a neighbour at any moment.
+                        None => site.neighbours.is_empty(),
+                    });
             if !is_remote {
                 continue;
             }
@@ -279,8 +284,12 @@ fn should_any_instance_run(spec: &AgentSpec, gossip: &GossipState) -> bool {
 
 /// Returns `true` if the owner of the node `me` allows the program of the agent `name`.
 fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
-    let Some(spec) = spec_of(gossip, name) else { return false };
-    let Some(summary) = summary_of(gossip, me) else { return false };
+    let Some(spec) = spec_of(gossip, name) else {
+        return false;
+    };
+    let Some(summary) = summary_of(gossip, me) else {
+        return false;
+    };
 
     spec.instances().any(|instance| {
         desired_state(gossip, &instance)
@@ -292,9 +301,10 @@ fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
 /// opens them on loopback, where they do not collide with the listeners for containers and devices.
 fn is_published_by_engine(spec: &AgentSpec) -> bool {
     match &spec.runtime {
-        Runtime::Project(project) => {
-            project.services.values().all(|service| service.network != ServiceNetwork::Host)
-        }
+        Runtime::Project(project) => project
+            .services
+            .values()
+            .all(|service| service.network != ServiceNetwork::Host),
         Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Endpoint { .. } => false,
     }
 }
@@ -317,8 +327,12 @@ pub(crate) fn moves_by_hand_off(
     to: NodeId,
     view: LocalView<'_>,
 ) -> bool {
-    let Some(status) = status_of(view.gossip, from, name) else { return false };
-    let Some(desired) = desired_state(view.gossip, name) else { return false };
+    let Some(status) = status_of(view.gossip, from, name) else {
+        return false;
+    };
+    let Some(desired) = desired_state(view.gossip, name) else {
+        return false;
+    };
 
     let has_state = desired.spec.hands_over_state();
     match status.phase {
@@ -409,7 +423,11 @@ pub(super) fn choose_numbers(
     used_numbers.extend(spec.ports.iter().filter_map(|port| port.number));
     used_numbers.extend(published_numbers);
 
-    for port in spec.ports.iter_mut().filter(|port| is_tcp(port) && port.number.is_none()) {
+    for port in spec
+        .ports
+        .iter_mut()
+        .filter(|port| is_tcp(port) && port.number.is_none())
+    {
         let old_number = old_spec
             .and_then(|old| old.ports.iter().find(|old_port| old_port.name == port.name))
             .and_then(Port::tcp_number);
@@ -458,5 +476,7 @@ fn is_tcp(port: &Port) -> bool {
 fn numbers_for(agent: &Name, port: &str) -> impl Iterator<Item = u16> + use<> {
     let [low, high, ..] = *blake3::hash(format!("{agent}:{port}").as_bytes()).as_bytes();
     let start = u16::from_le_bytes([low, high]) % AUTO_PORT_COUNT;
-    (start..AUTO_PORT_COUNT).chain(0..start).map(|step| FIRST_AUTO_PORT + step)
+    (start..AUTO_PORT_COUNT)
+        .chain(0..start)
+        .map(|step| FIRST_AUTO_PORT + step)
 }

@@ -117,7 +117,9 @@ fn ten_thousand_agents_are_spread_within_five_percent() {
     let mut counts = BTreeMap::new();
 
     for n in 0..10_000 {
-        *counts.entry(choose(&spec(&format!("agent-{n}")), &nodes)).or_insert(0_u32) += 1;
+        *counts
+            .entry(choose(&spec(&format!("agent-{n}")), &nodes))
+            .or_insert(0_u32) += 1;
     }
 
     assert!(counts.values().all(|count| (3_167..=3_500).contains(count)), "{counts:?}");
@@ -127,7 +129,9 @@ fn ten_thousand_agents_are_spread_within_five_percent() {
 fn no_node_is_chosen_when_all_are_down() {
     let summaries = summaries(3);
     let mut nodes = candidates(&summaries);
-    nodes.iter_mut().for_each(|candidate| candidate.reachability = MemberReachability::Away);
+    nodes
+        .iter_mut()
+        .for_each(|candidate| candidate.reachability = MemberReachability::Away);
 
     assert_eq!(choose(&spec("a"), &nodes), None);
 }
@@ -190,7 +194,11 @@ fn node_that_demands_confinement_opens_no_path_to_others() {
         let data = runtime.standalone_service().map(|_| DataFolder::default());
         let spec = AgentSpec { runtime, data, ..spec("a") };
 
-        let expected = if is_accepted { Vec::new() } else { vec![Exclusion::Unconfined] };
+        let expected = if is_accepted {
+            Vec::new()
+        } else {
+            vec![Exclusion::Unconfined]
+        };
         assert_eq!(exclusions(&spec, &intent, &nodes[1]), expected, "{:?}", spec.runtime);
         assert_eq!(exclusions(&spec, &intent, &nodes[0]), []);
     }
@@ -263,8 +271,9 @@ fn backoff_doubles_until_the_intensity_is_used_up() {
     let mut ends = Vec::new();
     let crash = exit(ExitReason::Exited { code: 1 });
 
-    let consequences: Vec<ExitConsequence> =
-        (0..4).map(|n| ExitConsequence::from_exit(&mut ends, Wall(n), &rule, &crash)).collect();
+    let consequences: Vec<ExitConsequence> = (0..4)
+        .map(|n| ExitConsequence::from_exit(&mut ends, Wall(n), &rule, &crash))
+        .collect();
 
     let wait = |ms| ExitConsequence::Restart(Duration::from_millis(ms));
     assert_eq!(consequences, [wait(100), wait(200), wait(400), ExitConsequence::Park]);

@@ -45,7 +45,9 @@ impl<'a> Update<'a> {
     /// specification was written without an update.
     pub(crate) fn of(gossip: &'a GossipState, name: &Name) -> Option<Self> {
         let key = SharedKey::Update(name.clone());
-        let SharedValue::Update(record) = gossip.shared().get(&key)? else { return None };
+        let SharedValue::Update(record) = gossip.shared().get(&key)? else {
+            return None;
+        };
         let id = gossip.shared().stamp(&key)?;
         let (written, spec) = written_spec(gossip, name)?;
 
@@ -63,7 +65,9 @@ impl<'a> Update<'a> {
     /// Returns the version that takes effect again if the update fails.
     pub(crate) fn fallback(&self) -> Option<KnownVersion<'a>> {
         let versions = stored_versions(self.gossip, &self.spec.name);
-        versions.into_iter().find(|version| version.number == self.record.fallback)
+        versions
+            .into_iter()
+            .find(|version| version.number == self.record.fallback)
     }
 
     /// Returns the failure of the update.
@@ -72,8 +76,13 @@ impl<'a> Update<'a> {
     /// was cut off during the trial, and must not undo what the agent has done elsewhere since. The
     /// exception is [`UpdateFailure::overrides_pass`].
     pub(crate) fn failure(&self) -> Option<&'a UpdateFailure> {
-        let value = self.gossip.shared().get(&SharedKey::UpdateFailure(self.spec.name.clone()))?;
-        let SharedValue::UpdateFailure(failure) = value else { return None };
+        let value = self
+            .gossip
+            .shared()
+            .get(&SharedKey::UpdateFailure(self.spec.name.clone()))?;
+        let SharedValue::UpdateFailure(failure) = value else {
+            return None;
+        };
         if failure.of != self.id {
             return None;
         }
@@ -82,7 +91,11 @@ impl<'a> Update<'a> {
         }
 
         // Without a version to return to, the new version stays in effect.
-        if self.fallback().is_some() { Some(&**failure) } else { None }
+        if self.fallback().is_some() {
+            Some(&**failure)
+        } else {
+            None
+        }
     }
 
     /// Returns `true` if an instance has passed its trial.
@@ -92,7 +105,8 @@ impl<'a> Update<'a> {
 
     /// Returns `true` if the instances must pass a trial, because they restart for the update.
     fn has_trial(&self) -> bool {
-        self.fallback().is_some_and(|fallback| needs_restart(fallback.spec, self.spec))
+        self.fallback()
+            .is_some_and(|fallback| needs_restart(fallback.spec, self.spec))
     }
 
     /// Returns `true` if the update is in progress, and an instance has not passed its trial.
@@ -147,7 +161,11 @@ impl<'a> Update<'a> {
         let is_replaced = replacement_of(self.gossip, instance).is_some_and(|(stamp, record)| {
             stamp > self.id && matches!(record, ReplacementRecord::Done { .. })
         });
-        start.before_update = if is_on_trial && !is_replaced { self.label(now) } else { None };
+        start.before_update = if is_on_trial && !is_replaced {
+            self.label(now)
+        } else {
+            None
+        };
     }
 
     /// Labels the data as written by the fallback, although the trial is already over.
@@ -206,7 +224,9 @@ impl<'a> Update<'a> {
         }
 
         // The trial belongs to another update. Undo it if that update never completed.
-        self.record.unfinished_since.is_some_and(|since| (since..self.id).contains(&trial))
+        self.record
+            .unfinished_since
+            .is_some_and(|since| (since..self.id).contains(&trial))
     }
 
     /// Returns the verdict that an instance has failed its trial.
@@ -251,7 +271,11 @@ impl FailedTrial {
 /// Returns the latest update whose trial an instance has passed.
 fn last_pass(gossip: &GossipState, instance: &Name) -> Option<Stamp> {
     let value = gossip.shared().get(&SharedKey::UpdatePass(instance.clone()))?;
-    if let SharedValue::UpdatePass(update) = value { Some(**update) } else { None }
+    if let SharedValue::UpdatePass(update) = value {
+        Some(**update)
+    } else {
+        None
+    }
 }
 
 /// Returns `true` once an instance's changes during the update `trial` can no longer be undone.

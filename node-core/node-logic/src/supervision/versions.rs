@@ -39,7 +39,9 @@ pub(super) fn written_spec<'a>(
     name: &Name,
 ) -> Option<(Stamp, &'a Arc<AgentSpec>)> {
     let key = SharedKey::Spec(name.clone());
-    let SharedValue::Spec(spec) = gossip.shared().get(&key)? else { return None };
+    let SharedValue::Spec(spec) = gossip.shared().get(&key)? else {
+        return None;
+    };
     Some((gossip.shared().stamp(&key)?, spec))
 }
 
@@ -48,8 +50,12 @@ pub(super) fn stored_versions<'a>(gossip: &'a GossipState, name: &Name) -> Vec<K
     let mut versions = Vec::new();
     for slot in 0..SpecVersion::CAPACITY {
         let key = SharedKey::SpecVersion(name.clone(), slot);
-        let Some(SharedValue::SpecVersion(version)) = gossip.shared().get(&key) else { continue };
-        let Some(written) = gossip.shared().stamp(&key) else { continue };
+        let Some(SharedValue::SpecVersion(version)) = gossip.shared().get(&key) else {
+            continue;
+        };
+        let Some(written) = gossip.shared().stamp(&key) else {
+            continue;
+        };
 
         versions.push(KnownVersion {
             slot: Some(slot),
@@ -66,7 +72,9 @@ pub(super) fn stored_versions<'a>(gossip: &'a GossipState, name: &Name) -> Vec<K
 
 /// Returns all versions of an agent, oldest first; the last one is its latest specification.
 pub(crate) fn versions_of<'a>(gossip: &'a GossipState, name: &Name) -> Vec<KnownVersion<'a>> {
-    let Some((written, spec)) = written_spec(gossip, name) else { return Vec::new() };
+    let Some((written, spec)) = written_spec(gossip, name) else {
+        return Vec::new();
+    };
     let mut versions = stored_versions(gossip, name);
 
     let last = versions.last().copied();
@@ -104,7 +112,11 @@ pub(super) fn next_fallback<'a>(
     let is_recorded = version.slot.is_some();
     let may_be_added =
         version.written.node == actor || version.spec.runtime.kind() == RuntimeKind::Builtin;
-    if is_recorded || may_be_added { Some(version) } else { None }
+    if is_recorded || may_be_added {
+        Some(version)
+    } else {
+        None
+    }
 }
 
 /// Writes the specification of a new agent.
@@ -185,10 +197,15 @@ pub(super) fn record_edit(name: &Name, actor: NodeId, view: LocalView<'_>, out: 
 pub(crate) fn overwritten_edit(name: &Name, view: LocalView<'_>) -> Option<(Stamp, Stamp)> {
     let (written, _) = written_spec(view.gossip, name)?;
     let key = SharedKey::Edit(name.clone(), written.node);
-    let SharedValue::Edit(known) = view.gossip.shared().get(&key)? else { return None };
+    let SharedValue::Edit(known) = view.gossip.shared().get(&key)? else {
+        return None;
+    };
 
     // Edits from before the first version belong to a removed agent of the same name.
-    let first = versions_of(view.gossip, name).iter().map(|version| version.written).min()?;
+    let first = versions_of(view.gossip, name)
+        .iter()
+        .map(|version| version.written)
+        .min()?;
     let overwritten = edits(name, view)
         .into_iter()
         .filter(|edit| edit.node != written.node && (first..written).contains(edit))
@@ -220,7 +237,10 @@ pub(super) fn rewrite_latest(spec: AgentSpec, gossip: &GossipState, out: &mut Ou
 
 /// Deletes the history of an agent.
 pub(super) fn delete_versions(name: &Name, gossip: &GossipState, out: &mut Outbox) {
-    for slot in stored_versions(gossip, name).iter().filter_map(|version| version.slot) {
+    for slot in stored_versions(gossip, name)
+        .iter()
+        .filter_map(|version| version.slot)
+    {
         out.write_shared(SharedKey::SpecVersion(name.clone(), slot), SharedValue::Deleted);
     }
 }

@@ -41,7 +41,9 @@ pub fn open(url: &str) -> io::Result<()> {
     if !has_display() {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "there is no display"));
     }
-    let Some((program, arguments)) = OPENER.split_first() else { return Ok(()) };
+    let Some((program, arguments)) = OPENER.split_first() else {
+        return Ok(());
+    };
 
     // Keep the browser's output out of our terminal.
     let mut child = Command::new(program)

@@ -101,8 +101,9 @@ pub(crate) fn to_short_address(address: &str) -> String {
 
 /// Validates an address. IP addresses and DNS names need no escaping in a link.
 fn validate_address(address: &str) -> Result<String, LinkError> {
-    let has_valid_chars =
-        address.chars().all(|c| c.is_ascii_alphanumeric() || "/.:-_[]".contains(c));
+    let has_valid_chars = address
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || "/.:-_[]".contains(c));
     if address.is_empty() || address.len() > 200 || !has_valid_chars {
         return Err(LinkError::Address);
     }

@@ -60,13 +60,17 @@ impl Stewardship {
         }
 
         let membership = self.membership.borrow();
-        membership.as_ref().is_some_and(|(_, membership)| membership.is_steward(self.me, key))
+        membership
+            .as_ref()
+            .is_some_and(|(_, membership)| membership.is_steward(self.me, key))
     }
 
     /// Returns `true` if a member is up and may run programs, as this node sees it.
     pub(crate) fn can_run_programs(&self, node: NodeId) -> bool {
         let membership = self.membership.borrow();
-        let Some((_, members)) = membership.as_ref() else { return false };
+        let Some((_, members)) = membership.as_ref() else {
+            return false;
+        };
 
         members.eligible_members(self.me).any(|member| member == node)
     }
@@ -117,7 +121,11 @@ impl Stewardship {
     /// Returns a lower bound of the Raft clock in nanoseconds; 0 without a Raft group.
     pub(crate) fn clock(&self) -> u64 {
         let Some((group, _)) = &self.group else { return 0 };
-        if self.is_overlay_part() { group.task_clock() } else { group.raft_clock() }
+        if self.is_overlay_part() {
+            group.task_clock()
+        } else {
+            group.raft_clock()
+        }
     }
 
     /// Proposes a change; proposals with the same key are applied once, whichever node makes them.

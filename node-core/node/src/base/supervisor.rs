@@ -79,7 +79,9 @@ impl Supervisor {
             let mut restarts = 0;
             loop {
                 let started = Instant::now();
-                let Err(panic) = supervisor.run(name, create()).await else { return };
+                let Err(panic) = supervisor.run(name, create()).await else {
+                    return;
+                };
 
                 // The task ran long enough to count as recovered, so start the backoff over.
                 if started.elapsed() >= MAX_PAUSE {
@@ -120,8 +122,14 @@ impl Supervisor {
     /// Returns the latest panic of each task that was restarted recently.
     pub(crate) fn recent_panics(&self) -> Vec<TaskPanic> {
         let mut panics = self.panics.lock();
-        panics.restarted.retain(|_, restart| restart.panicked_at.elapsed() < PROBLEM_TTL);
-        panics.restarted.values().map(|restart| restart.panic.clone()).collect()
+        panics
+            .restarted
+            .retain(|_, restart| restart.panicked_at.elapsed() < PROBLEM_TTL);
+        panics
+            .restarted
+            .values()
+            .map(|restart| restart.panic.clone())
+            .collect()
     }
 
     /// Returns the panic for which the node has to stop.

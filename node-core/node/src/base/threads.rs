@@ -22,7 +22,11 @@ pub fn runtime() -> io::Result<Runtime> {
 
     let processors = available_parallelism().map_or(1, usize::from);
     let threads = (processors / 2).max(1);
-    Builder::new_multi_thread().worker_threads(threads).thread_name("covey").enable_all().build()
+    Builder::new_multi_thread()
+        .worker_threads(threads)
+        .thread_name("covey")
+        .enable_all()
+        .build()
 }
 
 /// Runs a long computation on another thread, so that the heartbeats of the node continue.

@@ -65,15 +65,23 @@ impl Tunnels {
 
         // If the peer is not a member, or its request is unknown, forbidden or malformed, we just
         // return. That drops the tunnel, which is all the answer it gets.
-        let Some(role) = roles.borrow().get(&from).copied() else { return };
-        let Some((handler, fields)) = self.handlers.find(&request, role) else { return };
-        let Some(service) = handler(from, fields, tunnel) else { return };
+        let Some(role) = roles.borrow().get(&from).copied() else {
+            return;
+        };
+        let Some((handler, fields)) = self.handlers.find(&request, role) else {
+            return;
+        };
+        let Some(service) = handler(from, fields, tunnel) else {
+            return;
+        };
 
         // Being removed from the cluster does not count as a demotion. This very handler may be the
         // one that removes the member, and it must not be cancelled halfway. The network closes the
         // connection to a removed member anyway.
         let is_demoted = |roles: &BTreeMap<NodeId, Role>| {
-            roles.get(&from).is_some_and(|role| self.handlers.find(&request, *role).is_none())
+            roles
+                .get(&from)
+                .is_some_and(|role| self.handlers.find(&request, *role).is_none())
         };
         let demotion = async { roles.wait_for(is_demoted).await.is_ok() };
 

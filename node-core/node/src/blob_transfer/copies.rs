@@ -87,7 +87,9 @@ fn files_to_keep(
             SharedValue::SpecVersion(version) => &version.spec,
             _ => continue,
         };
-        let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else { continue };
+        let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else {
+            continue;
+        };
 
         // The stamp of a shared value names the node that wrote it.
         let is_uploader = node.shared().stamp(key).is_some_and(|stamp| stamp.node == node.id());
@@ -178,7 +180,9 @@ mod tests {
     fn two_members_keep_the_files_of_an_agent() {
         let eligible: BTreeSet<NodeId> = (0..9).map(|number| NodeId([number; 32])).collect();
 
-        let selected = eligible.iter().filter(|node| is_selected(**node, "agent/a", &eligible));
+        let selected = eligible
+            .iter()
+            .filter(|node| is_selected(**node, "agent/a", &eligible));
 
         assert_eq!(selected.count(), 2);
     }

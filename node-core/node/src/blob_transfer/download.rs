@@ -325,7 +325,10 @@ async fn receive(
         // Store what has arrived, even if the transfer then failed. This is safe with a faulty
         // holder too, because the store checks each object's hash.
         let results: Vec<(ObjectId, Result<(), ContentError>)> = run(store, move |store| {
-            Ok(objects.iter().map(|(id, bytes)| (*id, store.put_object(id, bytes))).collect())
+            Ok(objects
+                .iter()
+                .map(|(id, bytes)| (*id, store.put_object(id, bytes)))
+                .collect())
         })
         .await?;
 
@@ -383,7 +386,9 @@ mod tests {
             .map(|folder| ContentStore::open(folder.path().to_owned(), 1 << 20).unwrap());
         let id = source.put_bytes("a", &[7; 10_000]).unwrap();
         let chunks = source.file_chunks(id, "a".as_ref()).unwrap();
-        let [FileChunk::Object(chunk)] = chunks[..] else { panic!("{chunks:?}") };
+        let [FileChunk::Object(chunk)] = chunks[..] else {
+            panic!("{chunks:?}")
+        };
         let requested_ids = BTreeSet::from([id.into(), chunk]);
         let (local_end, mut remote_end) = tokio::io::duplex(1 << 10);
         let mut local_end: Tunnel = Box::new(local_end);
@@ -396,7 +401,10 @@ mod tests {
                 if index == 1 {
                     bytes[0] ^= 1;
                 }
-                remote_end.write_u32(u32::try_from(bytes.len()).unwrap()).await.unwrap();
+                remote_end
+                    .write_u32(u32::try_from(bytes.len()).unwrap())
+                    .await
+                    .unwrap();
                 remote_end.write_all(&bytes).await.unwrap();
             }
         };

@@ -124,8 +124,9 @@ impl Content {
 
         if let (Some(first_tree), Some(holders)) = (damaged_trees.first(), holders) {
             // This fetches the lost objects of all trees. The id only serves to find more holders.
-            let result =
-                self.fetch_objects(first_tree.content, holders, ContentStore::lost_objects).await;
+            let result = self
+                .fetch_objects(first_tree.content, holders, ContentStore::lost_objects)
+                .await;
             match result {
                 Ok(()) => {
                     tracing::info!(trees = damaged_trees.len(), "damaged content was repaired");

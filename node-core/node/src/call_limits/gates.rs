@@ -103,7 +103,10 @@ impl Gates {
         }
 
         // Another call may have created the gate since the lookup above.
-        shard.entry(name.clone()).or_insert_with(|| SharedGate::new(self.me)).clone()
+        shard
+            .entry(name.clone())
+            .or_insert_with(|| SharedGate::new(self.me))
+            .clone()
     }
 
     /// Whether `name` has a gate, or its shard has room for one.

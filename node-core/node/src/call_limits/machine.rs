@@ -293,7 +293,9 @@ impl Guard {
         let now = self.now();
         let gates = match name {
             Some(name) => {
-                let Some(gate) = self.inner.gates.get(name) else { return Vec::new() };
+                let Some(gate) = self.inner.gates.get(name) else {
+                    return Vec::new();
+                };
                 vec![(name.clone(), gate)]
             }
             None => self.inner.gates.all(),
@@ -382,7 +384,8 @@ impl Gate {
                 self.rejected_by_bulkhead += 1;
                 // The call won't be made, so hand its pass back without a verdict. A half-open
                 // breaker admits only a few probe calls, and this one must not use up a probe.
-                self.breaker.record_result(now, breaker_rule, pass, CallResult::Inconclusive);
+                self.breaker
+                    .record_result(now, breaker_rule, pass, CallResult::Inconclusive);
                 return Err(bulkhead_error(name, full, bulkhead_rule, Duration::ZERO));
             }
         };
@@ -452,6 +455,8 @@ pub(super) fn millis(span: Duration) -> u64 {
 
 impl fmt::Debug for GuardInner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Guard").field("rules", &self.rules.load()).finish_non_exhaustive()
+        f.debug_struct("Guard")
+            .field("rules", &self.rules.load())
+            .finish_non_exhaustive()
     }
 }

@@ -56,7 +56,9 @@ impl Permit {
     /// Ends the wait in the queue. `was_admitted` is `false` after a timeout; the call is then
     /// rejected, unless it got a slot in the meantime.
     pub(super) fn end_wait(&mut self, was_admitted: bool) -> Result<(), BulkheadFull> {
-        let BulkheadPlace::Queued(ticket) = self.place else { return Ok(()) };
+        let BulkheadPlace::Queued(ticket) = self.place else {
+            return Ok(());
+        };
 
         let mut gate = self.gate.lock();
         if !was_admitted && gate.bulkhead.cancel(ticket) {

@@ -65,7 +65,11 @@ impl Guard {
 
         let mut taken_tokens = TakenTokens::default();
         for rule in rules.rates.matching(operation) {
-            let bucket_actor = if rule.share == RateSharing::Each { actor.as_ref() } else { None };
+            let bucket_actor = if rule.share == RateSharing::Each {
+                actor.as_ref()
+            } else {
+                None
+            };
 
             if let Err(limited) = self.take_token(rule, bucket_actor, deadline).await {
                 self.return_tokens(&taken_tokens);
@@ -133,16 +137,27 @@ impl Guard {
             let key = rate_key(&rule.operation, actor.as_ref());
             // The Raft leader fills in `clock`.
             let request = QuotaRequest { key, quota: rule.quota, want: draw.want, clock: 0 };
-            let grant = guard.inner.tokens.request_tokens(request, Limiter::TOKEN_GRANT_TTL).await;
+            let grant = guard
+                .inner
+                .tokens
+                .request_tokens(request, Limiter::TOKEN_GRANT_TTL)
+                .await;
 
-            guard.limiter().on_grant(guard.now(), requested_at, &rule, actor.as_ref(), grant);
+            guard
+                .limiter()
+                .on_grant(guard.now(), requested_at, &rule, actor.as_ref(), grant);
             guard.inner.quota_answered.notify_waiters();
         });
     }
 
     /// Returns `true` if a rule names exactly this operation.
     pub(crate) fn has_rate(&self, operation: &str) -> bool {
-        self.inner.rules.load().rates.iter().any(|rule| rule.operation == operation)
+        self.inner
+            .rules
+            .load()
+            .rates
+            .iter()
+            .any(|rule| rule.operation == operation)
     }
 
     /// Applies rate limit resets from the Raft log. `number` is the sequence number of the last.

@@ -61,7 +61,13 @@ async fn call_waits_in_the_queue_until_another_ends() {
     let (permit, wait_time) = queued_call.await.unwrap();
     permit.unwrap().finish(SUCCEEDED, Instant::now());
     assert_eq!(wait_time, Duration::from_millis(300));
-    assert!(guard.view().gates.iter().all(|gate| (gate.running, gate.queued) == (0, 0)));
+    assert!(
+        guard
+            .view()
+            .gates
+            .iter()
+            .all(|gate| (gate.running, gate.queued) == (0, 0))
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -133,18 +139,21 @@ async fn nodes_together_keep_the_rate_of_the_cluster() {
     let group = Arc::new(FakeRaftGroup::default());
     let nodes = [1, 2, 3].map(|id| group.guard(id, "counter.add 100/s burst 20 cluster"));
     let admission_times: Arc<Mutex<Vec<Instant>>> = Arc::default();
-    let callers = nodes.iter().flat_map(|node| std::iter::repeat_n(node, 8)).map(|node| {
-        let node = node.clone();
-        let admission_times = Arc::clone(&admission_times);
-        tokio::spawn(async move {
-            for _ in 0..2_000 {
-                if node.admit(None, "counter.add").await.is_ok() {
-                    admission_times.lock().unwrap().push(Instant::now());
+    let callers = nodes
+        .iter()
+        .flat_map(|node| std::iter::repeat_n(node, 8))
+        .map(|node| {
+            let node = node.clone();
+            let admission_times = Arc::clone(&admission_times);
+            tokio::spawn(async move {
+                for _ in 0..2_000 {
+                    if node.admit(None, "counter.add").await.is_ok() {
+                        admission_times.lock().unwrap().push(Instant::now());
+                    }
+                    sleep(Duration::from_millis(5)).await;
                 }
-                sleep(Duration::from_millis(5)).await;
-            }
-        })
-    });
+            })
+        });
 
     for task in callers.collect::<Vec<_>>() {
         task.await.unwrap();

@@ -169,7 +169,9 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     let class = spec.class;
     let command = Command::StartAgent { spec: Box::new(spec), pin, replace };
     loop {
-        let Err(error) = try_start(control, class, command.clone()).await else { return Ok(()) };
+        let Err(error) = try_start(control, class, command.clone()).await else {
+            return Ok(());
+        };
 
         let lacks_quorum = matches!(error.cause, ErrorCode::NoQuorum { .. } | ErrorCode::NoLeader);
         if !lacks_quorum || Instant::now() >= deadline {
@@ -193,7 +195,11 @@ async fn try_start(control: &Control, class: PartitionClass, start: Command) -> 
 /// not enough, because it counts a lost voter as reachable until a timeout expires.
 async fn confirm_majority(control: &Control) -> ApiResult<()> {
     // Only the success of the read matters, so it reads nothing.
-    control.node.primitives().read_all(Freshness::Linearizable, |_| ()).await?;
+    control
+        .node
+        .primitives()
+        .read_all(Freshness::Linearizable, |_| ())
+        .await?;
     Ok(())
 }
 
@@ -371,7 +377,13 @@ pub(super) async fn query_host<Q: PeerQuery>(
         return Err(ErrorCode::NotRunning { name: name.clone() }.into());
     };
 
-    control.node.parts.rpc.query(node, query).await.ok_or_else(no_response_error)
+    control
+        .node
+        .parts
+        .rpc
+        .query(node, query)
+        .await
+        .ok_or_else(no_response_error)
 }
 
 fn no_response_error() -> ApiError {

@@ -72,7 +72,10 @@ impl NodeApi for AgentApi {
     fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>> {
         Box::pin(async move {
             let requests = self.user.get()?.messages().request_queue();
-            requests.read(move |node: &Node| node.newest_data(&agent)).await.ok()?
+            requests
+                .read(move |node: &Node| node.newest_data(&agent))
+                .await
+                .ok()?
         })
     }
 
@@ -82,7 +85,10 @@ impl NodeApi for AgentApi {
         sources: Vec<NodeId>,
     ) -> BoxFuture<'_, Result<(), FetchError>> {
         Box::pin(async move {
-            self.content.fetch(tree, &sources).await.map_err(|error| fetch_error(&error))
+            self.content
+                .fetch(tree, &sources)
+                .await
+                .map_err(|error| fetch_error(&error))
         })
     }
 
@@ -93,7 +99,9 @@ impl NodeApi for AgentApi {
     fn ask(&self, question: HostQuestion) -> BoxFuture<'_, Result<Option<String>, String>> {
         Box::pin(async move {
             let user = self.user.get().ok_or("the node is starting")?;
-            people::ask(user, &self.tasks, question).await.map_err(|error| error.to_string())
+            people::ask(user, &self.tasks, question)
+                .await
+                .map_err(|error| error.to_string())
         })
     }
 
@@ -107,7 +115,9 @@ impl NodeApi for AgentApi {
     fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let user = self.user.get().ok_or("the node is starting")?;
-            people::store_sign_in(user, &agent, tokens).await.map_err(|error| error.to_string())
+            people::store_sign_in(user, &agent, tokens)
+                .await
+                .map_err(|error| error.to_string())
         })
     }
 }
@@ -124,7 +134,10 @@ impl AgentApi {
 
     async fn write_files(&self, tree: ContentId, folder: PathBuf) -> Result<(), String> {
         let known_holders = [];
-        self.content.restore(tree, &known_holders, folder).await.map_err(|error| error.to_string())
+        self.content
+            .restore(tree, &known_holders, folder)
+            .await
+            .map_err(|error| error.to_string())
     }
 
     /// Decrypts the secrets that an agent gets; fails if any of them is missing.
@@ -151,7 +164,9 @@ impl AgentApi {
         if let Err(refusal) = self.guard.admit(Some(&agent.name), method).await {
             return Err(node_api_error(&refusal.into()));
         }
-        let Some(user) = self.user.get() else { return Err(NodeApiError::unknown(method)) };
+        let Some(user) = self.user.get() else {
+            return Err(NodeApiError::unknown(method));
+        };
 
         let params = if params.is_empty() { b"{}" } else { params };
         let arguments = serde_json::from_slice(params)

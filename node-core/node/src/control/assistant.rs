@@ -72,7 +72,9 @@ pub(super) async fn add_key(
     request: AddAssistantKey,
 ) -> ApiResult<NewAssistantKey> {
     let AddAssistantKey { name, scope } = request;
-    scope.check().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    scope
+        .check()
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
 
     let key = with_keys(control, move |keys| keys.add(name, scope)).await?;
     Ok(NewAssistantKey { key })
@@ -96,7 +98,9 @@ async fn with_keys<T: Send + 'static>(
     operation: impl FnOnce(&McpKeys) -> Result<T, KeyFileError> + Send + 'static,
 ) -> ApiResult<T> {
     let keys = control.node.parts.mcp_keys.clone();
-    let result = spawn_blocking(move || operation(&keys)).await.map_err(|_| ErrorCode::Stopping)?;
+    let result = spawn_blocking(move || operation(&keys))
+        .await
+        .map_err(|_| ErrorCode::Stopping)?;
     Ok(result?)
 }
 

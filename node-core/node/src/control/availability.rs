@@ -41,7 +41,10 @@ pub(super) async fn report(
     }
 
     let name = request.name.clone();
-    let scope = control.node.read(move |node: &Node| scope(node, name.as_ref(), span)).await?;
+    let scope = control
+        .node
+        .read(move |node: &Node| scope(node, name.as_ref(), span))
+        .await?;
     if scope.agents.is_empty()
         && let Some(name) = request.name
     {

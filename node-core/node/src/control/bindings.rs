@@ -64,8 +64,10 @@ pub fn generate() -> String {
     let topics = TOPICS.map(|TopicSignature { name, params, row }| {
         format!("  {name}: {{ params: {params}; row: {row} & {{ id: string }} }};")
     });
-    let table: Vec<String> =
-        COMMANDS.iter().map(|entry| format!("  {},", to_json(entry))).collect();
+    let table: Vec<String> = COMMANDS
+        .iter()
+        .map(|entry| format!("  {},", to_json(entry)))
+        .collect();
 
     format!(
         "// Generated from the list of commands in node-core/node/src/control. Do not edit; run

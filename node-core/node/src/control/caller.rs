@@ -111,7 +111,9 @@ impl Caller {
     ///
     /// [`ErrorCode::BadArguments`] if an agent or job states another name.
     pub(super) fn acting_name(&self, requested_name: Option<Name>) -> ApiResult<Option<Name>> {
-        let Some(name) = self.name() else { return Ok(requested_name) };
+        let Some(name) = self.name() else {
+            return Ok(requested_name);
+        };
 
         if requested_name.is_some_and(|requested| requested != name) {
             let reason = format!("a program acts under its own name, {name}");
@@ -131,7 +133,11 @@ impl Caller {
     ///
     /// See [`Self::acting_name`].
     pub(super) fn holder_name(&self, requested_name: Option<Name>) -> ApiResult<Option<Name>> {
-        if self.program.is_some() { Ok(requested_name) } else { self.acting_name(requested_name) }
+        if self.program.is_some() {
+            Ok(requested_name)
+        } else {
+            self.acting_name(requested_name)
+        }
     }
 
     /// Returns the local agent that a request refers to: the calling agent, or for a user the agent

@@ -207,7 +207,11 @@ pub(super) fn actor(arguments: &Value) -> Option<Name> {
 
 /// Parses the arguments of a command; `null` counts as an empty object.
 pub(crate) fn read<T: DeserializeOwned>(arguments: Value) -> ApiResult<T> {
-    let arguments = if arguments.is_null() { serde_json::json!({}) } else { arguments };
+    let arguments = if arguments.is_null() {
+        serde_json::json!({})
+    } else {
+        arguments
+    };
     serde_json::from_value(arguments)
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
 }

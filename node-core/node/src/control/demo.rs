@@ -60,7 +60,10 @@ impl Demo {
         };
 
         let mut command = Command::new(program);
-        command.args(["--json", "demo"]).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .args(["--json", "demo"])
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         #[cfg(windows)]
         command.creation_flags(crate::base::desktop::CREATE_NO_WINDOW);
         Ok(command)
@@ -69,7 +72,11 @@ impl Demo {
 
 pub(super) async fn start(control: &Control, _: StartDemo) -> ApiResult<DemoStarted> {
     let mut command = control.demo.command()?;
-    let mut process = command.arg("--attached").stdin(Stdio::piped()).spawn().map_err(failure)?;
+    let mut process = command
+        .arg("--attached")
+        .stdin(Stdio::piped())
+        .spawn()
+        .map_err(failure)?;
 
     // Once the demo is up, it prints its address as one line of JSON.
     let mut line = String::new();
@@ -94,7 +101,12 @@ pub(super) async fn start(control: &Control, _: StartDemo) -> ApiResult<DemoStar
 
 pub(super) async fn end(control: &Control, _: EndDemo) -> ApiResult<()> {
     let mut command = control.demo.command()?;
-    let output = command.arg("end").stdin(Stdio::null()).output().await.map_err(failure)?;
+    let output = command
+        .arg("end")
+        .stdin(Stdio::null())
+        .output()
+        .await
+        .map_err(failure)?;
 
     match output.status.code() {
         Some(0 | NOT_RUNNING) => Ok(()),

@@ -164,7 +164,9 @@ fn request_event(device: &Name, command: &str, arguments: &Value) -> Option<Even
 /// Returns the name or number of the thing that a command acts on, if the arguments state it.
 fn command_target(arguments: &Value) -> Option<String> {
     for pointer in TARGET_POINTERS {
-        let Some(value) = arguments.pointer(pointer) else { continue };
+        let Some(value) = arguments.pointer(pointer) else {
+            continue;
+        };
 
         if let Some(text) = value.as_str() {
             // With a line break, a device could fake an extra entry in the event log.
@@ -192,8 +194,9 @@ async fn with_devices<T: Send + 'static>(
     operation: impl FnOnce(&Devices) -> Result<T, KeyFileError> + Send + 'static,
 ) -> ApiResult<T> {
     let devices = control.node.parts.https.devices().clone();
-    let result =
-        spawn_blocking(move || operation(&devices)).await.map_err(|_| ErrorCode::Stopping)?;
+    let result = spawn_blocking(move || operation(&devices))
+        .await
+        .map_err(|_| ErrorCode::Stopping)?;
     Ok(result?)
 }
 

@@ -160,7 +160,11 @@ pub(super) fn wait_time(field: &str, ms: u64, max: Duration) -> ApiResult<Durati
 
 /// Returns the consistency of a read; only a stale read needs no quorum.
 pub(super) fn freshness(stale: bool) -> Freshness {
-    if stale { Freshness::Stale } else { Freshness::Linearizable }
+    if stale {
+        Freshness::Stale
+    } else {
+        Freshness::Linearizable
+    }
 }
 
 /// Reports an outcome that does not match its command. The return type exists only so that callers

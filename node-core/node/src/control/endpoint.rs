@@ -93,7 +93,11 @@ impl Endpoint {
     /// redirected output may end up in a system log.
     #[must_use]
     pub fn printable_panel(&self) -> String {
-        if io::stdout().is_terminal() { self.panel() } else { self.url.clone() }
+        if io::stdout().is_terminal() {
+            self.panel()
+        } else {
+            self.url.clone()
+        }
     }
 }
 

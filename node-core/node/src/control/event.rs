@@ -243,8 +243,12 @@ pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<
         });
     }
 
-    let outcome = caller.command(Command::Report { reports, class: request.class }).await?;
-    let CommandOutcome::Reported(receipt) = outcome else { return Err(unexpected(&outcome)) };
+    let outcome = caller
+        .command(Command::Report { reports, class: request.class })
+        .await?;
+    let CommandOutcome::Reported(receipt) = outcome else {
+        return Err(unexpected(&outcome));
+    };
 
     Ok(EventsAppended {
         first: EventId { origin: receipt.origin, seq: receipt.first },

@@ -56,8 +56,11 @@ pub(super) async fn get(control: &Control, request: GetExposure) -> ApiResult<Ex
         None => Vec::new(),
     };
 
-    let uninformed =
-        if held.is_removed { uninformed_members(control, id).await? } else { Vec::new() };
+    let uninformed = if held.is_removed {
+        uninformed_members(control, id).await?
+    } else {
+        Vec::new()
+    };
     Ok(ExposureView { held, passwords, schedules, uninformed })
 }
 
@@ -77,7 +80,9 @@ async fn plain_passwords(control: &Control) -> ApiResult<PlainPasswords> {
     // Earlier versions of the agents are still on the disk, so they are searched too. Only the
     // specification matters for the search; the other fields are placeholders.
     for spec in control.node.read(Node::spec_history).await? {
-        contents.agents.push(ExistingAgent { spec, on: None, is_stopped: false });
+        contents
+            .agents
+            .push(ExistingAgent { spec, on: None, is_stopped: false });
     }
 
     blocking(move || Ok(contents.plain_passwords())).await

@@ -84,7 +84,11 @@ impl TopicView {
         }
 
         for row in rows {
-            let id = row.get("id").and_then(Value::as_str).ok_or(FrameError::NoId)?.to_owned();
+            let id = row
+                .get("id")
+                .and_then(Value::as_str)
+                .ok_or(FrameError::NoId)?
+                .to_owned();
 
             match (rows_by_id.get_mut(&id), row) {
                 // A known row arrives with its changed fields only.

@@ -69,12 +69,16 @@ pub struct CleanNamespace {
 
 pub(super) async fn join(control: &Control, request: JoinGroup) -> ApiResult<()> {
     let JoinGroup { group, agent, metadata } = request;
-    control.execute(Command::Name(NameCommand::Join { group, agent, metadata })).await
+    control
+        .execute(Command::Name(NameCommand::Join { group, agent, metadata }))
+        .await
 }
 
 pub(super) async fn leave(control: &Control, request: LeaveGroup) -> ApiResult<()> {
     let LeaveGroup { group, agent } = request;
-    control.execute(Command::Name(NameCommand::Quit { group, agent })).await
+    control
+        .execute(Command::Name(NameCommand::Quit { group, agent }))
+        .await
 }
 
 pub(super) async fn members(caller: &Caller, request: ListMembers) -> ApiResult<Vec<MemberView>> {
@@ -83,7 +87,10 @@ pub(super) async fn members(caller: &Caller, request: ListMembers) -> ApiResult<
 
 pub(super) async fn groups(caller: &Caller, _: ListGroups) -> ApiResult<Vec<GroupSize>> {
     let groups = caller.read(|node| node.registry().groups()).await?;
-    Ok(groups.into_iter().map(|(id, members)| GroupSize { id, members }).collect())
+    Ok(groups
+        .into_iter()
+        .map(|(id, members)| GroupSize { id, members })
+        .collect())
 }
 
 pub(super) async fn namespaces(
@@ -95,10 +102,14 @@ pub(super) async fn namespaces(
 
 pub(super) async fn set(control: &Control, request: SetNamespace) -> ApiResult<()> {
     let SetNamespace { namespace, backend } = request;
-    control.execute(Command::Name(NameCommand::SetBackend { namespace, backend })).await
+    control
+        .execute(Command::Name(NameCommand::SetBackend { namespace, backend }))
+        .await
 }
 
 pub(super) async fn clean(control: &Control, request: CleanNamespace) -> ApiResult<()> {
     let CleanNamespace { namespace } = request;
-    control.execute(Command::Name(NameCommand::CleanUp { namespace })).await
+    control
+        .execute(Command::Name(NameCommand::CleanUp { namespace }))
+        .await
 }

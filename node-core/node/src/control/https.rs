@@ -116,7 +116,10 @@ pub(super) async fn get(control: &Control, _: GetHttps) -> ApiResult<HttpsView> 
     }
 
     let node = control.node.id();
-    let authority = state.authority.as_deref().map(|authority| AuthorityView::new(authority, node));
+    let authority = state
+        .authority
+        .as_deref()
+        .map(|authority| AuthorityView::new(authority, node));
     let certificates = state
         .own
         .iter()
@@ -127,7 +130,12 @@ pub(super) async fn get(control: &Control, _: GetHttps) -> ApiResult<HttpsView> 
 }
 
 pub(super) async fn create(control: &Control, request: CreateAuthority) -> ApiResult<HttpsView> {
-    control.node.parts.https.create_authority(&request.domains, request.replace).await?;
+    control
+        .node
+        .parts
+        .https
+        .create_authority(&request.domains, request.replace)
+        .await?;
     get(control, GetHttps {}).await
 }
 
@@ -158,7 +166,9 @@ pub(super) async fn add(
     };
 
     let view = OwnCertificateView::new(name.clone(), &certificate);
-    control.execute(Command::SetSecret { name, value: request.pem, audience: None }).await?;
+    control
+        .execute(Command::SetSecret { name, value: request.pem, audience: None })
+        .await?;
     control.node.parts.https.renew().await;
     Ok(view)
 }

@@ -158,8 +158,9 @@ pub(super) async fn log_in(control: &Control, request: LogInToRegistry) -> ApiRe
         login_secret(&registry).ok_or_else(|| ErrorCode::bad_value("registry", &registry))?;
 
     let login = RegistryLogin { registry, user, password };
-    let value =
-        login.to_secret().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    let value = login
+        .to_secret()
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
 
     let untested = match Box::pin(login.check()).await {
         LoginCheck::Accepted => None,
@@ -170,7 +171,9 @@ pub(super) async fn log_in(control: &Control, request: LogInToRegistry) -> ApiRe
         }
     };
 
-    control.execute(Command::SetSecret { name, value, audience: None }).await?;
+    control
+        .execute(Command::SetSecret { name, value, audience: None })
+        .await?;
     Ok(LoginStored { untested })
 }
 

@@ -133,8 +133,9 @@ fn identify_path(path: &Path) -> io::Result<FileIdentity> {
     }
 
     // A large or binary file is not an error: it counts as a file of no known format.
-    let text =
-        check_small_regular_file(path).and_then(|()| fs::read_to_string(path)).unwrap_or_default();
+    let text = check_small_regular_file(path)
+        .and_then(|()| fs::read_to_string(path))
+        .unwrap_or_default();
     Ok(identify_text(path, &text))
 }
 
@@ -176,7 +177,11 @@ pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<Im
         // When a Compose project is taken over without a path, its compose file is found through
         // the labels of its containers.
         let find_file_by_labels = path.is_empty() && options.name.is_some();
-        let file = if find_file_by_labels { None } else { Some(local_folder(&path)?) };
+        let file = if find_file_by_labels {
+            None
+        } else {
+            Some(local_folder(&path)?)
+        };
         Box::pin(apply::stacks::plan_file(&control.node, file, options)).await
     };
 

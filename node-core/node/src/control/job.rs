@@ -242,7 +242,8 @@ pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResul
     let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAME_QUEUE_CAPACITY);
     let jobs = control.node.parts.jobs.clone();
     let reader = Task::spawn(async move {
-        jobs.read(request.job, OutputPart::End, OutputForm::Masked, &frames).await
+        jobs.read(request.job, OutputPart::End, OutputForm::Masked, &frames)
+            .await
     });
 
     // Keep only the last `max_len` bytes of the frames.
@@ -278,8 +279,11 @@ impl From<JobOutputError> for ApiError {
 
 /// Lists the labels that a job needs, in the form `label=value`.
 fn describe_needs(spec: &JobSpec) -> String {
-    let labels: Vec<String> =
-        spec.needs.iter().map(|(label, value)| format!("{label}={value}")).collect();
+    let labels: Vec<String> = spec
+        .needs
+        .iter()
+        .map(|(label, value)| format!("{label}={value}"))
+        .collect();
     labels.join(", ")
 }
 
@@ -295,6 +299,10 @@ pub(crate) fn to_message(frame: OutputFrame) -> Vec<u8> {
 /// Reads a binary message; `None` at the end of the output.
 pub fn from_message(message: &[u8]) -> Option<(JobStream, &[u8])> {
     let (number, bytes) = message.split_first()?;
-    let stream = if *number == 1 { JobStream::Stdout } else { JobStream::Stderr };
+    let stream = if *number == 1 {
+        JobStream::Stdout
+    } else {
+        JobStream::Stderr
+    };
     Some((stream, bytes))
 }

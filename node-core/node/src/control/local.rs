@@ -51,7 +51,9 @@ impl Local {
         };
         self.commands.spawn_on(call, &self.runtime);
 
-        response.await.unwrap_or_else(|_stopped| Err(ErrorCode::Stopping.into()))
+        response
+            .await
+            .unwrap_or_else(|_stopped| Err(ErrorCode::Stopping.into()))
     }
 
     /// Passes every frame of a topic to `sink`, until `sink` returns `false` or the subscription is

@@ -153,8 +153,9 @@ async fn prepare_and_start(
 }
 
 pub(super) async fn preview(_: &Control, request: PreviewMap) -> ApiResult<MapPreviewView> {
-    let view =
-        spawn_blocking(move || expand(request)).await.map_err(|_ended| ErrorCode::Stopping)?;
+    let view = spawn_blocking(move || expand(request))
+        .await
+        .map_err(|_ended| ErrorCode::Stopping)?;
     Ok(view)
 }
 
@@ -224,7 +225,10 @@ pub(super) async fn repeat(control: &Control, request: RepeatMap) -> ApiResult<M
 }
 
 fn local_paths(texts: &[String]) -> ApiResult<Vec<PathBuf>> {
-    texts.iter().map(|text| local_folder(text).map_err(ApiError::from)).collect()
+    texts
+        .iter()
+        .map(|text| local_folder(text).map_err(ApiError::from))
+        .collect()
 }
 
 impl From<MapError> for ApiError {

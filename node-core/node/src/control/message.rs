@@ -177,7 +177,10 @@ pub(super) async fn notify(caller: &Caller, request: NotifyAgent) -> ApiResult<N
     let NotifyAgent(message) = request;
     let call = message.into_rpc_call(caller)?;
 
-    let reply = caller.messages().call(RpcCall { expects_response: false, ..call }).await?;
+    let reply = caller
+        .messages()
+        .call(RpcCall { expects_response: false, ..call })
+        .await?;
     Ok(Notified { node: reply.node, duration_us: reply.took.saturating_micros() })
 }
 
@@ -193,7 +196,9 @@ pub(super) async fn broadcast(
     let names = match (names, capabilities) {
         (Some(names), None) => names,
         (None, Some(required)) => {
-            messages.agents_with_capabilities(required, AgentSpec::accepts_calls).await?
+            messages
+                .agents_with_capabilities(required, AgentSpec::accepts_calls)
+                .await?
         }
         (Some(_), Some(_)) | (None, None) => {
             let reason = "either names or capabilities".to_owned();
@@ -260,7 +265,10 @@ async fn send_to_all(
 fn split_result(
     result: Result<CallReply, AgentCallError>,
 ) -> (Option<CallAnswer>, Option<ApiError>) {
-    match result.map_err(ApiError::from).and_then(|reply| to_call_answer(&reply)) {
+    match result
+        .map_err(ApiError::from)
+        .and_then(|reply| to_call_answer(&reply))
+    {
         Ok(answer) => (Some(answer), None),
         Err(error) => (None, Some(error)),
     }

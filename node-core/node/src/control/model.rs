@@ -117,8 +117,11 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
     let offers = find_offers(control).await?;
 
     let registry = &control.node.parts.models;
-    let aliases =
-        registry.aliases().into_iter().map(|(name, models)| ModelAlias { name, models }).collect();
+    let aliases = registry
+        .aliases()
+        .into_iter()
+        .map(|(name, models)| ModelAlias { name, models })
+        .collect();
     Ok(ModelCatalog { models, uses, offers, aliases })
 }
 
@@ -144,7 +147,9 @@ fn model_rows(control: &Control) -> Vec<ModelRow> {
     let mut rows = Vec::new();
     for (model, (_created, agents)) in registry.list() {
         for agent in agents {
-            let Some(standing) = registry.standing(&agent, &model) else { continue };
+            let Some(standing) = registry.standing(&agent, &model) else {
+                continue;
+            };
 
             rows.push(ModelRow {
                 model: model.clone(),
@@ -195,7 +200,9 @@ fn is_shared_by_url(agents: &[AgentView], node: NodeId, port: u16) -> bool {
 }
 
 fn is_name_taken(agents: &[AgentView], name: &Name) -> bool {
-    agents.iter().any(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id) == name)
+    agents
+        .iter()
+        .any(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id) == name)
 }
 
 /// Builds the offer for `server`, naming the proposed agent with the first name that is not taken.
@@ -218,7 +225,8 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
         spec.runtime =
             Runtime::Endpoint { port: 0, url: Some(format!("http://127.0.0.1:{port}/v1")) };
     } else {
-        spec.ports.push(Port { protocol: PortProtocol::Openai, ..Port::default() });
+        spec.ports
+            .push(Port { protocol: PortProtocol::Openai, ..Port::default() });
     }
     spec.placement.strategy = PlacementStrategy::Pinned;
 

@@ -117,7 +117,10 @@ pub(super) async fn copy_file(
 
     // The receiver may read the file only after this node has offered it.
     let copies = &control.node.parts.model_copies;
-    copies.offer(to, path.clone()).await.map_err(|error| rejection(error.to_string()))?;
+    copies
+        .offer(to, path.clone())
+        .await
+        .map_err(|error| rejection(error.to_string()))?;
 
     start(control, to, vec![CopySource { node, item: SourceItem::File { path } }]).await
 }
@@ -140,7 +143,13 @@ pub(super) async fn list(control: &Control, _: ListModelCopies) -> ApiResult<Mod
 pub(super) async fn cancel(control: &Control, request: CancelModelCopy) -> ApiResult<()> {
     let to = request.to.unwrap_or_else(|| control.node.id());
     let query = CancelCopyQuery { model: request.model };
-    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(no_response_error)?;
+    let response = control
+        .node
+        .parts
+        .rpc
+        .query(to, &query)
+        .await
+        .ok_or_else(no_response_error)?;
     response.map_err(|error| rejection(error.to_string()))
 }
 
@@ -151,7 +160,13 @@ async fn start(
     sources: Vec<CopySource>,
 ) -> ApiResult<ModelCopyView> {
     let query = StartCopyQuery { sources };
-    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(no_response_error)?;
+    let response = control
+        .node
+        .parts
+        .rpc
+        .query(to, &query)
+        .await
+        .ok_or_else(no_response_error)?;
     response.map_err(|error| rejection(error.to_string()))
 }
 

@@ -47,7 +47,9 @@ pub(super) async fn classify(control: &Control, request: ClassifyImport) -> ApiR
 
 pub(super) async fn list(control: &Control, request: ListMounts) -> ApiResult<Vec<MountView>> {
     let spec = spec_of(control, request.name.clone()).await?;
-    let Runtime::Project(project) = &spec.runtime else { return Ok(Vec::new()) };
+    let Runtime::Project(project) = &spec.runtime else {
+        return Ok(Vec::new());
+    };
 
     Ok(protection::mounts(&control.node, &request.name, project).await?)
 }
@@ -80,7 +82,9 @@ pub(super) async fn set_class(control: &Control, request: SetMountClass) -> ApiR
 
 async fn spec_of(control: &Control, name: Name) -> ApiResult<AgentSpec> {
     let agent = name.clone();
-    let spec =
-        control.node.read(move |node| node.spec(&agent).map(|spec| AgentSpec::clone(spec))).await?;
+    let spec = control
+        .node
+        .read(move |node| node.spec(&agent).map(|spec| AgentSpec::clone(spec)))
+        .await?;
     spec.ok_or_else(|| ErrorCode::UnknownAgent { name }.into())
 }

@@ -136,7 +136,11 @@ pub(super) async fn register(control: &Control, request: Register) -> ApiResult<
     check_name_count(request.names.len())?;
 
     let requested_names: Vec<Name> = request.names.iter().map(|entry| entry.name.clone()).collect();
-    let names = request.names.into_iter().map(|entry| (entry.name, entry.metadata)).collect();
+    let names = request
+        .names
+        .into_iter()
+        .map(|entry| (entry.name, entry.metadata))
+        .collect();
     let command = match request.holder {
         None => Command::Register { names },
         Some(holder) => Command::Name(NameCommand::RegisterFor { holder, names }),
@@ -148,15 +152,25 @@ pub(super) async fn register(control: &Control, request: Register) -> ApiResult<
     };
 
     Ok(NameOutcomes {
-        tokens: requested_names.iter().map(|name| fencing_token(control, name)).collect(),
-        outcomes: outcomes.into_iter().map(|outcome| outcome.err().map(Into::into)).collect(),
+        tokens: requested_names
+            .iter()
+            .map(|name| fencing_token(control, name))
+            .collect(),
+        outcomes: outcomes
+            .into_iter()
+            .map(|outcome| outcome.err().map(Into::into))
+            .collect(),
     })
 }
 
 /// Returns the fencing token of a name that this node holds.
 fn fencing_token(control: &Control, name: &Name) -> Option<u64> {
     let route = control.node.lookup(name)?;
-    if route.node == control.node.id() { route.token } else { None }
+    if route.node == control.node.id() {
+        route.token
+    } else {
+        None
+    }
 }
 
 pub(super) async fn deregister(control: &Control, request: Deregister) -> ApiResult<()> {
@@ -174,7 +188,9 @@ pub(super) async fn deregister(control: &Control, request: Deregister) -> ApiRes
 fn combine_release_outcomes(outcomes: Vec<Result<(), CommandError>>) -> ApiResult<()> {
     let total = outcomes.len();
     let released_count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
-    let Some(error) = outcomes.into_iter().find_map(Result::err) else { return Ok(()) };
+    let Some(error) = outcomes.into_iter().find_map(Result::err) else {
+        return Ok(());
+    };
 
     let mut error = ApiError::from(error);
     if released_count > 0 {
@@ -189,14 +205,19 @@ pub(super) async fn lookup(control: &Control, request: Lookup) -> ApiResult<Opti
         return lookup_linearizable(control, name).await;
     }
 
-    let Some(Route { node, epoch, token }) = control.node.lookup(&name) else { return Ok(None) };
+    let Some(Route { node, epoch, token }) = control.node.lookup(&name) else {
+        return Ok(None);
+    };
     Ok(Some(NameHolder { node, epoch, token, index: None }))
 }
 
 /// Reads the owner of a name from the Raft log, linearizably.
 async fn lookup_linearizable(control: &Control, name: Name) -> ApiResult<Option<NameHolder>> {
     let namespace = name.namespace().to_owned();
-    let backend = control.node.read(move |node| node.registry().backend(&namespace)).await?;
+    let backend = control
+        .node
+        .read(move |node| node.registry().backend(&namespace))
+        .await?;
     if backend != NameBackend::Consensus {
         let value = "true, where consensus does not keep the names";
         return Err(ErrorCode::bad_value("linearizable", value).into());
@@ -207,13 +228,17 @@ async fn lookup_linearizable(control: &Control, name: Name) -> ApiResult<Option<
         .read_all(Freshness::Linearizable, |state| state.name_leases().get(&name).cloned())
         .await?;
 
-    let Some(NameLease { node, token, .. }) = lease else { return Ok(None) };
+    let Some(NameLease { node, token, .. }) = lease else {
+        return Ok(None);
+    };
     let no_agent_epoch = Epoch(0);
     Ok(Some(NameHolder { node, epoch: no_agent_epoch, token: Some(token), index: Some(index) }))
 }
 
 pub(super) async fn search(caller: &Caller, query: NameQuery) -> ApiResult<NamePage> {
-    let page = caller.read(move |node| node.registry().index().search(&query)).await?;
+    let page = caller
+        .read(move |node| node.registry().index().search(&query))
+        .await?;
     Ok(page.map_err(NameError::from)?)
 }
 

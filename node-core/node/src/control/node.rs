@@ -162,7 +162,10 @@ pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResul
 
 async fn is_alive(control: &Control, member: NodeId) -> ApiResult<bool> {
     let views = control.view_now().await?;
-    Ok(views.nodes.iter().any(|node| node.id == member && node.state == NodeState::Alive))
+    Ok(views
+        .nodes
+        .iter()
+        .any(|node| node.id == member && node.state == NodeState::Alive))
 }
 
 pub(super) async fn succession(control: &Control, _: GetSuccession) -> ApiResult<SuccessionView> {
@@ -174,7 +177,9 @@ pub(super) async fn accept_successor(control: &Control, request: AcceptSuccessor
 }
 
 pub(super) async fn set_role(control: &Control, request: SetRole) -> ApiResult<()> {
-    control.execute(Command::SetRole { node: request.node, role: request.role }).await
+    control
+        .execute(Command::SetRole { node: request.node, role: request.role })
+        .await
 }
 
 pub(super) async fn rename(control: &Control, request: RenameNode) -> ApiResult<()> {
@@ -186,11 +191,15 @@ pub(super) async fn label(control: &Control, request: LabelNode) -> ApiResult<()
 }
 
 pub(super) async fn programs(control: &Control, request: SetPrograms) -> ApiResult<()> {
-    control.execute(Command::SetPrograms { programs: request.programs }).await
+    control
+        .execute(Command::SetPrograms { programs: request.programs })
+        .await
 }
 
 pub(super) async fn portable(control: &Control, request: SetPortable) -> ApiResult<()> {
-    control.execute(Command::SetPortable { portable: request.portable }).await
+    control
+        .execute(Command::SetPortable { portable: request.portable })
+        .await
 }
 
 pub(super) async fn home(control: &Control, request: SetHome) -> ApiResult<()> {
@@ -252,6 +261,9 @@ pub(super) async fn what_if(
     request: WhatIfLost,
 ) -> ApiResult<Vec<FailoverTargetView>> {
     let lost_node = request.node;
-    let targets = control.node.read(move |node| node.failover_targets(lost_node)).await?;
+    let targets = control
+        .node
+        .read(move |node| node.failover_targets(lost_node))
+        .await?;
     targets.ok_or_else(|| ErrorCode::UnknownNode { node: lost_node }.into())
 }

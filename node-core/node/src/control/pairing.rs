@@ -204,7 +204,9 @@ pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<Invi
         None => default_invite_role(&*control.view_now().await?),
     };
     let outcome = control.command(Command::Invite { role, ttl, reusable }).await?;
-    let CommandOutcome::Invite { key, id } = outcome else { return Err(unexpected(&outcome)) };
+    let CommandOutcome::Invite { key, id } = outcome else {
+        return Err(unexpected(&outcome));
+    };
 
     let addresses = addresses.iter().map(|address| to_short_address(address)).collect();
     let link = InviteLink { key, addresses }.to_string();
@@ -282,7 +284,11 @@ async fn dial_member(control: &Control, address: String, cluster: ClusterId) -> 
 
     let mut views = control.node.views();
     let handshake = views.wait_for(|views| {
-        views.pairing.nearby.iter().any(|nearby| nearby.node == node && nearby.cluster == cluster)
+        views
+            .pairing
+            .nearby
+            .iter()
+            .any(|nearby| nearby.node == node && nearby.cluster == cluster)
     });
 
     match tokio::time::timeout(HELLO_TIMEOUT, handshake).await {

@@ -180,7 +180,9 @@ fn question_view(question: &PersonQuestion, raft_clock: u64) -> QuestionView {
 
 /// Tries to withdraw a question. If that fails, the question simply expires at its deadline.
 pub(crate) async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
-    let Ok(group) = primitives.wait_for_group().await else { return };
+    let Ok(group) = primitives.wait_for_group().await else {
+        return;
+    };
 
     // This node may have joined another cluster since it asked. There, the same number would refer
     // to an unrelated question.

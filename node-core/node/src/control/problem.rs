@@ -68,7 +68,9 @@ pub struct RestoreProblem {
 pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec<AlertRuleRow>> {
     let values = control.node.settings().values();
 
-    let builtin_rules = AlertRule::ALL.into_iter().filter_map(|rule| builtin_row(rule, &values));
+    let builtin_rules = AlertRule::ALL
+        .into_iter()
+        .filter_map(|rule| builtin_row(rule, &values));
     let user_rules = values.alert_rules.iter().map(|rule| AlertRuleRow {
         rule: AlertRule::Own(rule.name),
         subject_kind: rule.subject_kind(),
@@ -119,13 +121,20 @@ fn builtin_row(rule: AlertRule, values: &Values) -> Option<AlertRuleRow> {
 
 pub(super) async fn dismiss(control: &Control, request: DismissProblem) -> ApiResult<()> {
     let DismissProblem { rule, subject, always } = request;
-    let command =
-        if always == Some(true) { ProblemCommand::DismissAlways } else { ProblemCommand::Dismiss };
+    let command = if always == Some(true) {
+        ProblemCommand::DismissAlways
+    } else {
+        ProblemCommand::Dismiss
+    };
 
-    control.execute(Command::Problem { key: ProblemKey { rule, subject }, command }).await
+    control
+        .execute(Command::Problem { key: ProblemKey { rule, subject }, command })
+        .await
 }
 
 pub(super) async fn restore(control: &Control, request: RestoreProblem) -> ApiResult<()> {
     let key = ProblemKey { rule: request.rule, subject: request.subject };
-    control.execute(Command::Problem { key, command: ProblemCommand::Restore }).await
+    control
+        .execute(Command::Problem { key, command: ProblemCommand::Restore })
+        .await
 }

@@ -108,7 +108,9 @@ impl Caller {
     }
 
     async fn record_refusal(&self, command: &str) {
-        let Ok(kind) = EventType::new(REFUSAL_EVENT) else { return };
+        let Ok(kind) = EventType::new(REFUSAL_EVENT) else {
+            return;
+        };
         let body = Map::from_iter([("command".to_owned(), command.into())]);
         let events = vec![NewEvent { kind, body, correlation: None, parent: None }];
 
@@ -140,7 +142,9 @@ fn restrict_to_parent(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, St
         return Err(format!("A job passes on only its own secrets, and lacks {}", secret.as_str()));
     }
 
-    let Some(parent_confinement) = &parent.confinement else { return Ok(spec) };
+    let Some(parent_confinement) = &parent.confinement else {
+        return Ok(spec);
+    };
 
     // The child of a confined job is confined too, even if it does not ask for that.
     let confinement = spec.confinement.clone().unwrap_or_default();

@@ -128,7 +128,9 @@ fn diff_table<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
     }
 
     // The old rows that are left have no counterpart in the new table.
-    changes.removed.extend(old_rows.into_keys().map(|key| key.to_string()));
+    changes
+        .removed
+        .extend(old_rows.into_keys().map(|key| key.to_string()));
     changes
 }
 
@@ -168,7 +170,9 @@ fn diff_fields(old: &Value, mut new: Value) -> Result<Value, Value> {
 /// Compares two versions of an append-only list, of which a view holds only the newest rows. Old
 /// rows that have dropped out of the view are not reported as removed: the subscriber keeps them.
 fn diff_stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
-    let Some(before) = before else { return diff_table(None, now) };
+    let Some(before) = before else {
+        return diff_table(None, now);
+    };
 
     let old_keys: BTreeSet<R::Key> = before.iter().map(TopicRow::key).collect();
     let new_rows: Vec<&R> = now.iter().filter(|new| !old_keys.contains(&new.key())).collect();

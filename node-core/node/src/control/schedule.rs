@@ -236,7 +236,8 @@ async fn propose(control: &Control, command: ScheduleCommand) -> ApiResult<Sched
 
 /// Validates the job of a schedule, and wraps it in the task that is submitted for each run.
 fn job_task(job: &JobSpec, owner: NodeId, alone: AloneRule) -> ApiResult<NewTask> {
-    job.check().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    job.check()
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     if job.command.is_empty() || job.stdin.is_some() || job.arguments.is_some() {
         let reason =
             "the job of a schedule has a command, and neither standard input nor stored arguments"

@@ -86,7 +86,9 @@ pub struct FreezePlacement {
 }
 
 pub(super) async fn cordon(control: &Control, request: CordonNode) -> ApiResult<()> {
-    control.execute(Command::Cordon { node: request.node, on: request.on }).await
+    control
+        .execute(Command::Cordon { node: request.node, on: request.on })
+        .await
 }
 
 pub(super) async fn drain(control: &Control, request: DrainNode) -> ApiResult<()> {
@@ -110,7 +112,9 @@ pub(super) async fn preview(control: &Control, _: PreviewRebalance) -> ApiResult
 pub(super) async fn start(control: &Control, request: StartRebalance) -> ApiResult<()> {
     let interval = request.interval_ms.map_or(MOVE_INTERVAL, Duration::from_millis);
     let moves = request.moves;
-    control.execute(Command::Rebalance(Rebalance::Start { moves, interval })).await
+    control
+        .execute(Command::Rebalance(Rebalance::Start { moves, interval }))
+        .await
 }
 
 pub(super) async fn steer(control: &Control, request: SteerRebalance) -> ApiResult<()> {

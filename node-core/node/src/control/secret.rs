@@ -60,7 +60,9 @@ pub(super) async fn set(control: &Control, request: SetSecret) -> ApiResult<()> 
     let SetSecret { name, value, audience } = request;
     let sets_readers = audience.is_some();
 
-    control.execute(Command::SetSecret { name: name.clone(), value, audience }).await?;
+    control
+        .execute(Command::SetSecret { name: name.clone(), value, audience })
+        .await?;
     if sets_readers {
         // A stack's stored compose text can contain the secret's value, so its readers must follow.
         stack_text::update_readers(&control.node, &name).await?;
@@ -71,8 +73,10 @@ pub(super) async fn set(control: &Control, request: SetSecret) -> ApiResult<()> 
 
 pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResult<()> {
     let name = request.name.clone();
-    let previous =
-        control.node.read(move |node| node.secret_values(&request.name)?.previous).await?;
+    let previous = control
+        .node
+        .read(move |node| node.secret_values(&request.name)?.previous)
+        .await?;
 
     let Some(value) = previous else {
         let reason = format!("{name} has no previous value that this computer can read");
@@ -83,12 +87,16 @@ pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResul
         });
     };
 
-    control.execute(Command::SetSecret { name, value, audience: None }).await
+    control
+        .execute(Command::SetSecret { name, value, audience: None })
+        .await
 }
 
 pub(super) async fn share(control: &Control, request: ShareSecret) -> ApiResult<()> {
     let ShareSecret { name, audience } = request;
-    control.execute(Command::ShareSecret { name: name.clone(), audience }).await?;
+    control
+        .execute(Command::ShareSecret { name: name.clone(), audience })
+        .await?;
 
     // A stack's stored compose text can contain the secret's value, so its readers must follow.
     Ok(stack_text::update_readers(&control.node, &name).await?)
@@ -126,7 +134,9 @@ pub(super) async fn conceal(control: &Control, key: &Name, value: &str) -> ApiRe
     // `find_or_add_secret` has appended the secrets that don't exist yet. Store those now.
     let new_secrets = known.split_off(stored_count);
     for (name, value) in new_secrets {
-        control.execute(Command::SetSecret { name, value, audience: None }).await?;
+        control
+            .execute(Command::SetSecret { name, value, audience: None })
+            .await?;
     }
 
     Ok(concealed)

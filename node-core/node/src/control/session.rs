@@ -180,9 +180,15 @@ pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<S
 
     let plan = SessionPlan { requester, ..build_plan(caller, request).await? };
     let response = sessions.propose(SessionCommand::Start(Box::new(plan)), key).await?;
-    let SessionResponse::Started { session } = response else { return Err(unexpected(&response)) };
+    let SessionResponse::Started { session } = response else {
+        return Err(unexpected(&response));
+    };
 
-    let view = if wait.is_zero() { None } else { sessions.session(session, wait).await? };
+    let view = if wait.is_zero() {
+        None
+    } else {
+        sessions.session(session, wait).await?
+    };
     Ok(SessionStarted { session, view })
 }
 
@@ -205,7 +211,9 @@ pub(super) async fn whole_subject(
         return Ok(view.row.subject);
     };
 
-    subject::load(&sessions.content, stored.content, origin).await.map_err(subject_error)
+    subject::load(&sessions.content, stored.content, origin)
+        .await
+        .map_err(subject_error)
 }
 
 pub(crate) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
@@ -222,7 +230,11 @@ pub(super) async fn cancel(control: &Control, request: CancelSession) -> ApiResu
     let CancelSession { session, reason } = request;
     let command = SessionCommand::Cancel { session, reason };
     let idempotency_key = None;
-    control.caller.session_client.propose(command, idempotency_key).await?;
+    control
+        .caller
+        .session_client
+        .propose(command, idempotency_key)
+        .await?;
     Ok(())
 }
 
@@ -248,7 +260,11 @@ pub(super) async fn assess(control: &Control, request: AssessParticipant) -> Api
     let feedback = SessionFeedback { accuracy, efficiency };
     let command = SessionCommand::Assess { session, agent, feedback };
     let idempotency_key = None;
-    control.caller.session_client.propose(command, idempotency_key).await?;
+    control
+        .caller
+        .session_client
+        .propose(command, idempotency_key)
+        .await?;
     Ok(())
 }
 
@@ -320,7 +336,9 @@ async fn add_default_prices(
     agents: Vec<Name>,
     options: &mut BTreeMap<String, String>,
 ) -> ApiResult<()> {
-    let Some(description) = protocol(protocol_name) else { return Ok(()) };
+    let Some(description) = protocol(protocol_name) else {
+        return Ok(());
+    };
     let takes_prices = description.options.iter().any(|option| option.name == "prices");
     let has_prices = options.get("prices").is_some_and(|prices| !prices.is_empty());
     if !takes_prices || has_prices {
@@ -365,7 +383,10 @@ async fn find_participants(
                     !spec.accepts_no_messages()
                 })
                 .await?;
-            Ok(names.into_iter().map(|name| NamedParticipant { name, kind: None }).collect())
+            Ok(names
+                .into_iter()
+                .map(|name| NamedParticipant { name, kind: None })
+                .collect())
         }
         (Some(_), Some(_)) | (None, None) => {
             Err(bad_arguments("either participants or capabilities".to_owned()))
@@ -378,7 +399,11 @@ fn set_timeouts(plan: &mut SessionPlan, answer_ms: Option<u64>, session_ms: Opti
     let has_models_or_people = !plan.kinds.is_empty();
     if has_models_or_people {
         let has_person = plan.kinds.keys().any(|name| plan.is_person(name));
-        plan.answer_timeout_ms = if has_person { PERSON_TIMEOUT_MS } else { MODEL_TIMEOUT_MS };
+        plan.answer_timeout_ms = if has_person {
+            PERSON_TIMEOUT_MS
+        } else {
+            MODEL_TIMEOUT_MS
+        };
 
         let all_rounds_ms = answer_ms.unwrap_or(plan.answer_timeout_ms).saturating_mul(MAX_ROUNDS);
         let (_, max_timeout_ms) = SessionPlan::TIMEOUT_RANGE_MS;
@@ -402,9 +427,9 @@ async fn set_subject(
     let content = &caller.session_client.content;
     let text = match stored {
         None => text,
-        Some(id) if text.is_empty() => {
-            subject::load(content, id, caller.messages().node()).await.map_err(subject_error)?
-        }
+        Some(id) if text.is_empty() => subject::load(content, id, caller.messages().node())
+            .await
+            .map_err(subject_error)?,
         Some(_) => return Err(bad_arguments("either a subject or stored files".to_owned())),
     };
 

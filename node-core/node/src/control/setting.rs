@@ -124,14 +124,21 @@ pub(super) async fn change(
 
     let command = SettingsCommand::Change { changes, expected };
     let key = dispatch::key(key)?;
-    Ok(control.node.change_settings(SettingRequest { command, key, queue }).await?)
+    Ok(control
+        .node
+        .change_settings(SettingRequest { command, key, queue })
+        .await?)
 }
 
 pub(super) async fn override_settings(
     control: &Control,
     request: OverrideSettings,
 ) -> ApiResult<()> {
-    let changes = request.changes.into_iter().map(|change| (change.key, change.value)).collect();
+    let changes = request
+        .changes
+        .into_iter()
+        .map(|change| (change.key, change.value))
+        .collect();
     Ok(control.node.settings().set_local_settings(changes)?)
 }
 
@@ -141,13 +148,19 @@ pub(super) async fn roll_back(
 ) -> ApiResult<SettingsChanged> {
     let RollBackSettings { to, expected, queue } = request;
     let command = SettingsCommand::RollBack { to, expected };
-    Ok(control.node.change_settings(SettingRequest { command, key: None, queue }).await?)
+    Ok(control
+        .node
+        .change_settings(SettingRequest { command, key: None, queue })
+        .await?)
 }
 
 pub(super) async fn reset(control: &Control, request: ResetSettings) -> ApiResult<SettingsChanged> {
     let ResetSettings { expected, queue } = request;
     let command = SettingsCommand::Reset { expected };
-    Ok(control.node.change_settings(SettingRequest { command, key: None, queue }).await?)
+    Ok(control
+        .node
+        .change_settings(SettingRequest { command, key: None, queue })
+        .await?)
 }
 
 pub(super) async fn versions(
@@ -162,8 +175,12 @@ pub(super) async fn diff(control: &Control, request: DiffSettings) -> ApiResult<
 }
 
 pub(super) async fn withdraw(control: &Control, request: WithdrawSetting) -> ApiResult<()> {
-    let was_queued =
-        control.node.settings().withdraw(&request.id).await.map_err(LocalSettingsError::from)?;
+    let was_queued = control
+        .node
+        .settings()
+        .withdraw(&request.id)
+        .await
+        .map_err(LocalSettingsError::from)?;
     if !was_queued {
         return Err(ErrorCode::bad_value("id", request.id).into());
     }

@@ -75,7 +75,9 @@ pub(super) async fn list(control: &Control, _: ListFoundStacks) -> ApiResult<Fou
         match result {
             // Ignore any project that a node reports on behalf of another node.
             Ok(stacks) => {
-                found.stacks.extend(stacks.into_iter().filter(|stack| stack.node == node));
+                found
+                    .stacks
+                    .extend(stacks.into_iter().filter(|stack| stack.node == node));
             }
             Err(error) if node == me => found.error = Some(error),
             // The reply has room only for this computer's error.
@@ -106,7 +108,9 @@ pub(super) async fn preview_release(
     control: &Control,
     request: PreviewRelease,
 ) -> ApiResult<ReleasePreview> {
-    Ok(Box::pin(ReleasePlan::new(&control.node, &request.name)).await?.preview)
+    Ok(Box::pin(ReleasePlan::new(&control.node, &request.name))
+        .await?
+        .preview)
 }
 
 pub(super) async fn release(control: &Control, request: ReleaseStack) -> ApiResult<ReleaseOutcome> {
@@ -121,5 +125,8 @@ pub(super) async fn release(control: &Control, request: ReleaseStack) -> ApiResu
         let error = stacks::release(&commands, &plan).await.err();
         Ok::<_, PlanError>(ReleaseOutcome { error })
     };
-    Ok(control.data.run(&control.node, [request.name], Box::pin(work)).await?)
+    Ok(control
+        .data
+        .run(&control.node, [request.name], Box::pin(work))
+        .await?)
 }

@@ -206,7 +206,9 @@ impl NameFeed {
 /// Converts changes of names to rows. A gap means that the subscriber has missed some changes, so
 /// the rows are then sent as a snapshot, which replaces the subscriber's earlier rows.
 pub(super) fn name_rows(changes: &[ChangeView]) -> RowChanges {
-    let has_gap = changes.iter().any(|change| matches!(change.change, ChangeKind::Gap { .. }));
+    let has_gap = changes
+        .iter()
+        .any(|change| matches!(change.change, ChangeKind::Gap { .. }));
     RowChanges {
         rows: changes.iter().map(rows::row).collect(),
         is_snapshot: has_gap,
@@ -262,7 +264,11 @@ impl FrameWriter {
             removed,
         };
 
-        if is_snapshot { Frame::Snapshot(rows) } else { Frame::Patch(rows) }
+        if is_snapshot {
+            Frame::Snapshot(rows)
+        } else {
+            Frame::Patch(rows)
+        }
     }
 
     /// Waits until `head` changes or a keep-alive frame is due.
@@ -287,7 +293,9 @@ mod tests {
 
         let keep_alive = frames.wait(&mut head_receiver).await;
 
-        let Wakeup::KeepAlive(Frame::Patch(rows)) = keep_alive else { panic!("{keep_alive:?}") };
+        let Wakeup::KeepAlive(Frame::Patch(rows)) = keep_alive else {
+            panic!("{keep_alive:?}")
+        };
         assert_eq!((start.elapsed(), rows.rows.len()), (Subscription::SILENCE_TIMEOUT, 0));
         head.send_replace(4);
         assert_eq!(frames.wait(&mut head_receiver).await, Wakeup::Changed);

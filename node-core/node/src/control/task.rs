@@ -174,7 +174,10 @@ pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<Tas
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
 
     control.node.primitives().wait_for_group().await?;
-    Ok(control.caller.task_client.list(&TaskFilter { queue, state, before, limit })?)
+    Ok(control
+        .caller
+        .task_client
+        .list(&TaskFilter { queue, state, before, limit })?)
 }
 
 pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<TasksWaited> {
@@ -191,13 +194,19 @@ pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<Ta
 
 /// Checks that the caller may read a task. Only tasks that are jobs are restricted.
 fn check_access(caller: &Caller, view: &TaskView) -> ApiResult<()> {
-    if view.is_job { caller.check_job_access(view.task) } else { Ok(()) }
+    if view.is_job {
+        caller.check_job_access(view.task)
+    } else {
+        Ok(())
+    }
 }
 
 /// Cancels tasks; a program cancels only tasks that it submitted.
 pub(super) async fn cancel(caller: &Caller, request: CancelTasks) -> ApiResult<TasksCancelled> {
     let tasks = check_task_count(request.tasks)?;
-    let are_children = caller.job().is_some_and(|job| tasks.iter().all(|id| job.has_child(*id)));
+    let are_children = caller
+        .job()
+        .is_some_and(|job| tasks.iter().all(|id| job.has_child(*id)));
 
     // For a program, `cancel_own` lets the cluster check that it is the submitter. A job that
     // cancels its own children has just been checked here.
@@ -244,7 +253,11 @@ impl NewTaskRequest {
             queue: queue(&capabilities)?,
             payload: TaskPayload::Call {
                 method: reject_reserved_method(method)?,
-                params: if params.is_null() { String::new() } else { params.to_string() },
+                params: if params.is_null() {
+                    String::new()
+                } else {
+                    params.to_string()
+                },
             },
             priority,
             ttl_ms,

@@ -63,7 +63,14 @@ async fn lone_node() -> (Site, Control) {
 
 /// Waits until the node can make a linearizable read, which needs a quorum.
 async fn wait_for_quorum(control: &Control) {
-    let read = async || control.caller.market.read(Freshness::Linearizable, |_, _| ()).await.ok();
+    let read = async || {
+        control
+            .caller
+            .market
+            .read(Freshness::Linearizable, |_, _| ())
+            .await
+            .ok()
+    };
     eventually(control, read).await;
 }
 
@@ -93,7 +100,10 @@ async fn until(control: &Control, condition: impl Fn(&Views) -> bool) -> Arc<Vie
 /// Joins a node to the cluster of `host` by an invite.
 async fn join(joiner: &Control, host: &Control, role: &str) {
     let invite = host.call("invite.create", json!({ "role": role })).await.unwrap();
-    joiner.call("cluster.join", json!({ "link": invite["link"] })).await.unwrap();
+    joiner
+        .call("cluster.join", json!({ "link": invite["link"] }))
+        .await
+        .unwrap();
     until(joiner, |views| views.status.nodes_alive == 2).await;
 }
 
@@ -113,5 +123,8 @@ fn builtin(name: &str, agent: &str) -> Value {
 /// Starts an agent and waits until it runs.
 async fn start(control: &Control, name: &str, agent: &str) {
     control.call("agent.start", builtin(name, agent)).await.unwrap();
-    control.call("name.wait", json!({ "name": name, "timeout_ms": 30_000 })).await.unwrap();
+    control
+        .call("name.wait", json!({ "name": name, "timeout_ms": 30_000 }))
+        .await
+        .unwrap();
 }

@@ -48,8 +48,9 @@ pub(super) async fn list(control: &Control, request: ListTools) -> ApiResult<Vec
     let mut views = Vec::new();
     for (agent, tool) in find_tools(tools, request.search.as_deref().unwrap_or_default()) {
         let McpTool { name, title, description, input_schema } = tool;
-        let needs_approval =
-            options.get(&agent).is_some_and(|options| options.needs_approval(&name));
+        let needs_approval = options
+            .get(&agent)
+            .is_some_and(|options| options.needs_approval(&name));
         let schema = input_schema.get().to_owned();
         views.push(ToolView { agent, name, title, description, schema, needs_approval });
     }
@@ -59,7 +60,9 @@ pub(super) async fn list(control: &Control, request: ListTools) -> ApiResult<Vec
 
 /// Returns the MCP options of each agent that has some.
 fn options_by_agent(node: &Node) -> BTreeMap<Name, McpOptions> {
-    node.specs().filter_map(|spec| Some((spec.name.clone(), spec.mcp.clone()?))).collect()
+    node.specs()
+        .filter_map(|spec| Some((spec.name.clone(), spec.mcp.clone()?)))
+        .collect()
 }
 
 /// Returns the tools of `only_agent`, or of all servers, each with the name of its agent. Entries
@@ -70,7 +73,9 @@ fn parse_tools(servers: &ServerLists, only_agent: Option<&Name>) -> Vec<(Name, M
         if only_agent.is_some_and(|name| name != agent) {
             continue;
         }
-        let Some(entries) = lists.get(&McpList::Tools) else { continue };
+        let Some(entries) = lists.get(&McpList::Tools) else {
+            continue;
+        };
 
         for entry in entries {
             if let Ok(tool) = serde_json::from_str(entry) {

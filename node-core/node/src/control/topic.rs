@@ -72,7 +72,11 @@ impl Topic {
     }
 
     fn parse(topic: &str, params: Value) -> Option<Self> {
-        let params = if params.is_null() { serde_json::json!({}) } else { params };
+        let params = if params.is_null() {
+            serde_json::json!({})
+        } else {
+            params
+        };
         let has_no_params = params.as_object().is_some_and(serde_json::Map::is_empty);
 
         match topic {

@@ -117,7 +117,8 @@ pub(super) async fn roll_back(
         // A rollback should not change the policy for image updates. Clear the old version's
         // policy, so that `inherit_images` fills in the current one.
         project.updates = None;
-        spec.runtime.inherit_images(&spec_in_effect(control, &name).await?.runtime);
+        spec.runtime
+            .inherit_images(&spec_in_effect(control, &name).await?.runtime);
         fetch_images(control, &spec, number).await?;
     }
 
@@ -137,7 +138,9 @@ pub(super) async fn roll_back(
     } else {
         let name = spec.name.clone();
         let spec = Some(Box::new(spec));
-        control.execute(Command::UpdateAgentWithSecrets { name, spec, secrets }).await?;
+        control
+            .execute(Command::UpdateAgentWithSecrets { name, spec, secrets })
+            .await?;
     }
 
     Ok(changes)
@@ -179,8 +182,10 @@ async fn previous_version(control: &Control, name: &Name, with_data: bool) -> Ap
 async fn fetch_images(control: &Control, spec: &AgentSpec, number: u32) -> ApiResult<()> {
     let current = spec_in_effect(control, &spec.name).await?;
     let images_differ = current.runtime.images() != spec.runtime.images();
-    let is_running =
-        control.node.read(move |node| node.running_instance(&current).is_some()).await?;
+    let is_running = control
+        .node
+        .read(move |node| node.running_instance(&current).is_some())
+        .await?;
 
     if images_differ && is_running {
         ask_about_images(control, &spec.name, ImageAction::Fetch(number)).await?;

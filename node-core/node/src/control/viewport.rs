@@ -109,7 +109,9 @@ impl DeferredChanges {
         // Put all numeric changes among the deferred ones. `take_due` takes those of visible rows
         // right back out.
         for row in numbers {
-            let Some(id) = id_of(&row).map(str::to_owned) else { continue };
+            let Some(id) = id_of(&row).map(str::to_owned) else {
+                continue;
+            };
             let Value::Object(fields) = row else { continue };
             self.fields.entry(id).or_default().extend(fields);
         }

@@ -323,8 +323,9 @@ fn line_for_shell(command: &mut Value) -> Option<&mut String> {
         return None;
     }
 
-    let option_index =
-        words.iter().position(|word| word.as_str().is_some_and(has_command_option))?;
+    let option_index = words
+        .iter()
+        .position(|word| word.as_str().is_some_and(has_command_option))?;
     match words.get_mut(option_index + 1)? {
         Value::String(line) => Some(line),
         _ => None,

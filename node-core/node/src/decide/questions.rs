@@ -46,7 +46,11 @@ async fn expire_due_questions(stewardship: &Stewardship) -> Duration {
 
     let clock = stewardship.clock();
     let deadlines = stewardship.read_local(|state| -> Vec<(u64, u64)> {
-        state.questions().iter_open().map(|question| (question.id, question.deadline)).collect()
+        state
+            .questions()
+            .iter_open()
+            .map(|question| (question.id, question.deadline))
+            .collect()
     });
 
     let mut pause = CHECK_INTERVAL;

@@ -59,7 +59,8 @@ impl FrameSink for FabricSink {
     fn accept(&self, from: NodeId, tunnel: Tunnel) {
         let is_member = self.rpc.role_of(from).is_some();
         if is_member {
-            self.tasks.spawn(self.tunnels.clone().accept(from, self.rpc.roles(), tunnel));
+            self.tasks
+                .spawn(self.tunnels.clone().accept(from, self.rpc.roles(), tunnel));
         }
     }
 }
@@ -85,7 +86,10 @@ impl RaftTransport for FabricTransport {
 
     fn confirms(&self, assertion: Assertion) -> BoxFuture<'_, bool> {
         Box::pin(async move {
-            self.requests.read(move |node| node.confirms(&assertion)).await.unwrap_or(false)
+            self.requests
+                .read(move |node| node.confirms(&assertion))
+                .await
+                .unwrap_or(false)
         })
     }
 
@@ -137,7 +141,9 @@ impl FrameTransport for Net {
 pub(super) fn to_store(
     book: Vec<covey_net::PeerAddresses>,
 ) -> Vec<covey_database::StoredAddresses> {
-    book.into_iter().map(|peer| (peer.node, peer.lobby, peer.fabric)).collect()
+    book.into_iter()
+        .map(|peer| (peer.node, peer.lobby, peer.fabric))
+        .collect()
 }
 
 /// Converts the stored addresses of peers back to the form that `covey_net` uses.
@@ -194,7 +200,10 @@ impl Agents for HostedAgents {
 
     async fn may_read_log(&self, name: &Name, member: NodeId) -> bool {
         let name = name.clone();
-        self.requests.read(move |node| node.may_read_log(&name, member)).await.unwrap_or(false)
+        self.requests
+            .read(move |node| node.may_read_log(&name, member))
+            .await
+            .unwrap_or(false)
     }
 
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>) {

@@ -24,7 +24,11 @@ fn from_host_name(host_name: &str) -> String {
         .collect();
     let name: String = words.join("-").chars().take(MAX_LEN).collect();
 
-    if is_meaningless(&name) { FALLBACK.to_owned() } else { name }
+    if is_meaningless(&name) {
+        FALLBACK.to_owned()
+    } else {
+        name
+    }
 }
 
 /// Returns `true` if `name` would not help a person to recognise the machine.

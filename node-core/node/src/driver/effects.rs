@@ -109,7 +109,8 @@ impl Driver {
                 while self.data_tasks.try_join_next().is_some() {}
 
                 let host = self.parts.host.clone();
-                self.data_tasks.spawn(async move { host.operate_on_data(name, operation).await });
+                self.data_tasks
+                    .spawn(async move { host.operate_on_data(name, operation).await });
             }
             Effect::DetachAgent { name, epoch, grace } => {
                 self.parts.host.detach_agent(&name, epoch, grace);
@@ -124,7 +125,8 @@ impl Driver {
                 self.views.changed(ViewChange::State);
                 self.parts.rpc.set_route(&name, route);
                 if let Some(route) = route {
-                    self.route_requests.on_route(&name, route, self.is_reachable(route.node));
+                    self.route_requests
+                        .on_route(&name, route, self.is_reachable(route.node));
                 }
             }
             Effect::Detours(detours) => self.parts.rpc.routes().set_detours(detours),

@@ -333,7 +333,9 @@ impl Driver {
             };
         }
 
-        self.parts.consensus.update_membership(self.node.cluster(), membership);
+        self.parts
+            .consensus
+            .update_membership(self.node.cluster(), membership);
     }
 
     /// Handles one input from any queue. Returns the cause if the node has to stop.
@@ -379,7 +381,8 @@ impl Driver {
             DriverInput::Timer => {}
 
             DriverInput::Ended(InputSource::Handles) => {
-                self.leave("all handles of the node were dropped".to_owned(), Command::Leave).await;
+                self.leave("all handles of the node were dropped".to_owned(), Command::Leave)
+                    .await;
             }
             DriverInput::Ended(part) => return Some(StopCause::Ended { part }),
         }
@@ -455,7 +458,9 @@ impl Driver {
                 self.lobby.send_replace(addresses.clone());
             }
             Input::Listening { .. } => {
-                self.parts.tasks.spawn(wake_on_lan::report_addresses(self.results.clone()));
+                self.parts
+                    .tasks
+                    .spawn(wake_on_lan::report_addresses(self.results.clone()));
             }
             _ => {}
         }
@@ -530,8 +535,9 @@ impl Driver {
         self.parts.host.renew_stack_leases(&self.node.stack_leases());
         self.set_roles();
 
-        let messages_per_s =
-            self.views.update_counts(self.parts.host.handled(), self.parts.rpc.counts());
+        let messages_per_s = self
+            .views
+            .update_counts(self.parts.host.handled(), self.parts.rpc.counts());
         let loads = self.parts.monitor.traffic().loads(std::time::Instant::now());
         self.views.set_traffic(loads, self.parts.mcp.tool_counts());
 
@@ -548,7 +554,8 @@ impl Driver {
         self.report_networks().await;
         if let Some((load, sensors)) = self.parts.monitor.load() {
             self.handle(Input::Sensors(sensors)).await;
-            self.handle(Input::Sampled(MachineLoad { messages_per_s, ..load })).await;
+            self.handle(Input::Sampled(MachineLoad { messages_per_s, ..load }))
+                .await;
         }
         self.handle(Input::Measured(self.parts.monitor.breaches())).await;
     }
@@ -569,7 +576,9 @@ impl Driver {
         self.handle(Input::DamagedContent(damaged)).await;
 
         let old_disk = self.problems.disk_state();
-        let Some(problems) = self.problems.poll(&self.node, &self.parts) else { return };
+        let Some(problems) = self.problems.poll(&self.node, &self.parts) else {
+            return;
+        };
         self.handle(Input::Problems(problems)).await;
 
         let disk = self.problems.disk_state();

@@ -252,13 +252,15 @@ impl LeaseTask {
         self.expires_at = requested_at + lease;
         let LeaseClaim { lock, claim, .. } = &self.claim;
         if lock.kind == LockKind::Names {
-            self.name_lease.extend_lease(*claim, requested_at, uptime_at_request, lease);
+            self.name_lease
+                .extend_lease(*claim, requested_at, uptime_at_request, lease);
         } else {
             let kill_at = (uptime_at_request + lease).saturating_sub(Self::GUARD_MARGIN);
             self.host.extend_lease(&lock.name, kill_at).await;
         }
 
-        self.report(LeaseUpdate::Granted { token, until: node_time + lease }).await;
+        self.report(LeaseUpdate::Granted { token, until: node_time + lease })
+            .await;
         Ok(token)
     }
 
@@ -307,14 +309,18 @@ async fn propose_name_command(
     let mut proposal_number = None;
 
     loop {
-        let group = consensus.wait_for_group().await.map_err(|_| NameCommandError::NoLeader)?;
+        let group = consensus
+            .wait_for_group()
+            .await
+            .map_err(|_| NameCommandError::NoLeader)?;
         let number = proposal_number.get_or_insert_with(|| group.number());
         let remaining = deadline.saturating_duration_since(Instant::now());
         let on_behalf_of = None;
         let idempotency_key = None;
         let proposal = command.clone().into();
-        let result =
-            group.propose_as(number, on_behalf_of, proposal, idempotency_key, remaining).await;
+        let result = group
+            .propose_as(number, on_behalf_of, proposal, idempotency_key, remaining)
+            .await;
 
         let error = match result {
             Ok(ApplyResponse::Names(response)) => return Ok(response),

@@ -98,7 +98,11 @@ impl Holder {
 
         // Test the lock by trying to take it. If that works, nobody held it, and closing the file
         // releases it again.
-        if file.try_lock_shared().is_ok() { None } else { Some(Self::read(file)) }
+        if file.try_lock_shared().is_ok() {
+            None
+        } else {
+            Some(Self::read(file))
+        }
     }
 
     /// Returns the name of the holder's machine; `None` for this machine.

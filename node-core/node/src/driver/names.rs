@@ -65,7 +65,9 @@ impl NameLeaseFollower {
     /// Reports the name leases of one Raft group while that group is open.
     async fn follow_group(&self, group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
         // Without a group there is nothing to do. `follow` drops this future once a group opens.
-        let Some(group) = group else { return std::future::pending().await };
+        let Some(group) = group else {
+            return std::future::pending().await;
+        };
 
         let mut changes = group.follow(StatePart::Names);
         let mut reported_index = None;
@@ -136,14 +138,18 @@ fn changes_since(name_leases: &NameLeases, reported: Option<u64>) -> Option<Name
     let Some(changed) = reported.and_then(|reported| name_leases.changed_after(reported)) else {
         // Either this is the first report, or the history of changes doesn't reach back far enough.
         // Send a full snapshot.
-        let names =
-            name_leases.iter().map(|(name, lease)| (name.clone(), Some(lease.clone()))).collect();
+        let names = name_leases
+            .iter()
+            .map(|(name, lease)| (name.clone(), Some(lease.clone())))
+            .collect();
         return Some(NameLeaseUpdate { index, whole: true, names });
     };
     if reported == Some(index) {
         return None;
     }
 
-    let names = changed.map(|name| (name.clone(), name_leases.get(name).cloned())).collect();
+    let names = changed
+        .map(|name| (name.clone(), name_leases.get(name).cloned()))
+        .collect();
     Some(NameLeaseUpdate { index, whole: false, names })
 }

@@ -81,7 +81,8 @@ impl ShellProblems {
     /// Returns the problem of a second machine with this node's identity, if one was seen recently.
     fn duplicate_problem(&mut self, me: NodeId) -> Option<ProblemView> {
         // Forget a detection that is too old.
-        self.duplicate.take_if(|(_, detected_at)| detected_at.elapsed() >= Self::DUPLICATE_TTL);
+        self.duplicate
+            .take_if(|(_, detected_at)| detected_at.elapsed() >= Self::DUPLICATE_TTL);
         let (address, _) = self.duplicate.as_ref()?;
 
         let text = format!("Duplicate identity at {address}");
@@ -131,6 +132,10 @@ impl ShellProblems {
 
     /// Returns the worst disk fault among the reported problems, for display on the other members.
     pub(super) fn disk_state(&self) -> DiskState {
-        self.reported.iter().map(|problem| disk::state(problem.kind)).max().unwrap_or_default()
+        self.reported
+            .iter()
+            .map(|problem| disk::state(problem.kind))
+            .max()
+            .unwrap_or_default()
     }
 }

@@ -21,7 +21,9 @@ const START_BYTES: u64 = 2 << 20;
 /// Frees half of the reserve if the disk is too full for a start. The rest stays for later starts,
 /// because the program that filled the disk may take the freed space too.
 pub(super) fn release_if_needed(folder: &Path) -> io::Result<()> {
-    let Some((free_bytes, _)) = volume::room(folder) else { return Ok(()) };
+    let Some((free_bytes, _)) = volume::room(folder) else {
+        return Ok(());
+    };
     if free_bytes >= START_BYTES {
         return Ok(());
     }
@@ -35,12 +37,18 @@ pub(super) fn release_if_needed(folder: &Path) -> io::Result<()> {
 
 /// Grows the reserve file to its full size if the disk has ample room.
 pub(super) fn refill(folder: &Path) -> io::Result<()> {
-    let Some((free_bytes, _)) = volume::room(folder) else { return Ok(()) };
+    let Some((free_bytes, _)) = volume::room(folder) else {
+        return Ok(());
+    };
     if free_bytes < 4 * FULL_BYTES {
         return Ok(());
     }
 
-    let file = File::options().write(true).create(true).truncate(false).open(folder.join(FILE))?;
+    let file = File::options()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(folder.join(FILE))?;
     if file.metadata()?.len() < FULL_BYTES {
         allocate(&file)?;
         file.sync_all()?;

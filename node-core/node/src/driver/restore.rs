@@ -28,7 +28,11 @@ pub(crate) fn restore_node(
 ) -> Result<(Clock, Node), StartError> {
     let default_name = options.name.clone().unwrap_or_else(default_name::of_this_machine);
     // `host_name` is set only if the name was derived from the host name, not chosen by the user.
-    let host_name = if options.name.is_none() { Some(default_name.clone()) } else { None };
+    let host_name = if options.name.is_none() {
+        Some(default_name.clone())
+    } else {
+        None
+    };
 
     let restore = Restore {
         key,

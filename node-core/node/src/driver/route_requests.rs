@@ -47,7 +47,9 @@ impl RouteRequests {
 
     /// Answers the requests for `name` that the new `route` satisfies.
     pub(super) fn on_route(&mut self, name: &Name, route: Route, reachable: bool) {
-        let Some(requests) = self.waiting.remove(name) else { return };
+        let Some(requests) = self.waiting.remove(name) else {
+            return;
+        };
         self.len -= requests.len();
 
         for request in requests {

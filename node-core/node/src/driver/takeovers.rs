@@ -39,8 +39,9 @@ impl TakeoverCache {
         let hash = hash_inputs(nodes, agents);
         let now = Instant::now();
 
-        let is_valid =
-            self.validity.is_some_and(|(known_hash, until)| known_hash == hash && now < until);
+        let is_valid = self
+            .validity
+            .is_some_and(|(known_hash, until)| known_hash == hash && now < until);
         if !is_valid {
             self.targets = node.takeovers();
 
@@ -49,8 +50,10 @@ impl TakeoverCache {
         }
 
         for agent in agents {
-            agent.takeover =
-                self.targets.get(&agent.id).map(|to| node.takeover_view(&agent.id, *to));
+            agent.takeover = self
+                .targets
+                .get(&agent.id)
+                .map(|to| node.takeover_view(&agent.id, *to));
         }
     }
 }

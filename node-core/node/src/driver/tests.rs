@@ -68,7 +68,9 @@ fn lock_names_its_holder_and_is_free_afterwards() {
     assert_eq!(Holder::find(&dir.0), None);
     let lock = Lock::take(&dir.0).unwrap();
 
-    let Err(LockFailure::Held(holder)) = Lock::take(&dir.0) else { panic!("taken twice") };
+    let Err(LockFailure::Held(holder)) = Lock::take(&dir.0) else {
+        panic!("taken twice")
+    };
     assert_eq!((holder.pid, holder.remote_machine()), (Some(std::process::id()), None));
     assert_eq!(Holder::find(&dir.0), Some(holder));
 
@@ -84,7 +86,9 @@ fn folder_that_another_machine_uses_is_refused_with_its_name() {
     let lock = std::fs::File::open(dir.0.join("lock")).unwrap();
     lock.lock().unwrap();
 
-    let Err(LockFailure::Held(holder)) = Lock::take(&dir.0) else { panic!("taken") };
+    let Err(LockFailure::Held(holder)) = Lock::take(&dir.0) else {
+        panic!("taken")
+    };
 
     assert_eq!(holder.to_string(), "process 12 on the computer shelf.lan");
 }

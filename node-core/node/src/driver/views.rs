@@ -133,7 +133,8 @@ impl ViewPublisher {
     /// Wakes the subscribers of `names` if `head`, the registry's latest sequence number, has
     /// changed.
     pub(super) fn names_changed(&self, head: u64) {
-        self.names.send_if_modified(|last_head| std::mem::replace(last_head, head) != head);
+        self.names
+            .send_if_modified(|last_head| std::mem::replace(last_head, head) != head);
     }
 
     /// Records a change for the next refresh.
@@ -185,7 +186,9 @@ impl ViewPublisher {
 
     /// Returns the open questions that the user of this node may answer.
     fn open_questions(&self, status: &StatusView) -> Vec<OpenQuestionView> {
-        let Some(group) = self.consensus.group() else { return Vec::new() };
+        let Some(group) = self.consensus.group() else {
+            return Vec::new();
+        };
 
         let (questions, _revision) = group.read_local(|state| {
             state

@@ -77,7 +77,9 @@ pub fn answer(id: Box<RawValue>, result: McpResult) -> String {
         Ok(result) => ("result", result),
         Err(error) => ("error", encode(&error)),
     };
-    object([("jsonrpc", encode("2.0")), ("id", id), outcome]).get().to_owned()
+    object([("jsonrpc", encode("2.0")), ("id", id), outcome])
+        .get()
+        .to_owned()
 }
 
 /// Returns the string parameter `name` of a request.

@@ -82,9 +82,15 @@ pub(crate) struct Archives {
 impl From<&ClusterState> for ArchivedGroup {
     fn from(cluster_state: &ClusterState) -> Self {
         let state = cluster_state.coordination();
-        let settings = cluster_state.settings().values().map(|(target, key, setting)| {
-            SettingChange { key: key.clone(), target, value: Some(setting.value.clone()) }
-        });
+        let settings =
+            cluster_state
+                .settings()
+                .values()
+                .map(|(target, key, setting)| SettingChange {
+                    key: key.clone(),
+                    target,
+                    value: Some(setting.value.clone()),
+                });
 
         Self {
             revision: cluster_state.revision(),

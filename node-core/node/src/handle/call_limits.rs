@@ -24,7 +24,9 @@ impl NodeHandle {
         let group = self.primitives().wait_for_group().await?;
         let idempotency_key = None;
         let response = group.propose(reset, idempotency_key, PROPOSE_TIMEOUT).await?;
-        let ApplyResponse::RateReset(number) = response else { return Err(ProposeError::Unknown) };
+        let ApplyResponse::RateReset(number) = response else {
+            return Err(ProposeError::Unknown);
+        };
 
         // Wait until this node has applied the reset. A timeout is ignored, because the reset is
         // committed and will be applied here eventually.

@@ -67,8 +67,13 @@ impl ScopedPrimitives {
     ///
     /// See [`AskError`].
     pub async fn change(&self, command: CrdtCommand) -> Result<CrdtOutcome, AskError> {
-        let response = self.requests.command(self.consensus.node(), Command::Crdt(command)).await?;
-        let CommandOutcome::Crdt(outcome) = response else { return Err(AskError::TimedOut) };
+        let response = self
+            .requests
+            .command(self.consensus.node(), Command::Crdt(command))
+            .await?;
+        let CommandOutcome::Crdt(outcome) = response else {
+            return Err(AskError::TimedOut);
+        };
         Ok(outcome)
     }
 
@@ -91,7 +96,9 @@ impl ScopedPrimitives {
         variable: Name,
         scope: CrdtScope,
     ) -> Result<Option<VariableView>, AskError> {
-        self.requests.read(move |node| node.crdt_variable(&variable, scope)).await
+        self.requests
+            .read(move |node| node.crdt_variable(&variable, scope))
+            .await
     }
 
     /// Returns the scopes in which `name` exists, as far as this node knows. Normally there is at
@@ -105,8 +112,10 @@ impl ScopedPrimitives {
         kind: ScopedValueKind,
         name: Name,
     ) -> Result<Vec<ReplicationScope>, AskError> {
-        let is_in_cluster_scope =
-            self.consensus.group().is_ok_and(|group| is_in_consensus(&group, kind, &name));
+        let is_in_cluster_scope = self
+            .consensus
+            .group()
+            .is_ok_and(|group| is_in_consensus(&group, kind, &name));
 
         let mut scopes = self.requests.read(move |node| crdt_scopes(node, kind, &name)).await?;
         if is_in_cluster_scope {

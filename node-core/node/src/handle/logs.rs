@@ -38,7 +38,10 @@ impl NodeHandle {
             None => self.last_node_of(name).await?,
         };
         let filter = None;
-        self.parts.rpc.logs(node, name, lines, filter, Self::LOGS_TIMEOUT).await
+        self.parts
+            .rpc
+            .logs(node, name, lines, filter, Self::LOGS_TIMEOUT)
+            .await
     }
 
     /// Collects an agent's log from all live nodes. Returns the newest lines that match `filter`
@@ -56,7 +59,9 @@ impl NodeHandle {
     ) -> Result<(Vec<LogLine>, Vec<NodeId>), AgentCallError> {
         let nodes = self.live_nodes();
         let responses = join_all(nodes.iter().map(|node: &NodeId| {
-            self.parts.rpc.logs(*node, name, lines, Some(filter), Self::COLLECT_TIMEOUT)
+            self.parts
+                .rpc
+                .logs(*node, name, lines, Some(filter), Self::COLLECT_TIMEOUT)
         }))
         .await;
 

@@ -189,8 +189,9 @@ impl NodeHandle {
         replayed: &mut Replayed,
     ) -> Result<(), ReplayError> {
         let group = self.primitives().wait_for_group().await?;
-        let (current, _) =
-            group.read_linearizable(PROPOSE_TIMEOUT, |state| state.settings().clone()).await?;
+        let (current, _) = group
+            .read_linearizable(PROPOSE_TIMEOUT, |state| state.settings().clone())
+            .await?;
 
         let mut missing_changes = Vec::new();
         for change in archived {
@@ -260,8 +261,9 @@ impl Replay {
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
 
-        if let Some(outcome) =
-            self.find_scope_conflict(ScopedValueKind::Counter, name, *scope).await?
+        if let Some(outcome) = self
+            .find_scope_conflict(ScopedValueKind::Counter, name, *scope)
+            .await?
         {
             return Ok(outcome);
         }
@@ -285,7 +287,9 @@ impl Replay {
 
         // The key prevents a second addition if the replay is repeated after a lost response.
         let key = IdempotencyKey::new(&format!("archive-{}-{number}", self.archive.0));
-        consensus.propose(CoordinationCommand::Add { counter: name.clone(), by }, key).await?;
+        consensus
+            .propose(CoordinationCommand::Add { counter: name.clone(), by }, key)
+            .await?;
 
         // If an earlier replay has used the same key, our proposal was treated as a retry and
         // changed nothing. Read the counter back to find out.
@@ -309,8 +313,9 @@ impl Replay {
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
 
-        if let Some(outcome) =
-            self.find_scope_conflict(ScopedValueKind::Variable, name, *scope).await?
+        if let Some(outcome) = self
+            .find_scope_conflict(ScopedValueKind::Variable, name, *scope)
+            .await?
         {
             return Ok(outcome);
         }
@@ -337,8 +342,11 @@ impl Replay {
             Err(ProposeError::Refused(ApplyError::Coordination(
                 CoordinationError::VersionConflict { .. },
             ))) => {
-                let (existing, _) =
-                    self.primitives.consensus.variable(name, Freshness::Linearizable).await?;
+                let (existing, _) = self
+                    .primitives
+                    .consensus
+                    .variable(name, Freshness::Linearizable)
+                    .await?;
                 Ok(ReplayOutcome::compare(&value, existing.map(|existing| existing.last.value)))
             }
             Err(error) => conflict_or_error(error),
@@ -359,7 +367,9 @@ impl Replay {
         }
 
         let command = VariableCommand::Register { value, merge };
-        self.primitives.change(CrdtCommand::Variable { variable, reach: scope, command }).await?;
+        self.primitives
+            .change(CrdtCommand::Variable { variable, reach: scope, command })
+            .await?;
         Ok(ReplayOutcome::Restored)
     }
 
@@ -377,8 +387,11 @@ impl Replay {
             Ok(CoordinationResponse::Decided { first: true, .. }) => Ok(ReplayOutcome::Restored),
             // The question was decided before, and a decision never changes.
             Ok(_) => {
-                let (existing, _) =
-                    self.primitives.consensus.decision(question, Freshness::Linearizable).await?;
+                let (existing, _) = self
+                    .primitives
+                    .consensus
+                    .decision(question, Freshness::Linearizable)
+                    .await?;
                 Ok(ReplayOutcome::compare(value, existing.map(|existing| existing.value)))
             }
             Err(error) => conflict_or_error(error),

@@ -138,7 +138,9 @@ impl SessionClient {
             }
 
             // Stop waiting at the deadline, or if the Raft group has closed.
-            let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else { break };
+            let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else {
+                break;
+            };
 
             // The pause limits the rate of checks, but must not delay a result.
             if SessionProgress::read(&group, id) != SessionProgress::Ended {
@@ -211,7 +213,8 @@ impl SessionClient {
     /// Returns the instance of an agent on this node.
     #[must_use]
     pub fn local_instance(&self, agent: &Name) -> Option<AgentInstance> {
-        self.agent_instance(agent).filter(|instance| instance.node == self.messages.me)
+        self.agent_instance(agent)
+            .filter(|instance| instance.node == self.messages.me)
     }
 
     /// Returns the first of `names` that belongs to no agent.
@@ -221,8 +224,10 @@ impl SessionClient {
     /// See [`AskError`].
     pub async fn find_unknown_agent(&self, names: Vec<Name>) -> Result<Option<Name>, AskError> {
         // An agent with a route exists, so only the other names need a request to the event loop.
-        let unrouted_names: Vec<Name> =
-            names.into_iter().filter(|name| self.agent_instance(name).is_none()).collect();
+        let unrouted_names: Vec<Name> = names
+            .into_iter()
+            .filter(|name| self.agent_instance(name).is_none())
+            .collect();
         if unrouted_names.is_empty() {
             return Ok(None);
         }

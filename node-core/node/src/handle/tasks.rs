@@ -117,7 +117,9 @@ impl TaskClient {
         queue: Option<Queue>,
         strategy: Option<StrategyKind>,
     ) -> Result<(), ProposeError> {
-        self.propose(TaskCommand::SetStrategy { queue, strategy }).await.map(drop)
+        self.propose(TaskCommand::SetStrategy { queue, strategy })
+            .await
+            .map(drop)
     }
 
     /// Returns a task. If it was just submitted through another node, waits for this node to catch
@@ -129,7 +131,8 @@ impl TaskClient {
     /// node cannot read linearizably.
     pub async fn task(&self, id: u64) -> Result<TaskView, ProposeError> {
         self.wait_until_known(&[id]).await?;
-        self.read_tasks(|tasks, clock| tasks.view(id, clock))?.map_err(to_propose_error)
+        self.read_tasks(|tasks, clock| tasks.view(id, clock))?
+            .map_err(to_propose_error)
     }
 
     /// Lists tasks from the local state, newest first.
@@ -156,18 +159,22 @@ impl TaskClient {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
             let have_all_ended = group.read_tasks(|state| {
-                ids.iter().all(|id| state.tasks().get(*id).is_none_or(|task| task.is_over()))
+                ids.iter()
+                    .all(|id| state.tasks().get(*id).is_none_or(|task| task.is_over()))
             });
             if have_all_ended {
                 break;
             }
 
             // Stop waiting at the deadline, or if the Raft group has closed.
-            let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else { break };
+            let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else {
+                break;
+            };
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
 
-        self.read_tasks(|tasks, clock| tasks.views(&ids, clock))?.map_err(to_propose_error)
+        self.read_tasks(|tasks, clock| tasks.views(&ids, clock))?
+            .map_err(to_propose_error)
     }
 
     /// Returns the distribution of tasks over agents, from the local state.
@@ -217,7 +224,11 @@ impl TaskClient {
         strategies: Vec<Option<StrategyKind>>,
         burst: u32,
     ) -> Result<Vec<PreviewView>, ProposeError> {
-        let by_queue = self.messages.task_candidates(vec![queue.clone()]).await.unwrap_or_default();
+        let by_queue = self
+            .messages
+            .task_candidates(vec![queue.clone()])
+            .await
+            .unwrap_or_default();
         let candidates = by_queue.get(&queue).cloned().unwrap_or_default();
         let limits = self.limits().for_queue(&queue);
 

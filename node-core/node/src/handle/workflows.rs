@@ -47,7 +47,9 @@ impl TaskClient {
         // `Withdraw` covers only a workflow that this node started. `Cancel` covers all, but needs
         // an operator.
         let withdraw = WorkflowCommand::Withdraw { name: name.clone() };
-        let Err(error) = self.change_workflow(withdraw, None).await else { return Ok(()) };
+        let Err(error) = self.change_workflow(withdraw, None).await else {
+            return Ok(());
+        };
         let ProposeError::Refused(ApplyError::Workflows(WorkflowError::NotStarter { .. })) = &error
         else {
             return Err(error);
@@ -78,20 +80,28 @@ impl TaskClient {
             // Marked before the check, so that no change between check and wait is missed.
             changes.mark_unchanged();
             let (is_open, _revision) = group.read_local(|state| {
-                state.workflows().get(name).is_some_and(|workflow| !workflow.is_over())
+                state
+                    .workflows()
+                    .get(name)
+                    .is_some_and(|workflow| !workflow.is_over())
             });
             if !is_open {
                 break;
             }
 
             // Stop waiting at the deadline, or if the Raft group has closed.
-            let Ok(Ok(())) = timeout_at(deadline, changes.changed()).await else { break };
+            let Ok(Ok(())) = timeout_at(deadline, changes.changed()).await else {
+                break;
+            };
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
 
         let clock = group.raft_clock();
         let (view, _revision) = group.read_local(|state| {
-            state.workflows().get(name).map(|workflow| workflow.view(clock, state.tasks()))
+            state
+                .workflows()
+                .get(name)
+                .map(|workflow| workflow.view(clock, state.tasks()))
         });
         Ok(view)
     }
@@ -106,7 +116,11 @@ impl TaskClient {
         let clock = group.raft_clock();
 
         let (rows, _revision) = group.read_local(|state| {
-            state.workflows().iter().map(|workflow| workflow.row(clock, state.tasks())).collect()
+            state
+                .workflows()
+                .iter()
+                .map(|workflow| workflow.row(clock, state.tasks()))
+                .collect()
         });
         Ok(rows)
     }

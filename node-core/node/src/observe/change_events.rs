@@ -41,7 +41,9 @@ async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
 /// Forwards the changes of one Raft group until the group closes.
 async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
     // Without a group, wait until `follow` cancels this future.
-    let Some(group) = group else { return std::future::pending().await };
+    let Some(group) = group else {
+        return std::future::pending().await;
+    };
 
     // `head` is the sequence number of the newest committed change.
     let mut head = group.subscribe_changes();

@@ -83,7 +83,11 @@ impl From<SentencePart> for Sentence {
 
 impl From<String> for Sentence {
     fn from(text: String) -> Self {
-        if text.is_empty() { Self::default() } else { SentencePart::Text(text).into() }
+        if text.is_empty() {
+            Self::default()
+        } else {
+            SentencePart::Text(text).into()
+        }
     }
 }
 

@@ -264,7 +264,10 @@ fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
 
 /// Returns the services of a project on this node, in the order of their names.
 fn services(host: &Host, name: &Name) -> Vec<ServiceView> {
-    host.services(name).into_iter().map(|(name, status)| ServiceView { name, status }).collect()
+    host.services(name)
+        .into_iter()
+        .map(|(name, status)| ServiceView { name, status })
+        .collect()
 }
 
 /// Returns the state of an agent on this node; `None` if the agent exports none, or not in time.

@@ -70,8 +70,12 @@ async fn run(base: Base, rpc: NodeRpc) {
             copier.copy(&requests, include_idle).await;
         }
 
-        let Ok(agents) = requests.read(agent_names).await else { return };
-        let Ok(now) = requests.read(Node::trusted_time).await else { return };
+        let Ok(agents) = requests.read(agent_names).await else {
+            return;
+        };
+        let Ok(now) = requests.read(Node::trusted_time).await else {
+            return;
+        };
         copier.delete_orphaned_logs(agents, now).await;
     }
 }

@@ -27,11 +27,18 @@ pub(crate) async fn abandoned_folder(handle: &NodeHandle, spec: &AgentSpec) -> O
         })
         .await;
 
-    let Ok(Some((current_query, host))) = found else { return None };
+    let Ok(Some((current_query, host))) = found else {
+        return None;
+    };
     // A query lists the agent's mounts, so equal queries mean that the edit changes no mount.
     if current_query == query {
         return None;
     }
 
-    handle.parts.rpc.query(host.unwrap_or(handle.id()), &query).await.flatten()
+    handle
+        .parts
+        .rpc
+        .query(host.unwrap_or(handle.id()), &query)
+        .await
+        .flatten()
 }

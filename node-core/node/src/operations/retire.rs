@@ -87,18 +87,21 @@ pub(crate) async fn preview(
         .collect();
     let mut view = RetirementView { agents, data: Vec::new(), snapshots: 0, obstacles: Vec::new() };
     if let Some(text) = unavailable_reason(member, &views) {
-        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Computer, text));
+        view.obstacles
+            .push(RetirementObstacle::new(RetirementObstacleKind::Computer, text));
         return Ok(view);
     }
 
-    view.obstacles.extend(stranded_agents(handle, id, view.agents.clone()).await?);
+    view.obstacles
+        .extend(stranded_agents(handle, id, view.agents.clone()).await?);
     view.obstacles.extend(immovable_work(handle, member, &views).await?);
 
     for sole in last_copies::sole_snapshots(handle, id).await? {
         if !sole.has_keeper() {
             let text = format!("No other computer may store the snapshots of {}", sole.agent);
             let kind = RetirementObstacleKind::Data;
-            view.obstacles.push(RetirementObstacle::about(kind, &sole.agent, text));
+            view.obstacles
+                .push(RetirementObstacle::about(kind, &sole.agent, text));
         }
         view.snapshots += sole.count();
         view.data.push(sole.agent);
@@ -107,16 +110,19 @@ pub(crate) async fn preview(
     // Files that snapshots exclude cannot be copied, so the user has to deal with them. If the
     // member does not answer, the preview omits them; `evacuate` asks again, and fails without an
     // answer.
-    view.obstacles.extend(last_copies::stashes(handle, id).await.unwrap_or_default());
+    view.obstacles
+        .extend(last_copies::stashes(handle, id).await.unwrap_or_default());
 
     let group = handle.primitives().wait_for_group().await?;
-    view.obstacles.extend(group.read_tasks(|state| bound_schedules(state, member)));
+    view.obstacles
+        .extend(group.read_tasks(|state| bound_schedules(state, member)));
 
     if other_admin(&views, id).is_none() {
         let text = "No other computer that is on has the role Admin: turn on an admin, or give \
             another computer that role"
             .to_owned();
-        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Admin, text));
+        view.obstacles
+            .push(RetirementObstacle::new(RetirementObstacleKind::Admin, text));
     }
 
     Ok(view)
@@ -133,7 +139,9 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
     let views = handle.view_now().await?;
     for agent in &views.agents {
         if agent.pin == Some(node) {
-            handle.execute(Command::MoveAgent { name: agent.id.clone(), to: None }).await?;
+            handle
+                .execute(Command::MoveAgent { name: agent.id.clone(), to: None })
+                .await?;
         }
     }
 
@@ -156,7 +164,11 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
         return Err(RetireError::DataAtRisk { risks });
     }
 
-    if node == handle.id() { remove_self(handle).await } else { remove_other(handle, node).await }
+    if node == handle.id() {
+        remove_self(handle).await
+    } else {
+        remove_other(handle, node).await
+    }
 }
 
 /// Asks another member to leave, and revokes its certificate if it does not.
@@ -167,7 +179,10 @@ async fn remove_other(handle: &NodeHandle, member: NodeId) -> Result<(), RetireE
 
     // Two admins may be retiring each other at the same time, each relying on the other to keep the
     // data. So an admin that has not agreed to leave is never revoked.
-    if handle.read(move |node| node.role_of(member) == Some(Role::Admin)).await? {
+    if handle
+        .read(move |node| node.role_of(member) == Some(Role::Admin))
+        .await?
+    {
         let risk = "The computer did not confirm, and may be retiring this one".to_owned();
         return Err(RetireError::DataAtRisk { risks: vec![risk] });
     }
@@ -190,7 +205,11 @@ async fn remove_self(handle: &NodeHandle) -> Result<(), RetireError> {
 
 fn refuse_obstacles(obstacles: Vec<RetirementObstacle>) -> Result<(), RetireError> {
     let risks: Vec<String> = obstacles.into_iter().map(|obstacle| obstacle.text).collect();
-    if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
+    if risks.is_empty() {
+        Ok(())
+    } else {
+        Err(RetireError::DataAtRisk { risks })
+    }
 }
 
 /// Returns the reason why a member cannot pass on its agents and snapshots.
@@ -253,8 +272,9 @@ async fn immovable_work(
         }
 
         let id = agent.id.clone();
-        let is_pinned =
-            handle.read(move |node| node.spec(&id).is_some_and(|spec| spec.is_pinned())).await?;
+        let is_pinned = handle
+            .read(move |node| node.spec(&id).is_some_and(|spec| spec.is_pinned()))
+            .await?;
         if is_pinned {
             let name = &agent.id;
             let text =
@@ -279,7 +299,9 @@ fn bound_schedules(state: &ClusterState, member: &NodeView) -> Vec<RetirementObs
     let computer = &member.name;
     let mut obstacles = Vec::new();
     for (name, schedule) in state.schedules().iter() {
-        let TaskPayload::Job(job) = &schedule.plan.task.payload else { continue };
+        let TaskPayload::Job(job) = &schedule.plan.task.payload else {
+            continue;
+        };
 
         let text = if job.node == Some(member.id) {
             format!("The schedule {name} runs only on {computer}")

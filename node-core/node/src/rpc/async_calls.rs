@@ -185,8 +185,9 @@ mod tests {
     #[tokio::test]
     async fn pending_calls_are_bounded_and_responses_are_evicted() {
         let calls = AsyncCalls::default();
-        let mut slots: Vec<_> =
-            (0..MAX_ASYNC_CALLS).map(|number| calls.begin(handle(number)).unwrap()).collect();
+        let mut slots: Vec<_> = (0..MAX_ASYNC_CALLS)
+            .map(|number| calls.begin(handle(number)).unwrap())
+            .collect();
 
         assert!(calls.begin(handle(MAX_ASYNC_CALLS)).is_none());
         slots.remove(0).store(Err(AgentCallError::NotJson));

@@ -102,7 +102,11 @@ impl AgentCallError {
 
     /// Size of the agent's error in bytes; zero for other errors.
     pub(super) fn size(&self) -> usize {
-        if let Self::Agent { message, data, .. } = self { message.len() + data.len() } else { 0 }
+        if let Self::Agent { message, data, .. } = self {
+            message.len() + data.len()
+        } else {
+            0
+        }
     }
 }
 
@@ -173,7 +177,11 @@ pub(crate) enum RpcFault {
 impl RpcFault {
     /// Size of the agent's error in bytes; zero for faults of the node.
     pub(super) fn size(&self) -> usize {
-        if let Self::Agent { message, data, .. } = self { message.len() + data.len() } else { 0 }
+        if let Self::Agent { message, data, .. } = self {
+            message.len() + data.len()
+        } else {
+            0
+        }
     }
 
     /// Converts a fault of `node` into the error for the caller; `None` if the call was not

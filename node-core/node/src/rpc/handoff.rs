@@ -35,7 +35,13 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let requests = base.requests.clone();
     rpc.offer_responses(move |agent| {
         let requests = requests.clone();
-        async move { requests.read(move |node| node.hand_off_target(&agent)).await.ok().flatten() }
+        async move {
+            requests
+                .read(move |node| node.hand_off_target(&agent))
+                .await
+                .ok()
+                .flatten()
+        }
     });
 }
 
@@ -53,7 +59,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 if target.await != Some(from) {
                     return None;
                 }
-                timeout(ResponsesQuery::TIMEOUT, window.export(&agent, &after)).await.ok()
+                timeout(ResponsesQuery::TIMEOUT, window.export(&agent, &after))
+                    .await
+                    .ok()
             }
         });
     }
@@ -70,7 +78,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     async fn import_pages(&self, source: NodeId, agent: &Name) -> bool {
         let mut query = ResponsesQuery { agent: agent.clone(), after: String::new() };
         loop {
-            let Some(page) = self.query(source, &query).await else { return false };
+            let Some(page) = self.query(source, &query).await else {
+                return false;
+            };
             let Some(last) = page.last() else { return true };
 
             query.after.clone_from(&last.key);

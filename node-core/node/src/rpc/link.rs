@@ -95,7 +95,11 @@ impl PeerLink {
         let calls = self.served_calls.fetch_add(1, Ordering::Relaxed);
         let bytes = self.served_len.fetch_add(len, Ordering::Relaxed);
 
-        if calls < MAX_SERVED_CALLS && bytes < MAX_SERVED_LEN { Some(permit) } else { None }
+        if calls < MAX_SERVED_CALLS && bytes < MAX_SERVED_LEN {
+            Some(permit)
+        } else {
+            None
+        }
     }
 }
 

@@ -77,7 +77,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         max_len: usize,
     ) -> bool {
         let head = FrameHead::LogCopies { name: name.as_str() };
-        let Some(frame) = encode_lines(&head, lines, max_len) else { return false };
+        let Some(frame) = encode_lines(&head, lines, max_len) else {
+            return false;
+        };
 
         self.send(to, frame).is_ok()
     }
@@ -106,7 +108,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             let found = rpc.read_logs(name, lines, stored).await;
             let frame = encode_lines(&FrameHead::Lines { id }, found, MAX_BODY_LEN);
             if let Some(frame) = frame {
-                rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT).await;
+                rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT)
+                    .await;
             }
 
             // The request counts against the limits of the peer until its response is sent.
@@ -118,7 +121,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     async fn read_logs(&self, name: Name, lines: u32, stored: Option<LogFilter>) -> Vec<LogLine> {
         let agents = self.shared.agents.clone();
         let lines = usize::try_from(lines.min(MAX_LOG_LINES)).unwrap_or_default();
-        let _permit = if stored.is_some() { READ_PERMITS.acquire().await.ok() } else { None };
+        let _permit = if stored.is_some() {
+            READ_PERMITS.acquire().await.ok()
+        } else {
+            None
+        };
 
         let read = spawn_blocking(move || agents.logs(&name, lines, stored.as_ref()));
         // Fails only while the runtime ends.

@@ -168,7 +168,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             return Err(AgentCallError::BadKey);
         }
 
-        if self.may_call() { Ok(()) } else { Err(AgentCallError::Refused) }
+        if self.may_call() {
+            Ok(())
+        } else {
+            Err(AgentCallError::Refused)
+        }
     }
 
     /// Executes a call that passed the guard. Returns the response and the route.
@@ -179,7 +183,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<(SignedValue, Route), AgentCallError> {
         let mut route = match self.shared.routes.get(&call.name) {
             Some(route) => route,
-            None => self.request_route(&call.name, PreviousAttempt::Nothing, deadline).await?,
+            None => {
+                self.request_route(&call.name, PreviousAttempt::Nothing, deadline)
+                    .await?
+            }
         };
 
         loop {
@@ -300,7 +307,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             };
 
             let head = |id| call_head(call, id, epoch, left_ms(deadline));
-            match self.request(node, name, head, &call.params, response_deadline).await? {
+            match self
+                .request(node, name, head, &call.params, response_deadline)
+                .await?
+            {
                 PeerResponse::Value(value, signature) => Ok(SignedValue { value, signature }),
                 PeerResponse::Fault(fault) => Err(fault),
                 // A response of the wrong kind counts as a lost response.
@@ -379,7 +389,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             };
             return Err(AgentCallError::Unreachable { name: name.clone(), node });
         };
-        let Some(result) = response else { return Err(AgentCallError::NodeStopped) };
+        let Some(result) = response else {
+            return Err(AgentCallError::NodeStopped);
+        };
 
         result.map_err(|error| match error {
             RouteError::Unknown => AgentCallError::Unknown { name: name.clone() },
@@ -417,7 +429,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     pub(crate) fn set_route(&self, name: &Name, route: Option<Route>) {
         let previous_node = self.shared.routes.get(name).map(|route| route.node);
         self.shared.routes.set(name.clone(), route);
-        let change = self.shared.guard.on_route(name, previous_node, route.map(|route| route.node));
+        let change = self
+            .shared
+            .guard
+            .on_route(name, previous_node, route.map(|route| route.node));
         self.publish_breaker_change(name, change);
     }
 

@@ -64,7 +64,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             Some(async move { wire::to_bytes(&response.await?).ok() }.boxed())
         };
 
-        self.shared.queries.insert(Q::NAME, Q::ROLE, Arc::new(encoded_handler));
+        self.shared
+            .queries
+            .insert(Q::NAME, Q::ROLE, Arc::new(encoded_handler));
     }
 
     /// Asks a member, which may be this node; `None` if it is unreachable, refuses, or times out.

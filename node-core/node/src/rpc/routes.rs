@@ -59,7 +59,10 @@ impl Routes {
     pub(crate) fn is_responsive(&self, service: &Name) -> bool {
         match self.serving(service) {
             Some(route) => !self.is_overdue(route.node),
-            None => self.replicas(service).iter().any(|(_, route)| !self.is_overdue(route.node)),
+            None => self
+                .replicas(service)
+                .iter()
+                .any(|(_, route)| !self.is_overdue(route.node)),
         }
     }
 
@@ -91,14 +94,19 @@ impl Routes {
     /// Sets or removes the route in the table of the service that `name` is a replica of. Does
     /// nothing if `name` is not the name of a replica.
     fn set_replica(&self, name: &Name, route: Option<Route>) {
-        let (Some(service), Some(number)) = (base_of(name), number_of(name)) else { return };
+        let (Some(service), Some(number)) = (base_of(name), number_of(name)) else {
+            return;
+        };
         if number > AgentSpec::MAX_REPLICAS {
             return;
         }
 
         let mut shard = self.services.shard_for(&service).write();
         if let Some(route) = route {
-            shard.entry(service).or_default().insert(number, (name.clone(), route));
+            shard
+                .entry(service)
+                .or_default()
+                .insert(number, (name.clone(), route));
         } else if let Some(replicas) = shard.get_mut(&service) {
             replicas.remove(&number);
             if replicas.is_empty() {

@@ -251,7 +251,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<Bytes, RpcFault> {
         let Some(key) = message.key.clone() else {
             let response = self.shared.agents.call((name, epoch), message, timeouts.until);
-            return timeout_at(timeouts.until, response).await.unwrap_or(Err(RpcFault::TimedOut));
+            return timeout_at(timeouts.until, response)
+                .await
+                .unwrap_or(Err(RpcFault::TimedOut));
         };
 
         let progress = match self.shared.window.enter(name, &key, &message) {
@@ -259,7 +261,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             KeyAdmission::Retry(progress) => progress,
             KeyAdmission::First(execution, progress) => {
                 let work =
-                    self.clone().execute_keyed(execution, name.clone(), epoch, message, timeouts);
+                    self.clone()
+                        .execute_keyed(execution, name.clone(), epoch, message, timeouts);
                 self.poll_or_spawn(work);
                 progress
             }
@@ -318,7 +321,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             };
 
             if let Some(frame) = frame {
-                rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT).await;
+                rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT)
+                    .await;
             }
             drop(permit);
         });

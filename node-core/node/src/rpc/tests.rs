@@ -33,7 +33,9 @@ fn routes_list_the_replicas_of_a_service_across_any_gap() {
     let routes = Routes::default();
     let replicas = || {
         let replicas = routes.replicas(&name("web")).into_iter();
-        replicas.map(|(name, route)| (name.to_string(), route)).collect::<Vec<_>>()
+        replicas
+            .map(|(name, route)| (name.to_string(), route))
+            .collect::<Vec<_>>()
     };
     for agent in ["web.200", "web.1", "web.3", "web.01", "web.x", "web.1.1", "web.2024", "webs.2"] {
         routes.set(name(agent), Some(route(A, 1)));
@@ -112,7 +114,14 @@ async fn unknown_name_is_reported_as_unknown() {
     let rpc = pair.a.rpc.clone();
     let pending_call = tokio::spawn(async move { rpc.call(call("nobody", "echo")).await });
 
-    pair.a.route_requests.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
+    pair.a
+        .route_requests
+        .recv()
+        .await
+        .unwrap()
+        .reply
+        .send(Err(RouteError::Unknown))
+        .unwrap();
 
     assert_eq!(pending_call.await.unwrap(), Err(AgentCallError::Unknown { name: name("nobody") }));
 }
@@ -160,7 +169,10 @@ async fn call_to_a_node_that_is_not_connected_waits_for_a_better_route() {
     let mut pair = Pair::new();
     pair.a.agents.run("echo", 2);
     let disconnected_node = NodeId([3; 32]);
-    pair.a.rpc.routes().set(name("echo"), Some(route(disconnected_node, 1)));
+    pair.a
+        .rpc
+        .routes()
+        .set(name("echo"), Some(route(disconnected_node, 1)));
     let rpc = pair.a.rpc.clone();
     let pending_call = tokio::spawn(async move { rpc.call(call("echo", "echo")).await });
 
@@ -227,9 +239,15 @@ async fn request_is_served_only_for_a_role_that_permits_it() {
         (None, [false, false, false]),
     ] {
         let sender = role.map(|role| (A, role));
-        pair.b.rpc.set_roles(sender.into_iter().chain([(B, Role::Admin)]).collect());
+        pair.b
+            .rpc
+            .set_roles(sender.into_iter().chain([(B, Role::Admin)]).collect());
 
-        let logs = pair.a.rpc.logs(B, &name("echo"), 2, None, OperatorQuery::TIMEOUT).await;
+        let logs = pair
+            .a
+            .rpc
+            .logs(B, &name("echo"), 2, None, OperatorQuery::TIMEOUT)
+            .await;
         let reply = pair.a.rpc.call(call("echo", "echo")).await;
         let response = pair.a.rpc.query(B, &OperatorQuery).await;
 
@@ -266,7 +284,12 @@ async fn oversized_parameters_are_refused_before_sending() {
     let pair = Pair::new();
     let params = Bytes::from(vec![b' '; MAX_BODY_LEN + 1]);
 
-    let error = pair.a.rpc.call(RpcCall { params, ..call("echo", "echo") }).await.unwrap_err();
+    let error = pair
+        .a
+        .rpc
+        .call(RpcCall { params, ..call("echo", "echo") })
+        .await
+        .unwrap_err();
 
     assert_eq!(error, AgentCallError::TooBig);
 }
@@ -287,7 +310,11 @@ async fn logs_come_from_the_node_that_has_them() {
 async fn log_is_refused_to_a_member_that_may_not_read_it() {
     let pair = Pair::new();
 
-    let result = pair.a.rpc.logs(B, &name("private"), 2, None, Duration::from_secs(60)).await;
+    let result = pair
+        .a
+        .rpc
+        .logs(B, &name("private"), 2, None, Duration::from_secs(60))
+        .await;
 
     assert_eq!(result.unwrap_err(), AgentCallError::Refused);
 }
@@ -296,8 +323,11 @@ async fn log_is_refused_to_a_member_that_may_not_read_it() {
 async fn log_replicas_are_stored_for_their_sender_unless_it_runs_no_agents() {
     let pair = Pair::new();
     let agent = name("echo");
-    let copy =
-        |max_len| pair.a.rpc.copy_logs(B, &agent, pair.a.agents.logs(&agent, 2, None), max_len);
+    let copy = |max_len| {
+        pair.a
+            .rpc
+            .copy_logs(B, &agent, pair.a.agents.logs(&agent, 2, None), max_len)
+    };
 
     assert!(copy(100));
     assert!(copy(1_000));
@@ -337,7 +367,9 @@ async fn breaker_that_opens_stops_calls_on_the_other_node_too() {
     let errors = [fail(&pair.a).await, fail(&pair.b).await];
 
     for error in errors {
-        let AgentCallError::Guarded(reason) = error else { panic!("{error}") };
+        let AgentCallError::Guarded(reason) = error else {
+            panic!("{error}")
+        };
         assert!(matches!(*reason, GuardError::Breaker { by: A, .. }), "{reason}");
     }
     assert_eq!(pair.a.rpc.reset_breakers(None), [name("bad")]);
@@ -495,7 +527,14 @@ async fn notification_gets_no_response_but_reports_delivery_errors() {
     let reply = pair.a.rpc.call(notification("echo")).await.unwrap();
     let rpc = pair.a.rpc.clone();
     let unknown_call = tokio::spawn(async move { rpc.call(notification("nobody")).await });
-    pair.a.route_requests.recv().await.unwrap().reply.send(Err(RouteError::Unknown)).unwrap();
+    pair.a
+        .route_requests
+        .recv()
+        .await
+        .unwrap()
+        .reply
+        .send(Err(RouteError::Unknown))
+        .unwrap();
 
     assert_eq!((&reply.value[..], reply.node), (&b""[..], B));
     assert_eq!(unknown_call.await.unwrap(), Err(AgentCallError::Unknown { name: name("nobody") }));

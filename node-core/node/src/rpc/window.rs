@@ -217,7 +217,9 @@ impl KeyWindow {
         let StoredResponse { key, digest, value, fault } = response;
         let id = KeyedCallId { agent: name.clone(), key: key.into() };
         // Treat the response as a call that finishes at once, which stores it like any other.
-        let KeyAdmission::First(execution, _) = self.admit(id, digest.into()) else { return };
+        let KeyAdmission::First(execution, _) = self.admit(id, digest.into()) else {
+            return;
+        };
 
         match fault {
             Some(fault) => execution.finish(Err(fault)),
@@ -371,7 +373,12 @@ mod tests {
         }
         let _held_back = enter_first(&window, "e");
         let keys = async |name: Name, after: &str| -> String {
-            window.export(&name, after).await.into_iter().map(|response| response.key).collect()
+            window
+                .export(&name, after)
+                .await
+                .into_iter()
+                .map(|response| response.key)
+                .collect()
         };
 
         assert_eq!(keys(name(), "").await, "ab");

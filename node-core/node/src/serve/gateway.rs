@@ -378,8 +378,13 @@ impl Gateway {
         };
 
         // A service with replicas has no instance under its own name.
-        let Ok(first_replica) = Name::new(&format!("{agent}.1")) else { return Err(unknown) };
-        let result = self.rpc.request_route(&first_replica, PreviousAttempt::Nothing, until).await;
+        let Ok(first_replica) = Name::new(&format!("{agent}.1")) else {
+            return Err(unknown);
+        };
+        let result = self
+            .rpc
+            .request_route(&first_replica, PreviousAttempt::Nothing, until)
+            .await;
         match result {
             Err(AgentCallError::Unknown { .. }) => Err(unknown),
             _ => Ok(first_replica),

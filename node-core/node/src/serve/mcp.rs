@@ -161,7 +161,9 @@ impl McpServers {
         ]);
 
         'attempts: for _ in 0..MAX_ATTEMPTS {
-            let Some((mut connection, _description)) = self.connect(agent).await? else { continue };
+            let Some((mut connection, _description)) = self.connect(agent).await? else {
+                continue;
+            };
             // If sending fails, the following read fails too.
             let _ = connection.send(request.get()).await;
 
@@ -198,7 +200,9 @@ impl McpServers {
             .connect_mcp(agent)
             .await
             .map_err(|error| McpError::failed(error.to_string()))?;
-        let Some(message) = connection.next().await else { return Ok(None) };
+        let Some(message) = connection.next().await else {
+            return Ok(None);
+        };
 
         match parse_response(&message) {
             Some(Ok(description)) => Ok(Some((connection, description))),
@@ -221,7 +225,9 @@ pub(crate) fn parse_response(message: &str) -> Option<McpResult> {
 /// Whether an error response means that the request never reached the server, so that it is safe to
 /// retry. The server's node marks such a response with the id `null`.
 fn is_undelivered(error: &str) -> bool {
-    let Ok(members) = serde_json::from_str::<Members>(error) else { return false };
+    let Ok(members) = serde_json::from_str::<Members>(error) else {
+        return false;
+    };
     members.get("id").is_some_and(|id| id.get() == "null")
 }
 
@@ -255,7 +261,11 @@ impl McpError {
 
     /// Creates the error of a message that is not JSON, or not a request.
     pub(crate) fn unreadable(error: &serde_json::Error) -> Self {
-        let code = if error.is_data() { Self::INVALID_REQUEST } else { Self::PARSE_ERROR };
+        let code = if error.is_data() {
+            Self::INVALID_REQUEST
+        } else {
+            Self::PARSE_ERROR
+        };
         Self { code, message: format!("the message cannot be read: {error}"), data: None }
     }
 

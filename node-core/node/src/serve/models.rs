@@ -122,7 +122,11 @@ impl Models {
 
         ModelReport {
             servers,
-            uses: table.uses.iter().map(|(user, usage)| (user.clone(), *usage)).collect(),
+            uses: table
+                .uses
+                .iter()
+                .map(|(user, usage)| (user.clone(), *usage))
+                .collect(),
             today: table.today.clone(),
             speeds: table.routing.reported_speeds(),
             local_names: table.contested_names(),
@@ -168,7 +172,11 @@ impl Models {
 
     /// Looks for servers on this machine that a person may share.
     pub(crate) async fn find(&self, host: &Host, agents: &[AgentView]) -> Vec<FoundServer> {
-        self.foreign.lock().await.probe(&servers::common_ports(host, agents)).await
+        self.foreign
+            .lock()
+            .await
+            .probe(&servers::common_ports(host, agents))
+            .await
     }
 
     /// Stores the models that the servers on this node reported, and removes expired servers.
@@ -179,7 +187,9 @@ impl Models {
             table.local.insert(server.agent, (server.models, now));
         }
 
-        table.local.retain(|_, (_, responded_at)| now - *responded_at < MODEL_TTL);
+        table
+            .local
+            .retain(|_, (_, responded_at)| now - *responded_at < MODEL_TTL);
     }
 
     /// Stores the report of another member.
@@ -197,7 +207,10 @@ impl Models {
     /// Whether a server has exhausted its daily budget of tokens.
     pub(crate) fn is_used_up(&self, agent: &Name) -> bool {
         let table = self.table.lock();
-        table.budgets.get(agent).is_some_and(|budget| table.today.used_by(agent) >= *budget)
+        table
+            .budgets
+            .get(agent)
+            .is_some_and(|budget| table.today.used_by(agent) >= *budget)
     }
 
     /// Returns all models by id, each with its creation time in seconds since 1970 and its servers.
@@ -366,8 +379,10 @@ impl ModelTable {
             (agent, models.as_slice(), is_silent)
         });
 
-        let recent_reports =
-            self.reports.values().filter(|(_, arrived_at)| arrived_at.elapsed() < MODEL_TTL);
+        let recent_reports = self
+            .reports
+            .values()
+            .filter(|(_, arrived_at)| arrived_at.elapsed() < MODEL_TTL);
         let remote_servers = recent_reports.flat_map(|(report, arrived_at)| {
             let is_silent = arrived_at.elapsed() > REPORT_TIMEOUT;
             report
@@ -389,16 +404,23 @@ impl ModelTable {
 
     /// Iterates over the uses of a server by all members.
     fn uses_of(&self, agent: &Name) -> impl Iterator<Item = (&ModelUser, &ModelUsage)> {
-        let remote_uses =
-            self.fresh_reports().flat_map(|report| &report.uses).map(|(user, usage)| (user, usage));
-        self.uses.iter().chain(remote_uses).filter(move |(user, _)| user.agent == *agent)
+        let remote_uses = self
+            .fresh_reports()
+            .flat_map(|report| &report.uses)
+            .map(|(user, usage)| (user, usage));
+        self.uses
+            .iter()
+            .chain(remote_uses)
+            .filter(move |(user, _)| user.agent == *agent)
     }
 }
 
 /// Returns `true` if the requested name `model` refers to a server's model `id`. Ollama lets
 /// clients omit the tag `:latest`, and ignores the case of letters.
 fn matches_model_name(id: &str, model: &str) -> bool {
-    let Some((name, rest)) = id.split_at_checked(model.len()) else { return false };
+    let Some((name, rest)) = id.split_at_checked(model.len()) else {
+        return false;
+    };
     name.eq_ignore_ascii_case(model) && matches!(rest, "" | ":latest")
 }
 
@@ -465,8 +487,12 @@ impl ModelRequest {
         }
 
         // `unwrap_or_default` never applies: a node without a source of randomness does not start.
-        let writer = *table.writer.get_or_insert_with(|| entropy::bytes().unwrap_or_default());
-        table.today.add(&self.user.agent, writer, input_tokens.saturating_add(output_tokens));
+        let writer = *table
+            .writer
+            .get_or_insert_with(|| entropy::bytes().unwrap_or_default());
+        table
+            .today
+            .add(&self.user.agent, writer, input_tokens.saturating_add(output_tokens));
     }
 }
 
@@ -536,7 +562,9 @@ mod tests {
         let agent = Name::new("ollama").unwrap();
         let member = Models::default();
         for models in [&models, &member] {
-            models.begin(&agent, "llama", "curl").record_response(20, 30, Duration::ZERO);
+            models
+                .begin(&agent, "llama", "curl")
+                .record_response(20, 30, Duration::ZERO);
         }
         models.set_budgets(BTreeMap::from([(agent.clone(), 100)]));
 

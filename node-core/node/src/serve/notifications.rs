@@ -64,8 +64,10 @@ async fn run(base: Base, rpc: NodeRpc, values: watch::Receiver<Arc<Values>>) {
         // Both steps may take seconds, so the messages are worded after them.
         let panels = PairedPanels::find(base.id, &rpc).await;
         let questions = confirmed_questions(&base).await;
-        let messages =
-            base.requests.read(move |node| due_messages(node, &questions, &panels)).await;
+        let messages = base
+            .requests
+            .read(move |node| due_messages(node, &questions, &panels))
+            .await;
 
         for (message, notification) in messages.unwrap_or_default() {
             // A notification stays due until its attempt has finished. Without this check, a slow
@@ -88,7 +90,8 @@ impl StartedAttempts {
     }
 
     fn insert(&mut self, notification: &Notification) {
-        self.0.insert(ReceiverId::from(&notification.target), notification.sequence);
+        self.0
+            .insert(ReceiverId::from(&notification.target), notification.sequence);
     }
 }
 
@@ -103,14 +106,21 @@ async fn is_any_due(base: &Base, started: &StartedAttempts) -> bool {
         _ => Vec::new(),
     };
 
-    let due = base.requests.read(move |node| due_notifications(node, &questions)).await;
-    due.unwrap_or_default().iter().any(|notification| !started.contains(notification))
+    let due = base
+        .requests
+        .read(move |node| due_notifications(node, &questions))
+        .await;
+    due.unwrap_or_default()
+        .iter()
+        .any(|notification| !started.contains(notification))
 }
 
 /// Returns the open questions. The list is empty if no majority is reachable, because the questions
 /// may have been answered on the other side of a partition.
 async fn confirmed_questions(base: &Base) -> Vec<QuestionView> {
-    let Some(group) = base.consensus.group() else { return Vec::new() };
+    let Some(group) = base.consensus.group() else {
+        return Vec::new();
+    };
     if group.voters().is_lost() {
         return Vec::new();
     }

@@ -19,7 +19,9 @@ use crate::base::requests::RequestQueue;
 /// This reads the node's own copy of the cluster state. Requests therefore never wait for the Raft
 /// group, and reservations begin and end on time even while no majority is reachable.
 pub(crate) fn active_reservations(consensus: &ConsensusHandle) -> Vec<ActiveReservation> {
-    let Some(group) = consensus.group() else { return Vec::new() };
+    let Some(group) = consensus.group() else {
+        return Vec::new();
+    };
 
     let (reservations, _) =
         group.read_local(|state| state.market_state().reservations().active(clock::wall()));
@@ -33,7 +35,9 @@ pub(crate) fn held_by_other(
     user: NodeId,
 ) -> Option<ActiveReservation> {
     let target = ReservationTarget::Computer(computer);
-    active_reservations(consensus).into_iter().find(|it| it.target == target && it.holder != user)
+    active_reservations(consensus)
+        .into_iter()
+        .find(|it| it.target == target && it.holder != user)
 }
 
 /// Describes a reservation: `studio is reserved for attic until 18:00`.
@@ -75,7 +79,9 @@ pub(crate) fn member_name(id: NodeId, nodes: &[NodeView]) -> String {
 /// Returns the time zone of this computer, or UTC if the zone is unknown.
 #[must_use]
 pub fn local_zone() -> Tz {
-    let Ok(name) = iana_time_zone::get_timezone() else { return Tz::UTC };
+    let Ok(name) = iana_time_zone::get_timezone() else {
+        return Tz::UTC;
+    };
     name.parse().unwrap_or(Tz::UTC)
 }
 
@@ -87,7 +93,11 @@ pub fn format_local_time(time: Wall) -> String {
     let now = time_in_zone(clock::wall(), zone);
 
     let time_of_day = format!("{:02}:{:02}", time.hour(), time.minute());
-    if time.date() == now.date() { time_of_day } else { format!("{} {time_of_day}", time.date()) }
+    if time.date() == now.date() {
+        time_of_day
+    } else {
+        format!("{} {time_of_day}", time.date())
+    }
 }
 
 fn time_in_zone(Wall(ms): Wall, zone: Tz) -> NaiveDateTime {

@@ -94,8 +94,12 @@ pub(crate) async fn cluster_page(
     rpc: &NodeRpc,
     consensus: &ConsensusHandle,
 ) -> String {
-    let live_nodes: Vec<NodeId> =
-        views.nodes.iter().filter(|node| is_up(node)).map(|node| node.id).collect();
+    let live_nodes: Vec<NodeId> = views
+        .nodes
+        .iter()
+        .filter(|node| is_up(node))
+        .map(|node| node.id)
+        .collect();
     let responses = rpc.query_all(&live_nodes, &ScrapeQuery).await;
 
     // A member that sent no metrics gets a page too, so that its absence can raise an alert.
@@ -153,7 +157,11 @@ fn write_problems(text: &mut PrometheusText, views: &Views) {
     for (severity, label) in
         [(ProblemSeverity::Critical, "critical"), (ProblemSeverity::Warning, "warning")]
     {
-        let problems = views.status.problems.iter().filter(|problem| problem.severity == severity);
+        let problems = views
+            .status
+            .problems
+            .iter()
+            .filter(|problem| problem.severity == severity);
         text.line(NAME, &[("severity", label)], float(problems.count() as u64));
     }
 }
@@ -187,7 +195,11 @@ fn write_tasks(text: &mut PrometheusText, tasks: &Tasks) {
     let mut job_counts: BTreeMap<TaskPhase, u32> = BTreeMap::new();
     let mut task_counts: BTreeMap<TaskPhase, u32> = BTreeMap::new();
     for (_, task) in tasks.iter() {
-        let counts = if task.spec.queue.is_job() { &mut job_counts } else { &mut task_counts };
+        let counts = if task.spec.queue.is_job() {
+            &mut job_counts
+        } else {
+            &mut task_counts
+        };
         *counts.entry(task.phase()).or_default() += 1;
     }
 

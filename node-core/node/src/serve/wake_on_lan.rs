@@ -128,7 +128,9 @@ impl WakeOnLan {
         self.record_attempt(target.node)?;
         let outcome = send(&target.addresses).await;
         if outcome.is_err() {
-            self.attempts.lock().insert(target.node, WakeAttempt { at: Instant::now(), outcome });
+            self.attempts
+                .lock()
+                .insert(target.node, WakeAttempt { at: Instant::now(), outcome });
         }
 
         outcome
@@ -204,7 +206,9 @@ impl LanInterface {
 fn sleeping_targets(node: &Node, servers: &[(NodeId, Name)]) -> Vec<WakeTarget> {
     let mut targets = Vec::new();
     for (member, name) in servers {
-        let Some(target) = WakeTarget::find(node, *member) else { continue };
+        let Some(target) = WakeTarget::find(node, *member) else {
+            continue;
+        };
         if !target.is_asleep() {
             continue;
         }
@@ -237,8 +241,10 @@ pub(crate) async fn report_addresses(inputs: mpsc::Sender<Input>) {
 /// We recognize bridges and containers by their locally administered MAC addresses. A virtual
 /// machine may have only such addresses, which is why they serve as the fallback.
 fn addresses_to_publish(interfaces: &BTreeSet<LanInterface>) -> Vec<LanAddress> {
-    let (virtual_cards, cards): (Vec<_>, Vec<_>) =
-        interfaces.iter().map(|interface| interface.address).partition(is_locally_administered);
+    let (virtual_cards, cards): (Vec<_>, Vec<_>) = interfaces
+        .iter()
+        .map(|interface| interface.address)
+        .partition(is_locally_administered);
 
     let mut selection = if cards.is_empty() { virtual_cards } else { cards };
     selection.truncate(MAX_ADDRESSES);
@@ -265,13 +271,16 @@ fn interfaces() -> BTreeSet<LanInterface> {
         .values()
         .flat_map(|network| {
             let mac = network.mac_address();
-            network.ip_networks().iter().filter_map(move |ip_network| match ip_network.addr {
-                IpAddr::V4(ip) if !mac.is_unspecified() && !ip.is_loopback() => {
-                    let address = LanAddress { mac: mac.0, ip };
-                    Some(LanInterface { address, prefix: ip_network.prefix })
-                }
-                IpAddr::V4(_) | IpAddr::V6(_) => None,
-            })
+            network
+                .ip_networks()
+                .iter()
+                .filter_map(move |ip_network| match ip_network.addr {
+                    IpAddr::V4(ip) if !mac.is_unspecified() && !ip.is_loopback() => {
+                        let address = LanAddress { mac: mac.0, ip };
+                        Some(LanInterface { address, prefix: ip_network.prefix })
+                    }
+                    IpAddr::V4(_) | IpAddr::V6(_) => None,
+                })
         })
         .collect()
 }
@@ -306,7 +315,9 @@ async fn broadcast(interface: &LanInterface, addresses: &[LanAddress]) -> io::Re
 
     for address in addresses {
         let packet = magic_packet(address.mac);
-        socket.send_to(&packet, (interface.broadcast_address(), DISCARD_PORT)).await?;
+        socket
+            .send_to(&packet, (interface.broadcast_address(), DISCARD_PORT))
+            .await?;
     }
 
     Ok(())

@@ -123,7 +123,11 @@ impl SettingsFollower {
             let Self { settings, targets, raft_fault, .. } = &mut self;
             let node_stop = targets.inputs.closed();
             let retry = async {
-                if has_pending { sleep(Self::RETRY_INTERVAL).await } else { pending().await }
+                if has_pending {
+                    sleep(Self::RETRY_INTERVAL).await
+                } else {
+                    pending().await
+                }
             };
             tokio::select! {
                             () = node_stop => return,
@@ -172,7 +176,11 @@ impl SettingsFollower {
     async fn apply(&mut self) -> bool {
         let values = Arc::clone(&self.values.borrow_and_update());
 
-        let level = if self.settings.sets_log_level() { Some(values.log_level) } else { None };
+        let level = if self.settings.sets_log_level() {
+            Some(values.log_level)
+        } else {
+            None
+        };
         logging::set_level(level);
 
         let lines = usize::try_from(values.log_lines).unwrap_or(usize::MAX);

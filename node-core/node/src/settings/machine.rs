@@ -161,7 +161,9 @@ impl NodeSettings {
 
     /// Returns `true` if any layer sets the log level.
     pub(super) fn sets_log_level(&self) -> bool {
-        let Some(level) = setting("log.level") else { return false };
+        let Some(level) = setting("log.level") else {
+            return false;
+        };
         self.with_sources(|sources, _| sources.resolve(level).layer != SettingLayer::Default)
     }
 
@@ -223,8 +225,9 @@ impl NodeSettings {
         let change = PendingChange::new(command, key, clock::wall())?;
         let id = change.id.clone();
 
-        let result =
-            self.change_and_save(|state| pending::enqueue(&mut state.stored.pending, change)).await;
+        let result = self
+            .change_and_save(|state| pending::enqueue(&mut state.stored.pending, change))
+            .await;
         let view = match result {
             Ok(view) => view?,
             Err(error) => {
@@ -237,7 +240,11 @@ impl NodeSettings {
         // For a repeated request, `view` is the earlier change, whose event was already queued.
         if view.id == id {
             let change = view.change.clone();
-            self.0.state.lock().unrecorded.push(EventKind::SettingsQueued { change });
+            self.0
+                .state
+                .lock()
+                .unrecorded
+                .push(EventKind::SettingsQueued { change });
         }
         self.0.changed.notify_one();
 
@@ -262,7 +269,8 @@ impl NodeSettings {
 
     /// Removes a committed change from the queue.
     pub(super) async fn confirm_pending(&self, id: &str) -> io::Result<()> {
-        self.change_and_save(|state| state.stored.pending.retain(|entry| entry.id != id)).await
+        self.change_and_save(|state| state.stored.pending.retain(|entry| entry.id != id))
+            .await
     }
 
     /// Notes that a pending change was proposed without a response, so it may have been committed.
@@ -449,7 +457,9 @@ fn validate_local_change(
     key: Name,
     value: Option<String>,
 ) -> Result<(Name, Option<String>), SettingsError> {
-    let Some(setting) = setting(key.as_str()) else { return Err(SettingsError::Unknown { key }) };
+    let Some(setting) = setting(key.as_str()) else {
+        return Err(SettingsError::Unknown { key });
+    };
     if setting.scope == SettingScope::Cluster {
         return Err(SettingsError::ClusterOnly { key });
     }

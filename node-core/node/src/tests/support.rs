@@ -58,10 +58,17 @@ impl Site {
 /// Pairs two nodes: `joiner` sends a request, and `host` compares the codes and accepts.
 pub(crate) async fn join(joiner: &NodeHandle, host: &NodeHandle, role: Role) {
     wait_until(joiner, |views| {
-        views.pairing.nearby.iter().any(|candidate| candidate.node == host.id())
+        views
+            .pairing
+            .nearby
+            .iter()
+            .any(|candidate| candidate.node == host.id())
     })
     .await;
-    joiner.command(joiner.id(), Command::Ask { peer: host.id() }).await.unwrap();
+    joiner
+        .command(joiner.id(), Command::Ask { peer: host.id() })
+        .await
+        .unwrap();
     let host_views =
         wait_until(host, |views| views.pairing.requests.iter().any(|r| r.node == joiner.id()));
     let host_views = host_views.await;
@@ -73,11 +80,18 @@ pub(crate) async fn join(joiner: &NodeHandle, host: &NodeHandle, role: Role) {
             .is_some_and(|request| request.phase == OwnRequestPhase::Waiting)
     });
     let own_request = joiner_views.await.pairing.own_request.clone().unwrap();
-    let request = host_views.pairing.requests.iter().find(|r| r.node == joiner.id()).unwrap();
+    let request = host_views
+        .pairing
+        .requests
+        .iter()
+        .find(|r| r.node == joiner.id())
+        .unwrap();
     assert_eq!(Some(&request.digits), own_request.digits.as_ref());
     assert_eq!(request.words, own_request.words);
     joiner.command(joiner.id(), Command::Confirm).await.unwrap();
-    host.command(host.id(), Command::Accept { node: joiner.id(), role }).await.unwrap();
+    host.command(host.id(), Command::Accept { node: joiner.id(), role })
+        .await
+        .unwrap();
     for (node, peer) in [(joiner, host), (host, joiner)] {
         wait_until(node, |views| {
             views

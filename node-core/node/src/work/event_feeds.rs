@@ -220,7 +220,9 @@ fn selects_type(selector: &str, application_type: &str) -> bool {
     }
 
     let prefix = selector.strip_suffix('.').unwrap_or(selector);
-    let Some(rest) = application_type.strip_prefix(prefix) else { return false };
+    let Some(rest) = application_type.strip_prefix(prefix) else {
+        return false;
+    };
     rest.is_empty() || rest.starts_with('.')
 }
 
@@ -248,8 +250,16 @@ mod tests {
         let started = json!({ "payload": { "kind": "agent_started", "name": "shop.order" } });
         let matches_kind = |kind: &str, event| is_selected(&[kind.to_owned()], event);
 
-        assert!(["shop.", "shop.order", "reported"].iter().all(|kind| matches_kind(kind, &order)));
-        assert!(!["shop.ord", "agent_started"].iter().any(|kind| matches_kind(kind, &order)));
+        assert!(
+            ["shop.", "shop.order", "reported"]
+                .iter()
+                .all(|kind| matches_kind(kind, &order))
+        );
+        assert!(
+            !["shop.ord", "agent_started"]
+                .iter()
+                .any(|kind| matches_kind(kind, &order))
+        );
         assert!(matches_kind("agent_started", &started) && !matches_kind("shop.", &started));
         assert!(is_selected(&[], &order) && is_selected(&[], &started));
     }

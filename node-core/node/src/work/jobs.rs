@@ -52,7 +52,8 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -
         JobExecution::open(folder, jobs.clone(), base.host.clone(), base.requests.clone(), cpus)?;
 
     let server = jobs.clone();
-    base.tunnels.register(move |_, request, tunnel| server.clone().serve(request, tunnel));
+    base.tunnels
+        .register(move |_, request, tunnel| server.clone().serve(request, tunnel));
     base.supervise_with("job inputs", jobs.clone(), |base, jobs| {
         keep_inputs(jobs, base.consensus, base.inputs)
     });
@@ -67,7 +68,8 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -
     );
     // The runner is never restarted. A new one would not know which programs have already started,
     // and could start them twice (invariant J3 above).
-    base.supervisor.spawn(base.supervisor.critical("job runner", runner.run()));
+    base.supervisor
+        .spawn(base.supervisor.critical("job runner", runner.run()));
 
     Ok(jobs)
 }

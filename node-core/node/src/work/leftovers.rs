@@ -182,8 +182,10 @@ fn list(host: &Host, query: &LeftoversQuery) -> Vec<LeftoverView> {
         LeftoverOrigin::Job(job) => query.agent.is_none() && query.job.is_none_or(|id| id == *job),
     });
 
-    let mut views: Vec<_> =
-        leftovers.into_iter().map(|leftover| view(host.node(), leftover)).collect();
+    let mut views: Vec<_> = leftovers
+        .into_iter()
+        .map(|leftover| view(host.node(), leftover))
+        .collect();
     views.retain(|view| query.id.as_ref().is_none_or(|id| *id == view.id));
 
     // Agents come first, so that the many jobs of a map cannot push them off the list.
@@ -198,8 +200,12 @@ fn is_instance(name: &Name, agent: &Name) -> bool {
         return true;
     }
 
-    let Some(suffix) = name.as_str().strip_prefix(agent.as_str()) else { return false };
-    suffix.strip_prefix('.').is_some_and(|number| number.parse::<u16>().is_ok())
+    let Some(suffix) = name.as_str().strip_prefix(agent.as_str()) else {
+        return false;
+    };
+    suffix
+        .strip_prefix('.')
+        .is_some_and(|number| number.parse::<u16>().is_ok())
 }
 
 /// Runs an operation on the leftover `id`, on a thread that may block.

@@ -143,8 +143,11 @@ struct MapRecord {
 /// Loads the records in `folder`, and continues the open maps.
 pub(crate) fn start(base: &Base, jobs: Jobs, folder: PathBuf) -> Maps {
     let records = load_all(&folder);
-    let open_ids: Vec<u64> =
-        records.iter().filter(|(_, record)| record.is_open()).map(|(id, _)| *id).collect();
+    let open_ids: Vec<u64> = records
+        .iter()
+        .filter(|(_, record)| record.is_open())
+        .map(|(id, _)| *id)
+        .collect();
 
     let last_id = records.keys().next_back().copied().unwrap_or(0);
     let maps = Maps {
@@ -171,7 +174,9 @@ pub(crate) fn start(base: &Base, jobs: Jobs, folder: PathBuf) -> Maps {
 
 /// Reads all records. The folder does not exist until the first record is saved.
 fn load_all(folder: &Path) -> BTreeMap<u64, MapRecord> {
-    let Ok(entries) = fs::read_dir(folder) else { return BTreeMap::new() };
+    let Ok(entries) = fs::read_dir(folder) else {
+        return BTreeMap::new();
+    };
     entries.flatten().filter_map(|entry| load(&entry.path())).collect()
 }
 
@@ -265,12 +270,14 @@ impl Maps {
 
     /// Lists the jobs of a map, the failed ones first.
     pub(crate) fn items(&self, id: u64) -> Result<Vec<MapItemView>, MapError> {
-        self.read(|maps| maps.get(&id).map(MapJobs::item_views))?.ok_or(MapError::Unknown)
+        self.read(|maps| maps.get(&id).map(MapJobs::item_views))?
+            .ok_or(MapError::Unknown)
     }
 
     /// Returns the jobs of a map that have not ended.
     pub(crate) fn open_jobs(&self, id: u64) -> Result<Vec<u64>, MapError> {
-        self.read(|maps| maps.get(&id).map(MapJobs::open_jobs))?.ok_or(MapError::Unknown)
+        self.read(|maps| maps.get(&id).map(MapJobs::open_jobs))?
+            .ok_or(MapError::Unknown)
     }
 
     /// Runs the failed and the cancelled jobs of an ended map again.
@@ -363,7 +370,9 @@ impl Maps {
     /// protects the map's input files from eviction while it is open, and releases them afterwards.
     async fn save(&self, id: u64) -> io::Result<()> {
         let maps = self.clone();
-        spawn_blocking(move || maps.save_blocking(id)).await.map_err(io::Error::other)?
+        spawn_blocking(move || maps.save_blocking(id))
+            .await
+            .map_err(io::Error::other)?
     }
 
     fn save_blocking(&self, id: u64) -> io::Result<()> {

@@ -113,7 +113,11 @@ impl Messages {
         call: RpcCall,
     ) -> impl Future<Output = Result<CallReply, AgentCallError>> + Send {
         self.call_named(call, |call| {
-            let verb = if call.expects_response { "agent.call" } else { "agent.notify" };
+            let verb = if call.expects_response {
+                "agent.call"
+            } else {
+                "agent.notify"
+            };
             format!("{verb} {}", call.method)
         })
     }
@@ -163,7 +167,8 @@ impl Messages {
         let result_slot = self.async_calls.begin(handle).ok_or(SendMessageError::Busy)?;
 
         let messages = self.clone();
-        self.tasks.spawn(async move { result_slot.store(messages.call(call).await) });
+        self.tasks
+            .spawn(async move { result_slot.store(messages.call(call).await) });
         Ok(handle)
     }
 

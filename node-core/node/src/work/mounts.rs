@@ -38,7 +38,9 @@ impl PeerQuery for MountsQuery {
 impl MountsQuery {
     /// Returns the query for an edit to `spec`; `None` if it has no containers.
     pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
-        let Runtime::Project(project) = &spec.runtime else { return None };
+        let Runtime::Project(project) = &spec.runtime else {
+            return None;
+        };
 
         let volumes = project
             .services
@@ -52,7 +54,10 @@ impl MountsQuery {
     /// or if `editor` is not allowed to run the agent on this node.
     async fn answer(self, requests: RequestQueue, editor: NodeId) -> Option<String> {
         let Self { agent, volumes } = self;
-        let old = requests.read(move |node| node.spec_to_check(&agent, editor)).await.ok()??;
+        let old = requests
+            .read(move |node| node.spec_to_check(&agent, editor))
+            .await
+            .ok()??;
 
         // The check needs only the mounts, so the rest of the edited project stays empty.
         let services = volumes

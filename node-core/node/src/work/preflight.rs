@@ -102,7 +102,9 @@ async fn check_selected(
 ) {
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
     while ticks.next().await {
-        let Ok(needed) = base.requests.read(Node::requirements).await else { return };
+        let Ok(needed) = base.requests.read(Node::requirements).await else {
+            return;
+        };
         results.retain(|requirement| needed.contains(requirement));
 
         let due = needed
@@ -138,12 +140,17 @@ async fn answer(requests: RequestQueue, results: CheckResults, agent: Name) -> O
 
 impl CheckResults {
     fn is_due(&self, requirement: &Requirement) -> bool {
-        self.valid_until.lock().get(requirement).is_none_or(|until| *until <= Instant::now())
+        self.valid_until
+            .lock()
+            .get(requirement)
+            .is_none_or(|until| *until <= Instant::now())
     }
 
     /// Forgets the requirements that no agent has any more.
     fn retain(&self, is_needed: impl Fn(&Requirement) -> bool) {
-        self.valid_until.lock().retain(|requirement, _| is_needed(requirement));
+        self.valid_until
+            .lock()
+            .retain(|requirement, _| is_needed(requirement));
         self.unmet.send_if_modified(|unmet| {
             let count_before = unmet.len();
             unmet.retain(|requirement, _| is_needed(requirement));
@@ -153,8 +160,10 @@ impl CheckResults {
 
     /// Checks requirements, and returns the distinct causes of those that are unmet.
     async fn check_all(&self, requirements: Vec<Requirement>) -> Vec<String> {
-        let checks: Vec<_> =
-            requirements.into_iter().map(|requirement| self.clone().check(requirement)).collect();
+        let checks: Vec<_> = requirements
+            .into_iter()
+            .map(|requirement| self.clone().check(requirement))
+            .collect();
         let mut checks = stream::iter(checks).buffer_unordered(CONCURRENCY);
 
         let mut causes = Vec::new();
@@ -179,7 +188,9 @@ impl CheckResults {
             }
         };
 
-        self.valid_until.lock().insert(requirement.clone(), Instant::now() + valid_for);
+        self.valid_until
+            .lock()
+            .insert(requirement.clone(), Instant::now() + valid_for);
         self.unmet.send_if_modified(|unmet| {
             let previous = match &cause {
                 Some(cause) => unmet.insert(requirement, cause.clone()),

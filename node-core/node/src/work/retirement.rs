@@ -113,7 +113,9 @@ pub(crate) async fn copy_to(net: &Net, host: &Host, keeper: NodeId, copy: Snapsh
         return store(host, copy).await;
     }
 
-    let Ok(mut tunnel) = tunnel::open(net, keeper, &copy).await else { return false };
+    let Ok(mut tunnel) = tunnel::open(net, keeper, &copy).await else {
+        return false;
+    };
     tunnel::read(&mut tunnel).await.unwrap_or(false)
 }
 
@@ -158,8 +160,10 @@ async fn serve_copy(
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
     let agent = copy.agent.clone();
-    let is_allowed =
-        requests.read(move |node| node.may_keep_data(&agent, me)).await.unwrap_or(false);
+    let is_allowed = requests
+        .read(move |node| node.may_keep_data(&agent, me))
+        .await
+        .unwrap_or(false);
     let is_stored = is_allowed && store(&host, copy).await;
 
     tunnel::write(&mut tunnel, &is_stored).await
@@ -175,8 +179,10 @@ async fn serve_revocation(
 ) -> io::Result<()> {
     // This fails if we are leaving. Otherwise the guard keeps us from leaving until we are done.
     let staying = removal.try_read();
-    let is_admin =
-        requests.read(move |node| node.role_of(me) == Some(Role::Admin)).await.unwrap_or(false);
+    let is_admin = requests
+        .read(move |node| node.role_of(me) == Some(Role::Admin))
+        .await
+        .unwrap_or(false);
     let agrees = is_admin && staying.is_ok();
     tunnel::write(&mut tunnel, &agrees).await?;
 

@@ -81,8 +81,10 @@ async fn serve(
     let snapshots = local_snapshots(&host, &agent);
 
     // A member without access gets an empty list.
-    let may_read =
-        requests.read(move |node| node.may_read_data(&agent, from)).await.unwrap_or(false);
+    let may_read = requests
+        .read(move |node| node.may_read_data(&agent, from))
+        .await
+        .unwrap_or(false);
     if may_read {
         for snapshot in &snapshots {
             tunnel::write(&mut tunnel, &Some(snapshot)).await?;

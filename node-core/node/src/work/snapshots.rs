@@ -41,7 +41,11 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
         let host = host.clone();
         async move {
             let result = host.snapshot_now(&name).await.map_err(|error| error.to_string());
-            let version = host.catalog(&name).folder.as_ref().map(|folder| folder.version.clone());
+            let version = host
+                .catalog(&name)
+                .folder
+                .as_ref()
+                .map(|folder| folder.version.clone());
             Some(result.map(|()| version))
         }
     });

@@ -94,8 +94,9 @@ impl Primitives {
         };
 
         let may_queue = !wait.is_zero();
-        let response =
-            self.propose_with_timeout(acquire_command(may_queue), key.clone(), wait).await?;
+        let response = self
+            .propose_with_timeout(acquire_command(may_queue), key.clone(), wait)
+            .await?;
         let queued_revision = match response {
             CoordinationResponse::Held { token } => return Ok(token),
             CoordinationResponse::Queued { request_revision, .. } => request_revision,
@@ -211,7 +212,11 @@ impl Primitives {
                 let token = lock_state
                     .and_then(|lock_state| lock_state.leases.first())
                     .map(|lease| lease.token);
-                if token == known_token { None } else { Some(lock_state.cloned()) }
+                if token == known_token {
+                    None
+                } else {
+                    Some(lock_state.cloned())
+                }
             })
             .await?;
 
@@ -247,7 +252,9 @@ impl Primitives {
             })
             .await?;
 
-        let Some(((writes, is_complete), index)) = change else { return Ok(None) };
+        let Some(((writes, is_complete), index)) = change else {
+            return Ok(None);
+        };
         Ok(Some(VariableWrites { writes, is_complete, index }))
     }
 
@@ -351,5 +358,9 @@ fn final_outcome(
 
 /// Returns the fencing token of `holder`, if any.
 fn token_of(lock_state: Option<&LockState>, holder: &LeaseHolder) -> Option<u64> {
-    lock_state?.leases.iter().find(|lease| lease.holder == *holder).map(|lease| lease.token)
+    lock_state?
+        .leases
+        .iter()
+        .find(|lease| lease.holder == *holder)
+        .map(|lease| lease.token)
 }

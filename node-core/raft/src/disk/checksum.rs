@@ -49,7 +49,10 @@ impl StoreChecksum {
 
 fn hash(key: &[u8], bytes: &[u8]) -> u64 {
     let mut hasher = blake3::Hasher::new();
-    hasher.update(&(key.len() as u64).to_be_bytes()).update(key).update(bytes);
+    hasher
+        .update(&(key.len() as u64).to_be_bytes())
+        .update(key)
+        .update(bytes);
 
     let mut hash = [0; 8];
     hasher.finalize_xof().fill(&mut hash);

@@ -92,7 +92,9 @@ impl OpenStoreHeader {
     /// Performs the scheduled write, if any. A failure is only logged: the next commit schedules
     /// another write, and the store itself reports faults of the disk.
     pub(super) async fn flush(&mut self) {
-        let Some(ScheduledWrite { header, .. }) = self.next_write.take() else { return };
+        let Some(ScheduledWrite { header, .. }) = self.next_write.take() else {
+            return;
+        };
 
         let path = self.path.clone();
         let result = spawn_blocking(move || write(&path, header)).await;

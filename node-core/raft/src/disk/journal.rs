@@ -56,7 +56,9 @@ fn is_file_damaged(path: &Path) -> io::Result<bool> {
     }
 
     let mut journal = BufReader::new(file);
-    let Some(end) = readable_end(&mut journal)? else { return Ok(true) };
+    let Some(end) = readable_end(&mut journal)? else {
+        return Ok(true);
+    };
 
     journal.seek(SeekFrom::Start(end))?;
     has_later_commit(&mut journal)

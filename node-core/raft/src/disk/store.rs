@@ -172,8 +172,10 @@ impl RaftStore {
             entries.insert(entry.log_id.index, entry);
         }
 
-        let is_contiguous =
-            entries.keys().zip(entries.keys().skip(1)).all(|(index, next)| index + 1 == *next);
+        let is_contiguous = entries
+            .keys()
+            .zip(entries.keys().skip(1))
+            .all(|(index, next)| index + 1 == *next);
         if !is_contiguous {
             return Err(ConsensusError::Gap { path: path.to_owned() });
         }
@@ -267,7 +269,8 @@ impl RaftStore {
         match self.read_meta(path, "the format", LogDisk::FORMAT)? {
             Some(stored_format) if formats.contains(&stored_format) => Ok(stored_format),
             None if self.tables.meta.is_empty().map_err(disk_error(path))? => {
-                self.write_meta(LogDisk::FORMAT, &latest_format).map_err(disk_error(path))?;
+                self.write_meta(LogDisk::FORMAT, &latest_format)
+                    .map_err(disk_error(path))?;
                 Ok(latest_format)
             }
             stored_format => Err(ConsensusError::Format {
@@ -415,7 +418,8 @@ impl CommitTarget for RaftStore {
         }
 
         result.map_err(io::Error::other)?;
-        self.header_file.schedule_write(StoreHeader { id: self.id, commits: self.commits });
+        self.header_file
+            .schedule_write(StoreHeader { id: self.id, commits: self.commits });
         Ok(())
     }
 
@@ -518,7 +522,10 @@ mod tests {
         let vote = Vote::new(3, 7);
         let (mut store, _) = open_as(&path, format..=format).await.unwrap();
         let writes = vec![LogWrite::Meta(LogDisk::VOTE, wire::to_bytes(&vote).unwrap())];
-        store.commit(&[LogJob { writes, is_from_leader: false, reply: None }]).await.unwrap();
+        store
+            .commit(&[LogJob { writes, is_from_leader: false, reply: None }])
+            .await
+            .unwrap();
         drop(store);
         fs::create_dir(backup_path(&path, format)).unwrap();
 

@@ -222,7 +222,9 @@ async fn run_read_batches(
         let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
         let result = timeout(limit, raft.get_read_log_id()).await;
         // Dropping the senders tells the readers that the leadership was not confirmed.
-        let Ok(Ok((read_log_id, _applied))) = result else { continue };
+        let Ok(Ok((read_log_id, _applied))) = result else {
+            continue;
+        };
 
         let index = read_log_id.map_or(0, |id| id.index);
         for reader in batch {

@@ -47,7 +47,10 @@ impl LearnerAcks {
 
         let replication = metrics
             .wait_for(|metrics| awaited_learners(metrics, membership, lagging, index).is_empty());
-        if timeout(timing.stretch(Self::WRITE_TIMEOUT), replication).await.is_err() {
+        if timeout(timing.stretch(Self::WRITE_TIMEOUT), replication)
+            .await
+            .is_err()
+        {
             let missing = awaited_learners(&metrics.borrow(), membership, lagging, index);
             tracing::warn!(members = ?missing, "learner is reachable but does not replicate");
             lagging.extend(missing);
@@ -84,7 +87,9 @@ fn awaited_learners(
 
 /// Index of the last entry on the disk of `member`, as far as the leader knows; 0 if unknown.
 pub(crate) fn matched_index(metrics: &Metrics, member: RaftId) -> u64 {
-    let Some(replication) = &metrics.replication else { return 0 };
+    let Some(replication) = &metrics.replication else {
+        return 0;
+    };
 
     match replication.get(&member) {
         Some(Some(log_id)) => log_id.index,

@@ -86,7 +86,9 @@ impl RaftGroup {
         // A single voter uses the timer of openraft, and several voters use the timer in `run`.
         let is_alone = metrics.membership_config.membership().voter_ids().count() == 1;
         self.raft.runtime_config().elect(is_allowed && is_alone);
-        self.eligibility.is_allowed.store(is_allowed && !is_alone, Ordering::Relaxed);
+        self.eligibility
+            .is_allowed
+            .store(is_allowed && !is_alone, Ordering::Relaxed);
     }
 
     /// Returns `true` if no leader was heard for `timeout`, and this node may start an election.

@@ -208,7 +208,11 @@ impl RaftGroup {
     #[must_use]
     pub fn damaged_journal(&self) -> Option<&Path> {
         let (path, at) = self.overlay.quarantine.as_ref()?;
-        if at.elapsed() < DAMAGE_REPORT_TIME { Some(path.as_path()) } else { None }
+        if at.elapsed() < DAMAGE_REPORT_TIME {
+            Some(path.as_path())
+        } else {
+            None
+        }
     }
 
     /// Reads tasks and schedules from the overlay if there is one, and otherwise like
@@ -223,14 +227,18 @@ impl RaftGroup {
     /// Returns the current time, in nanoseconds, for the state that [`Self::read_tasks`] reads.
     #[must_use]
     pub fn task_clock(&self) -> u64 {
-        self.overlay.read(RunningOverlay::clock).unwrap_or_else(|| self.raft_clock())
+        self.overlay
+            .read(RunningOverlay::clock)
+            .unwrap_or_else(|| self.raft_clock())
     }
 
     /// Returns `true` if a job must not start until a majority is back. That happens after an
     /// interrupted merge, when the job may be in the log too, and could otherwise run twice.
     #[must_use]
     pub fn withholds(&self, job: u64) -> bool {
-        self.overlay.read(|running| running.overlay.withholds(job)).unwrap_or(false)
+        self.overlay
+            .read(|running| running.overlay.withholds(job))
+            .unwrap_or(false)
     }
 
     /// Returns `true` if this node may start runs of a schedule. `runs_alone_on` tells whether the
@@ -295,7 +303,9 @@ impl RaftGroup {
 
     fn is_partner_absent(&self) -> bool {
         let membership = self.membership.borrow();
-        membership.partner(self.me).is_some_and(|partner| !membership.alive.contains(&partner))
+        membership
+            .partner(self.me)
+            .is_some_and(|partner| !membership.alive.contains(&partner))
     }
 
     /// Returns `true` if the evidence is strong enough for this node to take over from the voter.
@@ -374,8 +384,10 @@ impl RaftGroup {
 
     /// Starts the task that creates and merges overlays, until the group is closed.
     pub(super) fn start_overlay_task(self: &Arc<Self>) {
-        let task =
-            self.calls.tasks.critical("Raft overlay", run_overlay_task(Arc::downgrade(self)));
+        let task = self
+            .calls
+            .tasks
+            .critical("Raft overlay", run_overlay_task(Arc::downgrade(self)));
         *self.overlay.task.lock() = Some(Task::spawn(task));
     }
 
@@ -428,7 +440,9 @@ impl RaftGroup {
     async fn merge_overlay_into_log(&self) -> io::Result<()> {
         let store = Arc::clone(&self.overlay);
         let mut journal = self.lock_journal().await;
-        let Some(overlay) = store.read(|running| running.overlay.clone()) else { return Ok(()) };
+        let Some(overlay) = store.read(|running| running.overlay.clone()) else {
+            return Ok(());
+        };
 
         // `seal` turns the overlay's changes into proposals, and notes in the overlay that the log
         // may have them from now on. That note must be on disk before we send the first one, in

@@ -55,7 +55,9 @@ impl StewardHistory {
         history.push(RecentMembership { membership: membership.clone(), last_current_at: now });
 
         keys.iter().all(|key| {
-            history.iter().any(|recent| recent.membership.steward(me, key) == Some(node))
+            history
+                .iter()
+                .any(|recent| recent.membership.steward(me, key) == Some(node))
         })
     }
 }
@@ -78,7 +80,12 @@ impl SessionRound {
         Some(Self {
             call_key: session.call_key(round),
             participants: session.participants.clone(),
-            models: plan.kinds.keys().filter(|name| plan.is_model(name)).cloned().collect(),
+            models: plan
+                .kinds
+                .keys()
+                .filter(|name| plan.is_model(name))
+                .cloned()
+                .collect(),
         })
     }
 }
@@ -91,14 +98,20 @@ impl RaftGroup {
         entry: &ProposalEntry,
     ) -> Result<(), ProposeError> {
         let is_authorised = entry.is_authorised(sender, self.me, &self.membership.borrow().members);
-        if is_authorised { Ok(()) } else { Err(ProposeError::Forbidden) }
+        if is_authorised {
+            Ok(())
+        } else {
+            Err(ProposeError::Forbidden)
+        }
     }
 
     /// As the leader, checks a proposal against what this node knows: whether the proposer is the
     /// steward of the work that it reports, and where the named agents run and who owns them.
     pub(crate) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {
         // There are no keys unless the proposal is a steward's report.
-        let keys = self.state.read(|state| entry.proposal.steward_keys(entry.actor, state));
+        let keys = self
+            .state
+            .read(|state| entry.proposal.steward_keys(entry.actor, state));
         let is_steward = keys.is_empty()
             || self.stewards.is_recent_steward(
                 self.me,
@@ -121,7 +134,11 @@ impl RaftGroup {
         // The proposer may be right, and our own gossip just behind. So an ordinary member gets
         // `NoLeader`, which makes it retry. A steward gets `Forbidden`, because it goes over its
         // work again anyway.
-        Err(if keys.is_empty() { ProposeError::NoLeader } else { ProposeError::Forbidden })
+        Err(if keys.is_empty() {
+            ProposeError::NoLeader
+        } else {
+            ProposeError::Forbidden
+        })
     }
 
     /// Returns `true` if the agents run on the nodes that the request names, as far as this node
@@ -155,7 +172,9 @@ impl RaftGroup {
             return true;
         };
 
-        responses.iter().all(|response| self.is_response_valid(response, entry.actor, &round))
+        responses
+            .iter()
+            .all(|response| self.is_response_valid(response, entry.actor, &round))
     }
 
     /// Returns `false` if the steward `reporter` could have forged this answer. The answer must
@@ -166,7 +185,9 @@ impl RaftGroup {
         reporter: NodeId,
         round: &SessionRound,
     ) -> bool {
-        let ParticipantAnswer::Answered { node, epoch, .. } = response.answer else { return true };
+        let ParticipantAnswer::Answered { node, epoch, .. } = response.answer else {
+            return true;
+        };
 
         // Model servers do not sign their responses, so we have to trust the steward.
         if round.models.contains(&response.agent) {

@@ -284,7 +284,9 @@ impl VoterReconciler {
     fn update_clock(group: &RaftGroup, metrics: &Metrics) {
         // Being reachable is not enough: voters with a full disk are up, but acknowledge nothing.
         let accepts_proposals = group.check_quorum(metrics).is_ok();
-        group.state.record_leader(accepts_proposals && metrics.current_leader.is_some());
+        group
+            .state
+            .record_leader(accepts_proposals && metrics.current_leader.is_some());
 
         if !accepts_proposals {
             // A leader without a majority keeps its term, so its clock would keep running. The
@@ -363,8 +365,12 @@ impl VoterReconciler {
     /// Founds the Raft group, if this node founded the cluster and no other member has a group.
     async fn initialize_group(&mut self, group: &RaftGroup) {
         let membership = group.membership.borrow().clone();
-        let peers: Vec<NodeId> =
-            membership.members.keys().copied().filter(|node| *node != group.me).collect();
+        let peers: Vec<NodeId> = membership
+            .members
+            .keys()
+            .copied()
+            .filter(|node| *node != group.me)
+            .collect();
         let all_up = peers.iter().all(|node| membership.alive.contains(node));
         if !membership.founder || !all_up || !self.take_query_turn() {
             return;
@@ -437,7 +443,10 @@ impl VoterReconciler {
     /// Returns `true` if `node` left the cluster, or lost its store and no longer has the Raft id
     /// `id`.
     fn is_gone(&self, id: RaftId, node: NodeId, membership: &MembershipSnapshot) -> bool {
-        let has_new_id = self.reported_ids.get(&node).is_some_and(|reported_id| *reported_id != id);
+        let has_new_id = self
+            .reported_ids
+            .get(&node)
+            .is_some_and(|reported_id| *reported_id != id);
         !membership.members.contains_key(&node) || has_new_id
     }
 
@@ -536,12 +545,16 @@ impl VoterReconciler {
 
     /// Returns `true` if the member has been online and caught up for at least `duration`.
     fn is_healthy_for(&self, id: RaftId, duration: Duration) -> bool {
-        self.healthy_since.get(&id).is_some_and(|since| since.elapsed() >= duration)
+        self.healthy_since
+            .get(&id)
+            .is_some_and(|since| since.elapsed() >= duration)
     }
 
     /// Returns `true` if the member has been absent for at least `duration`.
     fn is_missing_for(&self, id: RaftId, duration: Duration) -> bool {
-        self.missing_since.get(&id).is_some_and(|since| since.elapsed() >= duration)
+        self.missing_since
+            .get(&id)
+            .is_some_and(|since| since.elapsed() >= duration)
     }
 
     /// Returns the next change of `voters`, if one is due. `nodes` lists voters and learners.
@@ -570,8 +583,10 @@ impl VoterReconciler {
         // The longest uptime comes first.
         spares.sort_by_key(|id| self.healthy_since.get(id).copied());
 
-        let lost_voter =
-            voters.iter().copied().find(|id| is_excluded(id) || self.is_missing_for(*id, absence));
+        let lost_voter = voters
+            .iter()
+            .copied()
+            .find(|id| is_excluded(id) || self.is_missing_for(*id, absence));
         let target_count = voters_for(electorate.len());
 
         let mut next_voters = voters.clone();
@@ -631,7 +646,9 @@ impl VoterReconciler {
                 .calls
                 .request(node, expected_raft_id, RaftRequest::Identify, Self::REQUEST_TIMEOUT)
                 .await;
-            let Ok(RaftResponse::Identity { id, .. }) = response else { continue };
+            let Ok(RaftResponse::Identity { id, .. }) = response else {
+                continue;
+            };
 
             self.reported_ids.insert(node, id);
             if !nodes.contains_key(&id) {
@@ -712,12 +729,14 @@ impl VoterReconciler {
         // A lost node may have had a thousand exclusive agents. The proposals run concurrently, so
         // that one commit ends all their leases.
         let proposals =
-            expired_leases.into_iter().map(|ActiveLease { lock, token, renewed }| async move {
-                let command = CoordinationCommand::Expire { lock, token, renewed };
-                if let Err(error) = group.propose(command, None, Self::REQUEST_TIMEOUT).await {
-                    tracing::debug!(%error, "cannot commit the expiry of a lease");
-                }
-            });
+            expired_leases
+                .into_iter()
+                .map(|ActiveLease { lock, token, renewed }| async move {
+                    let command = CoordinationCommand::Expire { lock, token, renewed };
+                    if let Err(error) = group.propose(command, None, Self::REQUEST_TIMEOUT).await {
+                        tracing::debug!(%error, "cannot commit the expiry of a lease");
+                    }
+                });
         futures::future::join_all(proposals).await;
     }
 }

@@ -23,7 +23,9 @@ async fn response_to_an_earlier_process_is_dropped() {
     let transport = || Arc::clone(&recorder) as Arc<dyn RaftTransport>;
     let processes = [(); 2].map(|()| RaftCalls::new(transport(), CLUSTER).unwrap());
     let timeout = Duration::from_secs(1);
-    let first_result = processes[0].request(id(1), None, RaftRequest::ReadIndex, timeout).await;
+    let first_result = processes[0]
+        .request(id(1), None, RaftRequest::ReadIndex, timeout)
+        .await;
     assert!(matches!(first_result, Err(RaftCallError::TimedOut)), "{first_result:?}");
 
     let deliver_late_response = async {

@@ -26,7 +26,9 @@ async fn all_nodes_report_the_same_changes_across_failover_and_restart() {
         site.execute(follower, write(number)).await.unwrap();
     }
     site.reconnect(leader);
-    site.execute(follower, CoordinationCommand::Discard { counter: name("none") }).await.unwrap();
+    site.execute(follower, CoordinationCommand::Discard { counter: name("none") })
+        .await
+        .unwrap();
     site.wait_until("all nodes have the change", |site| {
         (0..3).all(|node| change_events(site, node).len() == 10)
     })

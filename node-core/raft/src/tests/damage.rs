@@ -28,7 +28,10 @@ async fn flipped_bit_in_the_journal_is_detected() {
     let journal = journal(&path);
     let bytes = contents(&journal);
     let last = bytes.windows(4).rposition(|window| window == b"FJL\x03").unwrap();
-    let last_but_one = bytes[..last].windows(4).rposition(|window| window == b"FJL\x03").unwrap();
+    let last_but_one = bytes[..last]
+        .windows(4)
+        .rposition(|window| window == b"FJL\x03")
+        .unwrap();
 
     for offset in (0..last_but_one).step_by(STRIDE) {
         let copy = copy_store(&path);
@@ -76,7 +79,10 @@ async fn truncated_file_is_detected() {
     let (folder, intact_content) = create_store(BALLAST).await;
     let path = folder.path().join("group");
 
-    for file in files(&path).into_iter().filter(|file| file.metadata().unwrap().len() > 0) {
+    for file in files(&path)
+        .into_iter()
+        .filter(|file| file.metadata().unwrap().len() > 0)
+    {
         for divisor in [0, 2] {
             let copy = copy_store(&path);
             let copied_file = copy.path().join("group").join(file.strip_prefix(&path).unwrap());

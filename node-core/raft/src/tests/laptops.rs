@@ -40,7 +40,8 @@ async fn second_server_runs_schedules_after_a_loss_that_it_missed() {
 
     site.memberships[&1].send_modify(|membership| membership.peer_loss = PeerLoss::Lasting);
 
-    site.wait_until("the second server continues", |site| site.group(1).has_overlay()).await;
+    site.wait_until("the second server continues", |site| site.group(1).has_overlay())
+        .await;
     assert!(site.group(1).may_start_runs(|_| true).await);
     assert!(!site.group(2).may_start_runs(|_| true).await);
 }
@@ -56,7 +57,8 @@ async fn two_servers_and_a_laptop() -> Site {
 
 async fn wait_for_single_voter(site: &Site, node: usize) {
     let votes_alone = |site: &Site| {
-        site.view(node).is_some_and(|view| view.leader == Some(id(node)) && view.voters_needed == 1)
+        site.view(node)
+            .is_some_and(|view| view.leader == Some(id(node)) && view.voters_needed == 1)
             && site
                 .group(node)
                 .raft

@@ -31,7 +31,8 @@ async fn voter_of_a_two_node_group_may_leave() {
 
     assert_eq!(site.add(1, 1).await, Ok(CoordinationResponse::Counted { value: 6 }));
     site.start(0, 2).await;
-    site.wait_until("the first node receives the write", |site| site.counter_value(0) == 6).await;
+    site.wait_until("the first node receives the write", |site| site.counter_value(0) == 6)
+        .await;
     assert_eq!(site.voters(1), [id(1)]);
 }
 

@@ -184,7 +184,11 @@ fn first_failure(
 fn seed_range(count: u64) -> Range<u64> {
     let Ok(text) = std::env::var("COVEY_SEED") else {
         let is_sampled = std::env::var_os("COVEY_SEED_SECONDS").is_some();
-        return 0..if is_sampled { count.div_ceil(SAMPLE_RATIO) } else { count };
+        return 0..if is_sampled {
+            count.div_ceil(SAMPLE_RATIO)
+        } else {
+            count
+        };
     };
 
     let number = |text: &str| text.parse::<u64>().expect("a number or a range");

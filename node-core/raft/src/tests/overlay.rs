@@ -20,7 +20,8 @@ async fn job_of_the_survivor_outlasts_its_restart_and_is_entered_once() {
 
     site.start(0, 2).await;
 
-    site.wait_until("the overlay is entered", |site| !site.group(1).has_overlay()).await;
+    site.wait_until("the overlay is entered", |site| !site.group(1).has_overlay())
+        .await;
     assert_eq!([0, 1].map(|node| site.group(node).read_local(jobs).0), [[job], [job]]);
     assert_eq!(site.voters(1), [id(0)]);
     site.stop(1).await;
@@ -38,7 +39,8 @@ async fn forced_recovery_keeps_the_jobs_of_the_survivor() {
     site.stop(1).await;
     site.start_in(next, 1, 2).await;
 
-    site.wait_until("the overlay is entered", |site| !site.group(1).has_overlay()).await;
+    site.wait_until("the overlay is entered", |site| !site.group(1).has_overlay())
+        .await;
     assert_eq!(site.group(1).read_local(jobs).0, [job]);
 }
 
@@ -61,7 +63,9 @@ async fn voter_starts_no_run_that_the_survivor_may_have_started() {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(TEST_TIMEOUT * 4, wait_until_entered).await.unwrap();
+    tokio::time::timeout(TEST_TIMEOUT * 4, wait_until_entered)
+        .await
+        .unwrap();
     assert!(!site.group(1).has_overlay());
 }
 
@@ -84,15 +88,20 @@ async fn site_with_survivor() -> Site {
     site.stop(0).await;
     assert_eq!(submit_job(&site).await, Err(ProposeError::NoQuorum { have: 0, need: 1 }));
     site.memberships[&1].send_modify(|membership| membership.peer_loss = PeerLoss::Seen);
-    site.wait_until("the survivor continues", |site| site.group(1).has_overlay()).await;
+    site.wait_until("the survivor continues", |site| site.group(1).has_overlay())
+        .await;
     site
 }
 
 async fn submit_job(site: &Site) -> Result<u64, ProposeError> {
     let job = NewTask::job(&JobSpec::default(), id(1)).unwrap();
-    let response =
-        site.group(1).propose(TaskCommand::Submit(vec![job]), None, TEST_TIMEOUT).await?;
-    let ApplyResponse::Tasks(response) = response else { panic!("{response:?}") };
+    let response = site
+        .group(1)
+        .propose(TaskCommand::Submit(vec![job]), None, TEST_TIMEOUT)
+        .await?;
+    let ApplyResponse::Tasks(response) = response else {
+        panic!("{response:?}")
+    };
     Ok(response.ids()[0])
 }
 

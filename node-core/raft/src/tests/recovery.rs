@@ -38,7 +38,8 @@ async fn learner_recovers_everything_and_the_old_voter_follows() {
     // The old voter has learned of the recovery, and is refilled by the new group.
     site.stop(0).await;
     site.start_in(NEXT, 0, 2).await;
-    site.wait_until("the old voter follows", |site| site.counter_value(0) == 22).await;
+    site.wait_until("the old voter follows", |site| site.counter_value(0) == 22)
+        .await;
     assert_eq!(site.voters(1), [id(1)]);
     assert_eq!(site.add(0, 1).await, Ok(CoordinationResponse::Counted { value: 23 }));
 }
@@ -88,7 +89,9 @@ async fn voter_waits_for_the_learner() {
     site.start_two().await;
     let has_caught_up = |site: &Site| {
         let members = site.view(0).unwrap().members;
-        members.iter().any(|member| member.node == id(1) && member.lag == Some(0))
+        members
+            .iter()
+            .any(|member| member.node == id(1) && member.lag == Some(0))
     };
     for round in 1..=10 {
         site.wait_until("the learner has caught up", has_caught_up).await;

@@ -16,7 +16,8 @@ async fn member_that_starts_last_after_a_power_cut_reports_its_replay() {
     }
     site.start(0, 3).await;
     site.start(1, 3).await;
-    site.wait_until("two have a leader", |site| site.counter_value(0) >= ENTRIES).await;
+    site.wait_until("two have a leader", |site| site.counter_value(0) >= ENTRIES)
+        .await;
 
     site.start(2, 3).await;
 
@@ -48,7 +49,10 @@ async fn watch_replay(site: &Site, node: usize) {
     let mut applied = site.group(node).state.applied();
     while site.group(node).is_replaying() {
         println!("replayed {} of {ENTRIES}", site.counter_value(node));
-        tokio::time::timeout(TEST_TIMEOUT * 4, applied.changed()).await.unwrap().unwrap();
+        tokio::time::timeout(TEST_TIMEOUT * 4, applied.changed())
+            .await
+            .unwrap()
+            .unwrap();
     }
     assert!(
         site.counter_value(node) >= ENTRIES,

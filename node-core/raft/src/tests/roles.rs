@@ -45,7 +45,8 @@ async fn observer_and_removed_member_neither_lead_nor_propose() {
     }
 
     site.add(0, 1).await.unwrap();
-    site.wait_until("the observer reads the write", |site| site.counter_value(1) == 1).await;
+    site.wait_until("the observer reads the write", |site| site.counter_value(1) == 1)
+        .await;
     assert!(leader.view().term < FORGED_TERM);
     assert!(!leader.accepts_request(id(7), None, &RaftRequest::ReadIndex));
     assert!(!site.group(1).may_lead(id(0), Some(vote)), "the id is another member's");
@@ -64,7 +65,8 @@ async fn only_voter_that_becomes_an_observer_passes_on_its_vote() {
         site.view(1).is_some_and(|view| view.leader == Some(id(1))) && site.voters(1) == [id(1)]
     })
     .await;
-    site.wait_until("the write is kept", |site| site.counter_value(1) == 1).await;
+    site.wait_until("the write is kept", |site| site.counter_value(1) == 1)
+        .await;
     assert!(!site.group(1).may_lead(id(0), None));
     assert_eq!(site.add(0, 1).await, Err(ProposeError::Forbidden));
     site.wait_until("the former leader could lead again", |site| {
@@ -77,7 +79,8 @@ async fn only_voter_that_becomes_an_observer_passes_on_its_vote() {
 async fn leader_of_three_that_becomes_an_observer_is_replaced() {
     let mut site = Site::new();
     site.start_three().await;
-    site.wait_until("a member leads", |site| site.leader().is_some()).await;
+    site.wait_until("a member leads", |site| site.leader().is_some())
+        .await;
     let observer = site.leader().unwrap_or_default();
     let witness = (observer + 1) % 3;
 

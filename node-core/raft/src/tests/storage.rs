@@ -129,7 +129,10 @@ async fn log_is_purged_once_a_snapshot_has_it() {
     let content_before_snapshot = open_copy(&path, None).await.1;
     let meta = SnapshotMeta { last_log_id: Some(upto), ..SnapshotMeta::default() };
     let bytes = wire::to_bytes(&ClusterState::default()).unwrap();
-    state.install_snapshot(&meta, Box::new(Cursor::new(bytes))).await.unwrap();
+    state
+        .install_snapshot(&meta, Box::new(Cursor::new(bytes)))
+        .await
+        .unwrap();
     disk.close().await;
 
     assert_eq!(content_before_snapshot, StoreContent::default());
@@ -146,7 +149,9 @@ async fn restarted_leader_does_not_resume_leading() {
     let path = folder.path().join("group");
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
     let leader_vote = wire::to_bytes(&Vote::new_committed(3, loaded.id)).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::VOTE, leader_vote)]).await.unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::VOTE, leader_vote)])
+        .await
+        .unwrap();
     disk.close().await;
 
     let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
@@ -162,7 +167,9 @@ async fn store_of_another_format_is_refused_and_left_unchanged() {
     let path = folder.path().join("group");
     let (disk, _) = LogDisk::open(&path).await.unwrap();
     let newer_format = wire::to_bytes(&77_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, newer_format)]).await.unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, newer_format)])
+        .await
+        .unwrap();
     disk.close().await;
     let journal_len = used_len(&journal(&path));
 
@@ -245,14 +252,18 @@ pub(super) fn step_writes(step: u64) -> Vec<LogWrite> {
 
 /// Returns the path of a store's journal.
 pub(super) fn journal(path: &Path) -> PathBuf {
-    let mut journals =
-        files(path).into_iter().filter(|file| file.extension() == Some("jnl".as_ref()));
+    let mut journals = files(path)
+        .into_iter()
+        .filter(|file| file.extension() == Some("jnl".as_ref()));
     journals.next().unwrap()
 }
 
 /// Returns the number of a store's table files.
 pub(super) fn table_count(path: &Path) -> usize {
-    files(path).iter().filter(|file| file.parent().unwrap().ends_with("tables")).count()
+    files(path)
+        .iter()
+        .filter(|file| file.parent().unwrap().ends_with("tables"))
+        .count()
 }
 
 /// Returns the used length of a journal, which is preallocated.
@@ -278,7 +289,9 @@ pub(super) fn contents(path: &Path) -> Vec<u8> {
 /// Every file below a folder.
 pub(super) fn files(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
+    entries
+        .flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] })
+        .collect()
 }
 
 /// Opens a copy of the store, with the journal cut at `end`.

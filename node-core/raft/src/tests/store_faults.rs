@@ -102,7 +102,12 @@ async fn damaged_store_of_a_member_is_quarantined_automatically() {
 
     assert_eq!(raft_ids.len(), 4);
     let quarantined_stores = fs::read_dir(folder.path()).unwrap().filter(|entry| {
-        entry.as_ref().unwrap().file_name().to_string_lossy().contains("-damaged-")
+        entry
+            .as_ref()
+            .unwrap()
+            .file_name()
+            .to_string_lossy()
+            .contains("-damaged-")
     });
     assert_eq!(quarantined_stores.count(), 2);
 }
@@ -127,7 +132,8 @@ async fn refill_of_a_store_completes_despite_restarts() {
     }
     site.start(wiped_node, 3).await;
 
-    site.wait_until("the node has caught up", |site| site.counter_value(wiped_node) == 100).await;
+    site.wait_until("the node has caught up", |site| site.counter_value(wiped_node) == 100)
+        .await;
     site.wait_until("it votes", |site| {
         let view = site.view(wiped_node).unwrap();
         view.role == RaftRole::Voter && view.members.len() == 3
@@ -143,7 +149,9 @@ async fn store_of_a_later_format_is_not_quarantined() {
     let path = folder.path().join(CLUSTER.to_string());
     let (disk, _) = LogDisk::open(&path).await.unwrap();
     let later_format = wire::to_bytes(&99_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, later_format)]).await.unwrap();
+    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, later_format)])
+        .await
+        .unwrap();
     disk.close().await;
 
     let node = open(&folder, 2);
@@ -212,8 +220,12 @@ async fn wait_until_open(node: &ConsensusHandle) {
 
 async fn add(node: &ConsensusHandle) -> i64 {
     let command = CoordinationCommand::Add { counter: name("hits"), by: 1 };
-    let response =
-        node.wait_for_group().await.unwrap().propose(command, None, super::TEST_TIMEOUT).await;
+    let response = node
+        .wait_for_group()
+        .await
+        .unwrap()
+        .propose(command, None, super::TEST_TIMEOUT)
+        .await;
     assert_eq!(
         response,
         Ok(ApplyResponse::Coordination(CoordinationResponse::Counted { value: 1 }))

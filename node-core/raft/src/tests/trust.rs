@@ -25,7 +25,10 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     let impostor = (leader + 1) % 3;
     let victim = (leader + 2) % 3;
     let propose = async |node: usize, proposal: Proposal| {
-        site.group(node).propose(proposal, None, TEST_TIMEOUT).await.unwrap_err()
+        site.group(node)
+            .propose(proposal, None, TEST_TIMEOUT)
+            .await
+            .unwrap_err()
     };
     let answer_as_agent = || -> Proposal {
         let agent = name(&format!("on-{victim}"));
@@ -91,8 +94,9 @@ async fn steward_passes_on_no_answer_without_the_signature_of_its_node() {
     let session = loop {
         let plan =
             Box::new(SessionPlan::new("vote", vec![own_agent.clone(), foreign_agent.clone()]));
-        let start_result =
-            group.propose(sessions::SessionCommand::Start(plan), None, TEST_TIMEOUT).await;
+        let start_result = group
+            .propose(sessions::SessionCommand::Start(plan), None, TEST_TIMEOUT)
+            .await;
         let Ok(ApplyResponse::Sessions(sessions::SessionResponse::Started { session })) =
             start_result
         else {
@@ -139,7 +143,9 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     let queue = queue_of(&site, steward);
     let amount = Credits::new(5).unwrap();
     let issue = ledger::LedgerCommand::Issue { to: Account::Owner(id(steward)), amount };
-    let TaskCommand::Submit(mut tasks) = submit_task() else { panic!("it submits") };
+    let TaskCommand::Submit(mut tasks) = submit_task() else {
+        panic!("it submits")
+    };
     for task in &mut tasks {
         task.queue = queue.clone();
         task.pay = Some(Pay { max: amount, by: None });
@@ -157,7 +163,9 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
         let price = Some(Price { to: id(to), amount });
         let agent = name(&format!("on-{agent_host}"));
         let choices = vec![TaskAssignment { task: 1, attempt: 1, agent, price }];
-        group.propose(TaskCommand::Assign { choices, max_in_flight: 1 }, None, TEST_TIMEOUT).await
+        group
+            .propose(TaskCommand::Assign { choices, max_in_flight: 1 }, None, TEST_TIMEOUT)
+            .await
     };
 
     assert_eq!(assign(steward).await, Err(ProposeError::Forbidden));
@@ -175,7 +183,9 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
     let leader = site.leader().unwrap();
     let steward = (leader + 1) % 3;
     let agent_host = (leader + 2) % 3;
-    let TaskCommand::Submit(mut tasks) = submit_task() else { panic!("it submits") };
+    let TaskCommand::Submit(mut tasks) = submit_task() else {
+        panic!("it submits")
+    };
     tasks[0].queue = queue_of(&site, steward);
     let agent = name(&format!("on-{agent_host}"));
     let choice = TaskAssignment { task: 1, attempt: 1, agent: agent.clone(), price: None };
@@ -183,12 +193,17 @@ async fn only_the_steward_of_a_queue_settles_its_tasks() {
         TaskCommand::Submit(tasks),
         TaskCommand::Assign { choices: vec![choice], max_in_flight: 1 },
     ] {
-        site.group(steward).propose(command, None, TEST_TIMEOUT).await.unwrap();
+        site.group(steward)
+            .propose(command, None, TEST_TIMEOUT)
+            .await
+            .unwrap();
     }
     let settle = async |by: usize| {
         let end = AttemptEnd::Done { value: TaskValue::Response("1".to_owned()), took_us: 1 };
         let settlement = Settlement { task: 1, attempt: 1, agent: agent.clone(), end };
-        site.group(by).propose(TaskCommand::Settle(vec![settlement]), None, TEST_TIMEOUT).await
+        site.group(by)
+            .propose(TaskCommand::Settle(vec![settlement]), None, TEST_TIMEOUT)
+            .await
     };
 
     assert_eq!(
@@ -226,7 +241,9 @@ async fn worker_cancels_its_own_tasks_and_revokes_no_lease() {
         let propose =
             async |proposal: Proposal| site.group(node).propose(proposal, None, TEST_TIMEOUT).await;
         let response = propose(submit_task().into()).await;
-        let Ok(ApplyResponse::Tasks(response)) = response else { panic!("{response:?}") };
+        let Ok(ApplyResponse::Tasks(response)) = response else {
+            panic!("{response:?}")
+        };
         let tasks = response.ids();
 
         let revoke = CoordinationCommand::Revoke { lock: door_lock(), token };

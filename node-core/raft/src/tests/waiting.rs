@@ -59,7 +59,8 @@ async fn restart_cancels_the_waits_of_a_node() {
     site.wait_until("the barrier is broken", |site| barrier_outcome(site, 0, generation).is_some())
         .await;
     let waiter_count = |state: &ClusterState| state.coordination().waiting().count();
-    site.wait_until("nobody waits", |site| site.group(0).read_local(waiter_count).0 == 0).await;
+    site.wait_until("nobody waits", |site| site.group(0).read_local(waiter_count).0 == 0)
+        .await;
     let is_held = |state: &ClusterState| state.coordination().lock_state(&door_lock()).is_some();
     assert!(site.group(0).read_local(is_held).0, "a held lock is released when its lease expires");
 }

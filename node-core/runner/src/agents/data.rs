@@ -79,7 +79,9 @@ impl Host {
                 };
 
                 let failure = result.err().map(|error| error.to_string());
-                return host.report_data(&name, DataOutcome::ReplacementStep { id, failure }).await;
+                return host
+                    .report_data(&name, DataOutcome::ReplacementStep { id, failure })
+                    .await;
             }
             DataOperation::AbandonReplacement(id) => {
                 host.on_disk(move |folders| {
@@ -91,22 +93,26 @@ impl Host {
                 .await
             }
             DataOperation::RecordHolder(holder) => {
-                host.update_catalog(agent, |catalog| catalog.record_holder(holder)).await
+                host.update_catalog(agent, |catalog| catalog.record_holder(holder))
+                    .await
             }
             DataOperation::RecordCopies(copies) => {
                 host.update_catalog(agent, |catalog| catalog.copies = copies).await
             }
             DataOperation::Confirm(confirmation) => {
-                host.update_catalog(agent, move |catalog| catalog.confirm(confirmation)).await
+                host.update_catalog(agent, move |catalog| catalog.confirm(confirmation))
+                    .await
             }
             DataOperation::Forget(ids) => {
                 host.update_catalog(agent, move |catalog| catalog.forget(&ids)).await
             }
             DataOperation::ReleaseEdits(version) => {
-                host.update_catalog(agent, move |catalog| catalog.release_edits(&version)).await
+                host.update_catalog(agent, move |catalog| catalog.release_edits(&version))
+                    .await
             }
             DataOperation::EndTrial(update) => {
-                host.update_catalog(agent, move |catalog| catalog.end_trial(update)).await
+                host.update_catalog(agent, move |catalog| catalog.end_trial(update))
+                    .await
             }
             DataOperation::Retire(version) => {
                 host.on_disk(move |folders| folders.retire(&agent, &version)).await
@@ -200,7 +206,9 @@ impl Host {
         content: ContentId,
     ) -> io::Result<()> {
         let agent = name.clone();
-        self.inner.on_disk(move |folders| folders.begin_set(&agent, set, content)).await?;
+        self.inner
+            .on_disk(move |folders| folders.begin_set(&agent, set, content))
+            .await?;
         self.inner.report_data(name, DataOutcome::Done).await;
         Ok(())
     }
@@ -234,14 +242,18 @@ impl Host {
         }
 
         let stage = ReplacementStage::Prepared { id, content };
-        host.update_catalog(name, move |catalog| catalog.replacement = Some(stage)).await
+        host.update_catalog(name, move |catalog| catalog.replacement = Some(stage))
+            .await
     }
 
     /// Recreates the bind mounts and volumes that a person has deleted. The old files are
     /// snapshotted before a replacement, and that snapshot would fail while a place is missing.
     async fn recover_deleted_places(&self, name: &Name) -> io::Result<()> {
         let agent = name.clone();
-        let deleted = self.inner.on_disk(move |folders| folders.recover_deleted(&agent)).await?;
+        let deleted = self
+            .inner
+            .on_disk(move |folders| folders.recover_deleted(&agent))
+            .await?;
         for grant in &deleted {
             recreate_volume(grant).await?;
         }

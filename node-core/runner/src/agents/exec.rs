@@ -66,7 +66,11 @@ impl Host {
         let current_environment = agent.instance.execs.subscribe();
         let environment = current_environment.borrow().clone().ok_or(NO_PROCESS)?;
         let log = environment.log.clone();
-        let action = if command.terminal.is_some() { "opened a terminal" } else { "ran a command" };
+        let action = if command.terminal.is_some() {
+            "opened a terminal"
+        } else {
+            "ran a command"
+        };
 
         let (input_sender, input) = mpsc::channel(ExecStreams::CAPACITY);
         let (output, output_receiver) = mpsc::channel(ExecStreams::CAPACITY);

@@ -201,7 +201,8 @@ async fn export_checkpoints(host: &HostInner, agent: &RunningAgent, handoff: &Ha
             // checkpoint is obsolete.
             Ok(_) if !handoff.is_open() => continue,
             Ok(state) if state.len() <= AgentState::MAX_LEN => {
-                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
+                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state })
+                    .await;
             }
             Ok(state) => {
                 let bytes = state.len();

@@ -63,7 +63,9 @@ impl Host {
 
         // A stash belongs to the agent's data, so the node is told about the change.
         let host = Arc::clone(&self.inner);
-        self.inner.tasks.spawn(async move { host.report_data(&name, DataOutcome::Done).await });
+        self.inner
+            .tasks
+            .spawn(async move { host.report_data(&name, DataOutcome::Done).await });
         Ok(())
     }
 }

@@ -66,7 +66,11 @@ impl Host {
             crashes: self.inner.exits.count(&instance.name),
             cpu_us_per_s: instance.meter.cpu_us_per_s(),
             memory_kib: instance.meter.memory_kib(),
-            latency: if with_latency { instance.meter.take_latency() } else { None },
+            latency: if with_latency {
+                instance.meter.take_latency()
+            } else {
+                None
+            },
         }
     }
 
@@ -81,7 +85,10 @@ impl Host {
     /// the agent.
     #[must_use]
     pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
-        self.table.latest(name).map(|agent| agent.instance.meter.methods.all()).unwrap_or_default()
+        self.table
+            .latest(name)
+            .map(|agent| agent.instance.meter.methods.all())
+            .unwrap_or_default()
     }
 
     /// Returns the health of the stacks on this node, except those that are still being prepared.
@@ -102,7 +109,13 @@ impl Host {
     /// exist, and for other agents.
     #[must_use]
     pub fn services(&self, name: &Name) -> BTreeMap<String, ServiceStatus> {
-        let Some(agent) = self.table.latest(name) else { return BTreeMap::new() };
-        agent.instance.project().map(|project| project.statuses()).unwrap_or_default()
+        let Some(agent) = self.table.latest(name) else {
+            return BTreeMap::new();
+        };
+        agent
+            .instance
+            .project()
+            .map(|project| project.statuses())
+            .unwrap_or_default()
     }
 }

@@ -35,7 +35,9 @@ impl Host {
     pub async fn grant(&self, name: &Name, project: &Project) -> io::Result<()> {
         let volumes = volume_folders(project).await?;
         let (name, project) = (name.clone(), project.clone());
-        self.inner.on_disk(move |folders| folders.grant(&name, &project, &volumes)).await
+        self.inner
+            .on_disk(move |folders| folders.grant(&name, &project, &volumes))
+            .await
     }
 
     /// Returns the mount sources in `project` that still need a [`Self::grant`], and why they do.
@@ -50,12 +52,17 @@ impl Host {
     ) -> io::Result<BTreeMap<String, GrantNeed>> {
         let volumes = volume_folders(project).await.unwrap_or_default();
         let (name, project) = (name.clone(), project.clone());
-        self.inner.on_disk(move |folders| folders.grant_needs(&name, &project, &volumes)).await
+        self.inner
+            .on_disk(move |folders| folders.grant_needs(&name, &project, &volumes))
+            .await
     }
 
     /// Returns the agents with grants that no start has adopted yet.
     pub async fn agents_with_offers(&self) -> Vec<Name> {
-        self.inner.on_disk(|folders| Ok(folders.agents_with_offers())).await.unwrap_or_default()
+        self.inner
+            .on_disk(|folders| Ok(folders.agents_with_offers()))
+            .await
+            .unwrap_or_default()
     }
 
     /// Ties the stack's offers to the data set `set`, and withdraws any offered access that
@@ -71,7 +78,9 @@ impl Host {
         project: Project,
     ) -> io::Result<()> {
         let name = name.clone();
-        self.inner.on_disk(move |folders| folders.narrow_offers(&name, set, &project)).await
+        self.inner
+            .on_disk(move |folders| folders.narrow_offers(&name, set, &project))
+            .await
     }
 
     /// Checks that the stack's data is in the bind mounts of `project`, or will be written there
@@ -82,7 +91,9 @@ impl Host {
     /// The stack uses a copy in the node's own folder, as after an import.
     pub async fn check_in_place(&self, name: &Name, project: &Project) -> io::Result<()> {
         let (name, project) = (name.clone(), project.clone());
-        self.inner.on_disk(move |folders| folders.check_in_place(&name, &project)).await
+        self.inner
+            .on_disk(move |folders| folders.check_in_place(&name, &project))
+            .await
     }
 
     /// Forgets the places that a person has moved or deleted, if `project` no longer mounts them.
@@ -102,13 +113,16 @@ impl Host {
         if !has_dropped {
             return Ok(());
         }
-        let Some(folder) = self.catalog(name).folder.clone() else { return Ok(()) };
+        let Some(folder) = self.catalog(name).folder.clone() else {
+            return Ok(());
+        };
 
         // Without the missing places, a snapshot can succeed again.
         if self.table.latest(name).is_some() {
             let _reported = self.snapshot_now(name).await;
         } else {
-            self.operate_on_data(name.clone(), DataOperation::Close(folder.holder)).await;
+            self.operate_on_data(name.clone(), DataOperation::Close(folder.holder))
+                .await;
         }
         Ok(())
     }
@@ -151,7 +165,9 @@ impl Host {
     /// The files cannot be read or do not fit, or the copy was cancelled.
     pub async fn precopy(&self, name: &Name, progress: Arc<CopyProgress>) -> io::Result<()> {
         let name = name.clone();
-        self.inner.on_disk(move |folders| folders.precopy(&name, &progress)).await
+        self.inner
+            .on_disk(move |folders| folders.precopy(&name, &progress))
+            .await
     }
 
     /// Writes the newest data of a stopped stack to its places, and to newly granted empty ones.
@@ -215,7 +231,9 @@ impl Host {
     /// `InvalidData` if there is such a link, and other I/O errors.
     pub async fn check_links(&self, folder: &Path, path: &Path) -> io::Result<()> {
         let (folder, path) = (folder.to_owned(), path.to_owned());
-        self.inner.on_disk(move |folders| folders.writable_path(&folder, &path).map(drop)).await
+        self.inner
+            .on_disk(move |folders| folders.writable_path(&folder, &path).map(drop))
+            .await
     }
 
     /// Checks that no symbolic link would make Compose mount other folders than `project` names.
@@ -227,7 +245,9 @@ impl Host {
         check_volume_links(&self.inner.programs.folders, project).await?;
 
         let project = project.clone();
-        self.inner.on_disk(move |folders| folders.check_mount_links(&project)).await
+        self.inner
+            .on_disk(move |folders| folders.check_mount_links(&project))
+            .await
     }
 
     /// Overwrites a file, which keeps its inode and its owner, or creates one.
@@ -237,6 +257,8 @@ impl Host {
     /// I/O errors, also for a symbolic link. The file may be partly written.
     pub async fn write_path(&self, folder: &Path, path: &Path, bytes: Vec<u8>) -> io::Result<()> {
         let (folder, path) = (folder.to_owned(), path.to_owned());
-        self.inner.on_disk(move |folders| folders.write_path(&folder, &path, &bytes)).await
+        self.inner
+            .on_disk(move |folders| folders.write_path(&folder, &path, &bytes))
+            .await
     }
 }

@@ -39,7 +39,9 @@ impl Host {
             }
 
             // If the lock is taken, an instance or an earlier stop is in charge of the containers.
-            let Ok(lock) = stacks.lock_of(&name).try_lock_owned() else { continue };
+            let Ok(lock) = stacks.lock_of(&name).try_lock_owned() else {
+                continue;
+            };
             let host = Arc::clone(&self.inner);
             self.inner.tasks.spawn(async move {
                 if let Err(error) = detached::stop(&host, &name).await {
@@ -74,7 +76,11 @@ impl Host {
         let agent = self.table.latest(name).ok_or_else(not_running)?;
         let Some(containers) = agent.instance.project() else {
             let is_stack = agent.instance.outlives_node;
-            return Err(if is_stack { not_running() } else { NO_SERVICES.to_owned() });
+            return Err(if is_stack {
+                not_running()
+            } else {
+                NO_SERVICES.to_owned()
+            });
         };
 
         containers.act(service, action).await
@@ -128,8 +134,14 @@ impl Host {
         }
 
         let name = name.clone();
-        let is_verified =
-            self.inner.on_disk(move |folders| folders.close_abandoned(&name, &holder)).await?;
-        Ok(if is_verified { DataOutcome::Verified } else { DataOutcome::Done })
+        let is_verified = self
+            .inner
+            .on_disk(move |folders| folders.close_abandoned(&name, &holder))
+            .await?;
+        Ok(if is_verified {
+            DataOutcome::Verified
+        } else {
+            DataOutcome::Done
+        })
     }
 }

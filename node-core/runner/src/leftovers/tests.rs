@@ -4,7 +4,9 @@ use super::*;
 
 #[test]
 fn crashes_do_not_displace_a_long_run() {
-    let entries: Vec<_> = (0..12).map(|at| entry(at, if at == 0 { 900 } else { 1 }, 1)).collect();
+    let entries: Vec<_> = (0..12)
+        .map(|at| entry(at, if at == 0 { 900 } else { 1 }, 1))
+        .collect();
 
     let paths = surplus(&entries, Wall(20), None).outdated;
 

@@ -100,7 +100,9 @@ impl LogFiles {
             .map(|segment| segment.node)
             .collect();
 
-        let lines = nodes.into_iter().flat_map(|node| self.read_log(name, node, max_lines, filter));
+        let lines = nodes
+            .into_iter()
+            .flat_map(|node| self.read_log(name, node, max_lines, filter));
         filter.newest(lines, max_lines)
     }
 
@@ -167,8 +169,13 @@ impl LogFiles {
     }
 
     fn segments(&self) -> Vec<LogSegment> {
-        let Ok(entries) = fs::read_dir(&self.folder) else { return Vec::new() };
-        entries.flatten().filter_map(|entry| LogSegment::parse(entry.path())).collect()
+        let Ok(entries) = fs::read_dir(&self.folder) else {
+            return Vec::new();
+        };
+        entries
+            .flatten()
+            .filter_map(|entry| LogSegment::parse(entry.path()))
+            .collect()
     }
 
     /// Returns the path of a segment, such as `NAME@NODE.log`. Agent names contain neither `+` nor
@@ -293,7 +300,9 @@ mod tests {
         for (at, name) in [(1, &old), (2, &new)] {
             write(&files, name, A, at, 1_000);
             let file = OpenOptions::new().append(true).open(files.path(name, A, "log"));
-            file.unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(at)).unwrap();
+            file.unwrap()
+                .set_modified(UNIX_EPOCH + Duration::from_secs(at))
+                .unwrap();
         }
 
         files.forget(&BTreeSet::from([new.clone()]), Wall(day));

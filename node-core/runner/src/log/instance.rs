@@ -93,7 +93,11 @@ impl InstanceLog {
         ring.open_stream = if is_terminated { None } else { Some(stream) };
 
         // A line of an earlier instance is never continued or repeated.
-        let last_own_line = if ring.instance_line_count > 0 { ring.lines.back_mut() } else { None };
+        let last_own_line = if ring.instance_line_count > 0 {
+            ring.lines.back_mut()
+        } else {
+            None
+        };
         let should_save = match last_own_line {
             Some(last) if continues_line => {
                 last.text = text;
@@ -113,7 +117,8 @@ impl InstanceLog {
                 let seq = ring.last_seq;
                 let at = (self.wall)();
                 let node = Some(self.node);
-                ring.lines.push_back(LogLine { seq, at, stream, text, times: 1, node });
+                ring.lines
+                    .push_back(LogLine { seq, at, stream, text, times: 1, node });
                 ring.instance_line_count += 1;
                 ring.shrink(max_lines);
                 is_terminated
@@ -130,8 +135,11 @@ impl InstanceLog {
     fn prepare_text(&self, text: String, is_terminated: bool) -> String {
         // An incomplete line may end in the middle of a secret.
         let is_complete = is_terminated && text.len() < LogLine::MAX_LEN;
-        let mut text =
-            if is_complete { self.mask.apply(text) } else { self.mask.apply_to_start(text) };
+        let mut text = if is_complete {
+            self.mask.apply(text)
+        } else {
+            self.mask.apply_to_start(text)
+        };
 
         text.insert_str(0, &self.prefix);
         text.truncate(text.floor_char_boundary(LogLine::MAX_LEN));
@@ -201,7 +209,11 @@ impl LineRing {
     }
 
     pub(super) fn tail(&self, count: usize) -> Vec<LogLine> {
-        self.lines.iter().skip(self.lines.len().saturating_sub(count)).cloned().collect()
+        self.lines
+            .iter()
+            .skip(self.lines.len().saturating_sub(count))
+            .cloned()
+            .collect()
     }
 
     /// Returns the terminated lines after `last`, which is a sequence number and a repeat count.
@@ -262,8 +274,9 @@ mod tests {
         let lines = logs.recent(&name, 10).into_iter().map(|line| line.text);
         assert_eq!(lines.collect::<Vec<_>>(), ["token ***", "token ***"]);
         let files = fs::read_dir(folder.path().join("logs")).unwrap();
-        let disk: String =
-            files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect();
+        let disk: String = files
+            .map(|file| fs::read_to_string(file.unwrap().path()).unwrap())
+            .collect();
         assert_eq!(disk.matches(r#""token ***""#).count(), 2, "{disk}");
         assert!(!disk.contains("corr"), "{disk}");
     }
@@ -290,7 +303,10 @@ mod tests {
         let mut take_new_lines = || {
             let lines = logs.after(&name, last);
             last = lines.last().map_or(last, |line| (line.seq, line.times));
-            lines.into_iter().map(|line| (line.text, line.times)).collect::<Vec<_>>()
+            lines
+                .into_iter()
+                .map(|line| (line.text, line.times))
+                .collect::<Vec<_>>()
         };
         let line = |text: &str, times| (text.to_owned(), times);
 

@@ -87,7 +87,10 @@ fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
         // The waiting lines are grouped by their log, so that each file is opened once per batch.
         let mut batch = BTreeMap::<(Name, NodeId), Vec<u8>>::new();
         let mut close_signal = None;
-        for order in iter::once(first).chain(orders.try_iter()).take(LogWriter::MAX_BATCH_LINES) {
+        for order in iter::once(first)
+            .chain(orders.try_iter())
+            .take(LogWriter::MAX_BATCH_LINES)
+        {
             match order {
                 WriterOrder::Write(QueuedLine { log, dropped, line }) => {
                     append(batch.entry(log).or_default(), dropped, line);

@@ -136,7 +136,9 @@ impl GpuSource {
         };
 
         // A card that has suspended before will do so again, if it is left alone for long enough.
-        let is_idle = readings.iter().all(|card| card.percent.is_none_or(|percent| percent == 0));
+        let is_idle = readings
+            .iter()
+            .all(|card| card.percent.is_none_or(|percent| percent == 0));
         if is_idle && self.devices.iter().any(|device| has_suspended(device)) {
             self.paused_until = Some(now + IDLE_PAUSE);
         }
@@ -169,7 +171,9 @@ fn has_suspended(device: &Path) -> bool {
 
 fn read_nvidia(program: &Path) -> Option<Vec<GpuReading>> {
     let mut command = Command::new(program);
-    command.args([NVIDIA_QUERY, "--format=csv,noheader,nounits"]).stdin(Stdio::null());
+    command
+        .args([NVIDIA_QUERY, "--format=csv,noheader,nounits"])
+        .stdin(Stdio::null());
     // The flag is `CREATE_NO_WINDOW`; without it, each run opens a console.
     #[cfg(windows)]
     std::os::windows::process::CommandExt::creation_flags(&mut command, 0x0800_0000);

@@ -58,7 +58,11 @@ pub(super) fn gpus() -> Vec<GpuReading> {
         return Vec::new();
     }
 
-    Gpus::new_with_refreshed_list().iter().flatten().map(read_gpu).collect()
+    Gpus::new_with_refreshed_list()
+        .iter()
+        .flatten()
+        .map(read_gpu)
+        .collect()
 }
 
 fn read_gpu(gpu: &Gpu) -> GpuReading {

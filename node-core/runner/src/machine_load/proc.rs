@@ -68,7 +68,9 @@ pub(super) fn disks() -> Option<(u64, u64)> {
 
 /// Sums the bytes read and written over the disks in `/proc/diskstats` that `is_counted` selects.
 fn disks_in(text: &str, is_counted: impl Fn(&str) -> bool) -> Option<(u64, u64)> {
-    text.lines().filter_map(|line| parse_disk(line, &is_counted)).reduce(sum)
+    text.lines()
+        .filter_map(|line| parse_disk(line, &is_counted))
+        .reduce(sum)
 }
 
 /// Returns the bytes read and written from one line of `/proc/diskstats`.

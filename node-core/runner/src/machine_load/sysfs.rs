@@ -22,14 +22,18 @@ pub(super) fn cpu_sensors(sysfs: &Path) -> Vec<PathBuf> {
 /// Returns the highest temperature among `hwmon` folders, rounded to degrees Celsius.
 pub(super) fn temperature(sensors: &[PathBuf]) -> Option<u32> {
     // The first input of a sensor measures the whole chip.
-    let millidegrees =
-        sensors.iter().filter_map(|sensor| number(&sensor.join("temp1_input"))).max()?;
+    let millidegrees = sensors
+        .iter()
+        .filter_map(|sensor| number(&sensor.join("temp1_input")))
+        .max()?;
     u32::try_from(millidegrees.saturating_add(500) / 1_000).ok()
 }
 
 /// Returns the entries of a folder in order; empty if the folder cannot be read.
 pub(super) fn entries(folder: &Path) -> Vec<PathBuf> {
-    let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
+    let Ok(entries) = fs::read_dir(folder) else {
+        return Vec::new();
+    };
 
     let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     paths.sort();

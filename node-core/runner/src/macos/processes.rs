@@ -34,7 +34,10 @@ pub(crate) struct ProcessUsage {
 
 /// Frequency of the clock in which the kernel counts CPU time; 24 MHz on an M1.
 static TICKS_PER_SECOND: LazyLock<Option<u32>> = LazyLock::new(|| {
-    let output = Command::new("/usr/sbin/sysctl").args(["-n", "hw.tbfrequency"]).output().ok()?;
+    let output = Command::new("/usr/sbin/sysctl")
+        .args(["-n", "hw.tbfrequency"])
+        .output()
+        .ok()?;
     String::from_utf8_lossy(&output.stdout).trim().parse().ok()
 });
 
@@ -52,19 +55,25 @@ pub(crate) fn list() -> io::Result<impl Iterator<Item = (i32, i32, i32)>> {
 /// A stopped process executes none of its own code, but a thread may still be inside of a write.
 /// Such a thread is running, or waits uninterruptibly for the disk.
 pub(crate) fn is_stopped(process: i32) -> bool {
-    let Ok(task) = pidinfo::<TaskAllInfo>(process, 0) else { return is_dead(process) };
+    let Ok(task) = pidinfo::<TaskAllInfo>(process, 0) else {
+        return is_dead(process);
+    };
     if task.pbsd.pbi_status != libc::SSTOP {
         return false;
     }
 
     let count = usize::try_from(task.ptinfo.pti_threadnum).unwrap_or_default();
-    let Ok(threads) = listpidinfo::<ListThreads>(process, count) else { return false };
+    let Ok(threads) = listpidinfo::<ListThreads>(process, count) else {
+        return false;
+    };
     threads.into_iter().all(|thread| is_thread_still(process, thread))
 }
 
 /// Returns `true` if a thread neither runs nor waits for the disk.
 fn is_thread_still(process: i32, thread: u64) -> bool {
-    let Ok(info) = pidinfo::<ThreadInfo>(process, thread) else { return false };
+    let Ok(info) = pidinfo::<ThreadInfo>(process, thread) else {
+        return false;
+    };
     !matches!(info.pth_run_state, libc::TH_STATE_RUNNING | libc::TH_STATE_UNINTERRUPTIBLE)
 }
 
@@ -80,7 +89,9 @@ pub(crate) fn resume_below(folder: &Path) {
 
     let with_cwd = ProcessRefreshKind::nothing().with_cwd(UpdateKind::Always);
     let refresh = RefreshKind::nothing().with_processes(with_cwd);
-    let Ok(system) = System::new_with_specifics(refresh) else { return };
+    let Ok(system) = System::new_with_specifics(refresh) else {
+        return;
+    };
 
     let ids = system
         .processes()

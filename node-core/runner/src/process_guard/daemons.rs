@@ -23,7 +23,10 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// Kills all descendants of the given programs. A program's id in `groups` is both its process id
 /// and its group id, and `node` is the process id of the node that started it.
 pub(super) fn kill_daemons(node: u32, groups: &[i32]) {
-    let marks: Vec<u64> = groups.iter().map(|group| mark_of(node, group.unsigned_abs())).collect();
+    let marks: Vec<u64> = groups
+        .iter()
+        .map(|group| mark_of(node, group.unsigned_abs()))
+        .collect();
     if !marks.is_empty() {
         kill_marked(|_, mark| marks.contains(&mark));
     }
@@ -63,7 +66,8 @@ pub(crate) fn read_mark(process: i32) -> Option<u64> {
 pub(crate) fn is_dead(process: i32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
     // The state follows the program's name: `Z` for a zombie, and `X` for a dead process.
-    stat.rsplit_once(") ").is_none_or(|(_, state)| state.starts_with(['Z', 'X']))
+    stat.rsplit_once(") ")
+        .is_none_or(|(_, state)| state.starts_with(['Z', 'X']))
 }
 
 /// Kills the processes that are selected by their id and mark. Repeats until none is left, because
@@ -98,8 +102,13 @@ fn kill_marked(is_selected: impl Fn(i32, u64) -> bool) {
 }
 
 fn process_ids() -> Vec<i32> {
-    let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
-    entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+    let Ok(entries) = fs::read_dir("/proc") else {
+        return Vec::new();
+    };
+    entries
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .collect()
 }
 
 #[cfg(test)]

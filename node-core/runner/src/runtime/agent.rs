@@ -103,6 +103,10 @@ impl InstanceRuntime {
             Self::Endpoint(EndpointServer::Api(_)) | Self::Builtin(_) | Self::Process(_) => None,
         };
 
-        if spec.serves_mcp() { Some(McpServer::on_http(spec, endpoint)) } else { None }
+        if spec.serves_mcp() {
+            Some(McpServer::on_http(spec, endpoint))
+        } else {
+            None
+        }
     }
 }

@@ -72,8 +72,11 @@ pub(crate) struct InstanceFolder {
 impl InstanceFolder {
     /// Creates the state of an instance's folder; `None` if the specification has none.
     pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
-        let project =
-            if let Runtime::Project(project) = &spec.runtime { Some(project) } else { None };
+        let project = if let Runtime::Project(project) = &spec.runtime {
+            Some(project)
+        } else {
+            None
+        };
         let is_stack = project.is_some_and(|project| !project.standalone);
 
         Some(Self {
@@ -209,12 +212,17 @@ impl InstanceFolder {
         *has_ended = true;
 
         let is_killed = matches!(reason, ExitReason::StopTimeout { .. });
-        let cause = if is_killed { SnapshotCause::Killed } else { SnapshotCause::Stopped };
+        let cause = if is_killed {
+            SnapshotCause::Killed
+        } else {
+            SnapshotCause::Stopped
+        };
         let name = instance.name.clone();
         let no_pause = None;
         let snapshot_context = self.snapshot_context(cause, no_pause);
-        let close_result =
-            host.on_disk(move |folders| folders.close(&name, snapshot_context)).await;
+        let close_result = host
+            .on_disk(move |folders| folders.close(&name, snapshot_context))
+            .await;
         self.report(host, &instance.name, &close_result).await;
 
         if self.is_moving.load(Ordering::Acquire) {
@@ -272,12 +280,15 @@ impl InstanceFolder {
 
     /// Reports the result of a snapshot to the node, and writes a failure to the instance's log.
     async fn report(&self, host: &HostInner, name: &Name, result: &io::Result<()>) {
-        let Err(error) = result else { return host.report_data(name, DataOutcome::Verified).await };
+        let Err(error) = result else {
+            return host.report_data(name, DataOutcome::Verified).await;
+        };
 
         if let Some(log) = self.log.get() {
             log.write(LogStream::Host, format!("no snapshot of its data folder: {error}"));
         }
-        host.report_data(name, DataOutcome::SnapshotFailed(error.to_string())).await;
+        host.report_data(name, DataOutcome::SnapshotFailed(error.to_string()))
+            .await;
     }
 
     /// Snapshots the folder of the running program. Returns `false` if the folder has changed, but
@@ -295,7 +306,9 @@ impl InstanceFolder {
         // Start and length of the pause. If nothing has changed, the program is not paused at all.
         let mut pause = (host.programs.folders.now(), Duration::ZERO);
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
-            let Some(workload) = instance.workload() else { return Ok(false) };
+            let Some(workload) = instance.workload() else {
+                return Ok(false);
+            };
             let paused = pause::read_instant(host, instance, &workload, files).await?;
             files = paused.files;
             pause = (paused.paused_at, paused.paused_for);
@@ -303,7 +316,8 @@ impl InstanceFolder {
 
         let name = name.clone();
         let snapshot_context = self.snapshot_context(SnapshotCause::Running, Some(pause));
-        host.on_disk(move |folders| folders.record(&name, files, snapshot_context)).await?;
+        host.on_disk(move |folders| folders.record(&name, files, snapshot_context))
+            .await?;
         Ok(true)
     }
 
@@ -405,7 +419,8 @@ pub(crate) async fn follow_folder(
     let report_start = async {
         handoff.ready().await;
         if handoff.open() {
-            host.emit(HostEvent::Started { name: name.clone(), epoch: instance.epoch }).await;
+            host.emit(HostEvent::Started { name: name.clone(), epoch: instance.epoch })
+                .await;
             started.notify_one();
         }
     };

@@ -77,11 +77,20 @@ impl EndedInstances {
 
     /// Returns the number of queued instances of an agent.
     pub(crate) fn count(&self, agent: &Name) -> usize {
-        self.queue.lock().iter().filter(|instance| instance.agent == *agent).count()
+        self.queue
+            .lock()
+            .iter()
+            .filter(|instance| instance.agent == *agent)
+            .count()
     }
 
     /// Returns the names of all containers that may still run.
     pub(crate) fn unconfirmed(&self) -> Vec<String> {
-        self.queue.lock().iter().flat_map(|instance| &instance.unconfirmed).cloned().collect()
+        self.queue
+            .lock()
+            .iter()
+            .flat_map(|instance| &instance.unconfirmed)
+            .cloned()
+            .collect()
     }
 }

@@ -72,7 +72,10 @@ impl InstanceExecs {
 
     /// Returns the specification of the instance; `None` unless it accepts commands.
     pub(crate) fn spec(&self) -> Option<Arc<AgentSpec>> {
-        self.environment.borrow().as_ref().map(|environment| Arc::clone(&environment.spec))
+        self.environment
+            .borrow()
+            .as_ref()
+            .map(|environment| Arc::clone(&environment.spec))
     }
 }
 
@@ -105,7 +108,9 @@ pub(crate) async fn copy_output(
             return Ok(());
         }
 
-        let Some(bytes) = buffer.get(..length) else { return Ok(()) };
+        let Some(bytes) = buffer.get(..length) else {
+            return Ok(());
+        };
         let piece = match stream {
             JobStream::Stdout => ExecOutput::Stdout { base64: bytes.into() },
             JobStream::Stderr => ExecOutput::Stderr { base64: bytes.into() },

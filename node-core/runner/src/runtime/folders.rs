@@ -221,7 +221,11 @@ impl DataFolders {
 
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
-        let owners = if project.is_some() { FileOwners::Containers } else { FileOwners::Node };
+        let owners = if project.is_some() {
+            FileOwners::Containers
+        } else {
+            FileOwners::Node
+        };
         let request = FolderRequest { start, exclude, owners };
         self.expect_owners(name, owners)?;
 
@@ -294,7 +298,11 @@ impl DataFolders {
 
         self.unstash(name, start.set)?;
         // A folder that was left open may have changes that no snapshot contains.
-        Ok(if was_open { DataOutcome::Done } else { DataOutcome::Verified })
+        Ok(if was_open {
+            DataOutcome::Done
+        } else {
+            DataOutcome::Verified
+        })
     }
 
     /// Snapshots a folder that no instance uses.
@@ -422,7 +430,9 @@ impl DataFolders {
     ///
     /// Returns a `DataStart` for the new snapshot, or `start` itself if it asks for no rollback.
     pub(crate) fn undo_trial(&self, name: &Name, mut start: DataStart) -> io::Result<DataStart> {
-        let Some(trial) = start.trial_to_undo() else { return Ok(start) };
+        let Some(trial) = start.trial_to_undo() else {
+            return Ok(start);
+        };
 
         let _guard = self.guard();
         let files = match trial.before {
@@ -433,8 +443,9 @@ impl DataFolders {
         // If only the program's own files have changed, a conflict would bother the user for
         // nothing. Branching off at the latest snapshot leaves no changes to conflict with.
         if let Some(last) = &start.snapshot {
-            let only_program_differs =
-                self.content.differs_only_in_program(files.content, last.files.content);
+            let only_program_differs = self
+                .content
+                .differs_only_in_program(files.content, last.files.content);
             if only_program_differs.unwrap_or(false) {
                 start.fork = Some(last.version.position());
             }
@@ -469,14 +480,22 @@ impl DataFolders {
         let staged_path = self.agent_path(name).join(STAGED);
         let _staging = agent_entry.staging.lock();
 
-        if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.is_open()) {
+        if self
+            .catalog(name)
+            .folder
+            .as_ref()
+            .is_some_and(|folder| folder.is_open())
+        {
             return Ok(());
         }
 
         // Existing staged files are only updated, and places are not staged at all. In both cases
         // the snapshot's size says little, so we rely on the check after the writing.
-        let needed_bytes =
-            if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
+        let needed_bytes = if staged_path.is_dir() || self.has_grants(name) {
+            0
+        } else {
+            files.size
+        };
         self.stage_with_room(name, files.content, needed_bytes)
     }
 
@@ -503,7 +522,9 @@ impl DataFolders {
     /// Returns `true` if the disk would still have its minimum of free space after `needed_bytes`
     /// more are written. Also returns `true` if the free space is unknown.
     fn has_room(&self, needed_bytes: u64) -> bool {
-        let Some((free, total)) = volume::usable_room(&self.root) else { return true };
+        let Some((free, total)) = volume::usable_room(&self.root) else {
+            return true;
+        };
         free.saturating_sub(needed_bytes) > volume::reserve(total)
     }
 
@@ -625,7 +646,10 @@ fn owner_of(name: &Name) -> String {
 /// Returns the trees that the store must keep for a catalog, without duplicates.
 fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
     let of_snapshots = catalog.snapshots.iter().flat_map(DataSnapshot::trees);
-    let before_trial = catalog.trial.and_then(|trial| trial.before).map(|files| files.content);
+    let before_trial = catalog
+        .trial
+        .and_then(|trial| trial.before)
+        .map(|files| files.content);
     let prepared = catalog.replacement.and_then(|stage| stage.prepared_tree());
 
     let mut trees: Vec<ContentId> = Vec::new();

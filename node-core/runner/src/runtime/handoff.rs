@@ -191,7 +191,9 @@ impl HandOffState {
     pub(crate) fn completed_messages(&self, pending: impl FnOnce() -> u32) -> u64 {
         // The write lock excludes deliveries while both counters are read.
         let _delivery_lock = self.delivery.write();
-        self.delivered.load(Ordering::Acquire).saturating_sub(pending().into())
+        self.delivered
+            .load(Ordering::Acquire)
+            .saturating_sub(pending().into())
     }
 
     /// Holds back new calls, and returns the generation of this suspension. Returns `None` if the

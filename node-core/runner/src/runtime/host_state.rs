@@ -75,7 +75,9 @@ impl ExitCounts {
         agents.retain(|_, exits| exits.last_exit.elapsed() < Self::RETENTION);
 
         let now = Instant::now();
-        let exits = agents.entry(name.clone()).or_insert(AgentExits { count: 0, last_exit: now });
+        let exits = agents
+            .entry(name.clone())
+            .or_insert(AgentExits { count: 0, last_exit: now });
         exits.count += 1;
         exits.last_exit = now;
     }

@@ -229,8 +229,9 @@ impl HostedApi {
     /// leaves cancels the request, so the API stops its work.
     pub(crate) async fn serve(&self, client: DuplexStream) {
         let service = service_fn(|request| self.forward(request));
-        let connection =
-            http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(client), service);
+        let connection = http1::Builder::new()
+            .keep_alive(false)
+            .serve_connection(TokioIo::new(client), service);
 
         if let Err(error) = connection.await {
             tracing::debug!(url = %self.url, ?error, "request to a hosted API got no response");
@@ -268,7 +269,10 @@ impl HostedApi {
         if response.status() == StatusCode::TOO_MANY_REQUESTS {
             // Without `Retry-After`, the client's node would retry several times a second, and the
             // API counts each attempt against the limit.
-            response.headers_mut().entry(RETRY_AFTER).or_insert(HeaderValue::from_static("1"));
+            response
+                .headers_mut()
+                .entry(RETRY_AFTER)
+                .or_insert(HeaderValue::from_static("1"));
         }
 
         // The API may have responded with HTTP/2, but the connection to the client uses HTTP/1.1.
@@ -278,8 +282,11 @@ impl HostedApi {
 
     /// Returns the `Authorization` header with the key, or no header if the API needs no key.
     async fn key_header(&self) -> Result<HeaderMap, HostedApiError> {
-        let keys =
-            self.node.secrets(self.key.clone()).await.map_err(HostedApiError::Misconfigured)?;
+        let keys = self
+            .node
+            .secrets(self.key.clone())
+            .await
+            .map_err(HostedApiError::Misconfigured)?;
 
         let mut headers = HeaderMap::new();
         for (name, key) in keys {

@@ -76,7 +76,9 @@ impl JobUsage {
     /// Adds a sample to the next measurement: the CPU time that the group has used since its
     /// previous sample, and its memory. Either may be unknown.
     fn count(&mut self, group: i32, total_cpu: Option<Duration>, kib: Option<u64>) {
-        let Some(job) = self.running.get_mut(&group) else { return };
+        let Some(job) = self.running.get_mut(&group) else {
+            return;
+        };
         let measure = self.pending.entry(job.name.clone()).or_default();
 
         if let Some(total) = total_cpu {
@@ -125,7 +127,8 @@ mod tests {
     fn jobs_of_one_name_add_up_and_cpu_time_counts_once() {
         let name: Name = "film".parse().unwrap();
         let mut jobs = JobUsage::default();
-        jobs.running.extend([1, 2].map(|group| (group, RunningJob::new(name.clone()))));
+        jobs.running
+            .extend([1, 2].map(|group| (group, RunningJob::new(name.clone()))));
         let seconds = |count: u64| Some(Duration::from_secs(count));
 
         jobs.count(1, seconds(2), Some(100));

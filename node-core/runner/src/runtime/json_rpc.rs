@@ -197,7 +197,11 @@ fn broken_message(
     reason: String,
 ) -> ProgramMessage {
     // Parsing stopped early, but the id may still be found at the end of the line.
-    let tail = if line.is_truncated() { decode(&line.end) } else { decode(&line.bytes) };
+    let tail = if line.is_truncated() {
+        decode(&line.end)
+    } else {
+        decode(&line.bytes)
+    };
     let Some(id) = non_null(members.id.or(last_id(&tail))) else {
         return ProgramMessage::Log(text.to_owned());
     };
@@ -464,7 +468,9 @@ mod tests {
 
     /// Returns the id and the result of a response, or the code, message and data of an error.
     fn parse_response(text: &str) -> (Option<u64>, Result<String, String>) {
-        let ProgramMessage::Answer { id, result } = read(text) else { panic!("{text}") };
+        let ProgramMessage::Answer { id, result } = read(text) else {
+            panic!("{text}")
+        };
         let text = |bytes: Bytes| String::from_utf8(bytes.into()).unwrap();
         let error = |error: LocalCallError| {
             let LocalCallError::Agent { code, message, data } = error else {
@@ -564,7 +570,9 @@ mod tests {
         let text = format!(r#"{{"method":"log","params":["{}"]}}"#, "x".repeat(1_000));
         let line = Lines::new(text.as_bytes(), 100).next().await.unwrap().unwrap();
 
-        let ProgramMessage::Log(log_text) = parse(&line) else { panic!() };
+        let ProgramMessage::Log(log_text) = parse(&line) else {
+            panic!()
+        };
 
         assert!(text.starts_with(&log_text) && log_text.len() >= 100, "{log_text}");
     }
@@ -573,7 +581,9 @@ mod tests {
     fn invalid_utf_8_is_read_as_latin_1() {
         let line = OutputLine::new(b"{\"id\":7,\"result\":\"caf\xe9 \xc3\xa9\"}");
 
-        let ProgramMessage::Answer { result: Ok(result), .. } = parse(&line) else { panic!() };
+        let ProgramMessage::Answer { result: Ok(result), .. } = parse(&line) else {
+            panic!()
+        };
 
         assert_eq!(result, "\"café é\"");
     }
@@ -581,10 +591,13 @@ mod tests {
     #[test]
     fn line_that_is_no_message_goes_to_the_log() {
         let structured = [r#"{"id":1,"error_count":2}"#, r#"{"id":0,"res"#];
-        for line in
-            ["listening on stdio", "7", "[]", "null", "{}", "{"].into_iter().chain(structured)
+        for line in ["listening on stdio", "7", "[]", "null", "{}", "{"]
+            .into_iter()
+            .chain(structured)
         {
-            let ProgramMessage::Log(text) = read(line) else { panic!("{line}") };
+            let ProgramMessage::Log(text) = read(line) else {
+                panic!("{line}")
+            };
             assert_eq!(text, line);
         }
     }

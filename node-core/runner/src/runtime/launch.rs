@@ -156,7 +156,9 @@ async fn prepare(
     let stacks = &host.programs.stacks;
     let name = &context.spec.name;
 
-    let attaches = stacks.get(name).is_some_and(|stack| project::can_attach(&stack, context.spec))
+    let attaches = stacks
+        .get(name)
+        .is_some_and(|stack| project::can_attach(&stack, context.spec))
         && !stacks.has_ended(name).await;
     if !attaches {
         detached::stop(host, name).await?;

@@ -76,7 +76,9 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     /// too. Text that follows a JSON object on the same line is returned as a separate line.
     pub(crate) async fn next(&mut self) -> io::Result<Option<OutputLine>> {
         if self.rest.is_empty() {
-            let Some(line) = self.read().await? else { return Ok(None) };
+            let Some(line) = self.read().await? else {
+                return Ok(None);
+            };
             if line.is_truncated() {
                 return Ok(Some(line));
             }

@@ -128,7 +128,9 @@ impl LocalPort {
     async fn connect(&self) -> io::Result<TcpStream> {
         match TcpStream::connect((Ipv4Addr::LOCALHOST, self.number)).await {
             Err(error) if !self.is_published => {
-                TcpStream::connect((Ipv6Addr::LOCALHOST, self.number)).await.or(Err(error))
+                TcpStream::connect((Ipv6Addr::LOCALHOST, self.number))
+                    .await
+                    .or(Err(error))
             }
             result => result,
         }

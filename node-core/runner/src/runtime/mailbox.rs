@@ -209,7 +209,9 @@ impl Mailbox {
         }
 
         // The program has begun the call, so the deadline no longer applies.
-        (&mut pending_answer.result).await.unwrap_or(Err(LocalCallError::Crashed))
+        (&mut pending_answer.result)
+            .await
+            .unwrap_or(Err(LocalCallError::Crashed))
     }
 
     /// Requests the state of the program.
@@ -233,7 +235,9 @@ impl Mailbox {
     /// Sends a request of the host, and waits for the response. The request needs no deadline of
     /// its own, because the program's timeout for a message applies to it.
     async fn request(&self, method: &str, params: &[u8]) -> Result<Bytes, String> {
-        let response = self.enqueue_priority(method, params).map_err(|error| error.to_string())?;
+        let response = self
+            .enqueue_priority(method, params)
+            .map_err(|error| error.to_string())?;
         match response.await {
             Ok(result) => result.map_err(|error| error.to_string()),
             Err(_ended) => Err(LocalCallError::Crashed.to_string()),
@@ -383,7 +387,11 @@ impl Mailbox {
 
     /// Returns the trace context of the oldest call in progress.
     pub(crate) fn trace(&self) -> Option<TraceContext> {
-        self.0.lock().in_progress.first_key_value().and_then(|(_, call)| call.trace)
+        self.0
+            .lock()
+            .in_progress
+            .first_key_value()
+            .and_then(|(_, call)| call.trace)
     }
 
     /// Returns `true` if no call is in progress.

@@ -172,7 +172,9 @@ async fn serve_client(
     let (reader, mut writer) = split(client);
     let mut notices = server.notices.subscribe();
     let initialize_id = "0";
-    writer.write_all(&json_rpc::answer(initialize_id, server.describe(instance).await)).await?;
+    writer
+        .write_all(&json_rpc::answer(initialize_id, server.describe(instance).await))
+        .await?;
 
     // Pass on the server's notifications until the client sends its request.
     let mut lines = Lines::new(reader, MAX_MESSAGE_LEN);
@@ -213,7 +215,10 @@ async fn serve_client(
         }
     };
 
-    if response.as_ref().is_err_and(|error| is_loss(error, instance.is_stopping())) {
+    if response
+        .as_ref()
+        .is_err_and(|error| is_loss(error, instance.is_stopping()))
+    {
         // Closes the connection without a response. The client thus learns that the server is lost,
         // and retries the request if that is safe.
         return Ok(());
@@ -227,7 +232,9 @@ async fn serve_client(
 /// connection.
 async fn refuse(client: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
     let no_id = "null";
-    client.write_all(&json_rpc::answer(no_id, Err(failure("the server is stopping")))).await?;
+    client
+        .write_all(&json_rpc::answer(no_id, Err(failure("the server is stopping"))))
+        .await?;
     client.shutdown().await
 }
 
@@ -339,7 +346,11 @@ fn target(endpoint: Option<&HttpTarget>, instance: &Instance) -> Result<HttpTarg
         return Ok(endpoint.clone());
     }
 
-    match instance.ports().iter().find(|port| port.local.protocol == PortProtocol::Mcp) {
+    match instance
+        .ports()
+        .iter()
+        .find(|port| port.local.protocol == PortProtocol::Mcp)
+    {
         Some(port) => Ok(HttpTarget::Port(port.local.number)),
         // An instance gets its ports when its program starts.
         None => Err(starting_error()),

@@ -101,7 +101,10 @@ mod tests {
         let mut output = UnfinishedLine::new(LogStream::Stderr);
         let mut append_and_read = |text: &str| {
             output.append(text.as_bytes(), &log);
-            logs.recent(&name, 10).into_iter().map(|line| line.text).collect::<Vec<_>>()
+            logs.recent(&name, 10)
+                .into_iter()
+                .map(|line| line.text)
+                .collect::<Vec<_>>()
         };
 
         assert_eq!(append_and_read("loading … "), ["loading … "]);

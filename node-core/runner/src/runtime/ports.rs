@@ -247,7 +247,9 @@ mod tests {
 
         let result = assign(&[port("web", Some(taken_port))]).await;
 
-        let Err(ProgramStartError::CannotRun(reason)) = result else { panic!("{result:?}") };
+        let Err(ProgramStartError::CannotRun(reason)) = result else {
+            panic!("{result:?}")
+        };
         assert!(reason.contains(&format!("port {taken_port} is in use")), "{reason}");
     }
 }

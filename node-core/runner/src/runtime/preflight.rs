@@ -68,7 +68,11 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
         }
         Requirement::Ports { project, numbers } => {
             let unmet = container::published_ports::describe_conflict(project, numbers).await;
-            let valid_for = if unmet.is_some() { Duration::ZERO } else { FREE_PORTS_TTL };
+            let valid_for = if unmet.is_some() {
+                Duration::ZERO
+            } else {
+                FREE_PORTS_TTL
+            };
             return RequirementCheck { unmet, valid_for };
         }
         Requirement::Disk { .. } | Requirement::Share { .. } => {
@@ -112,10 +116,16 @@ async fn check_space(path: String) -> Option<String> {
     let check = spawn_blocking(move || {
         // The node may be unable to enter another user's folder. The parent of such a folder is
         // usually on the same disk.
-        let nearest = Path::new(&path).ancestors().find(|folder| folder.try_exists().is_ok())?;
+        let nearest = Path::new(&path)
+            .ancestors()
+            .find(|folder| folder.try_exists().is_ok())?;
         let (free, capacity) = volume::usable_room(nearest)?;
 
-        if free < volume::reserve(capacity) { Some(path) } else { None }
+        if free < volume::reserve(capacity) {
+            Some(path)
+        } else {
+            None
+        }
     });
     check.await.ok()?
 }

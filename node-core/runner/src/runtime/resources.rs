@@ -240,7 +240,10 @@ impl RuntimeResources {
             return Ok(AgentSecrets::new());
         }
 
-        self.agent_api.secrets(names.to_vec()).await.map_err(ProgramStartError::CannotRun)
+        self.agent_api
+            .secrets(names.to_vec())
+            .await
+            .map_err(ProgramStartError::CannotRun)
     }
 
     /// Returns the variable with the path of an agent's data folder, if there is one.
@@ -256,7 +259,9 @@ impl RuntimeResources {
     }
 
     pub(crate) fn spawner(&self) -> io::Result<&Spawner> {
-        self.spawner.as_ref().map_err(|error| io::Error::new(error.kind(), error.to_string()))
+        self.spawner
+            .as_ref()
+            .map_err(|error| io::Error::new(error.kind(), error.to_string()))
     }
 
     /// Extends the lease of an exclusive agent's program.
@@ -309,13 +314,19 @@ impl RuntimeResources {
 
     /// Starts enforcing the memory limit of `instance` on the process group `group`.
     pub(crate) fn watch(&self, group: i32, instance: &Arc<Instance>) {
-        self.groups.owners.lock().insert(group, GroupOwner::Instance(Arc::downgrade(instance)));
+        self.groups
+            .owners
+            .lock()
+            .insert(group, GroupOwner::Instance(Arc::downgrade(instance)));
     }
 
     /// Waits until the process group of a job uses more than `limit_mib`.
     pub(crate) async fn wait_for_memory_excess(&self, group: i32, limit_mib: u32) {
         let (excess, mut report) = mpsc::channel(1);
-        self.groups.owners.lock().insert(group, GroupOwner::Job { limit_mib, excess });
+        self.groups
+            .owners
+            .lock()
+            .insert(group, GroupOwner::Job { limit_mib, excess });
         report.recv().await;
     }
 
@@ -355,7 +366,9 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
 
         next_measurements.retain(|_, until| *until > time::Instant::now());
         for (group, usage) in usages {
-            let Some(owner) = groups.owners.lock().get(&group).cloned() else { continue };
+            let Some(owner) = groups.owners.lock().get(&group).cloned() else {
+                continue;
+            };
             let Some(limit_mib) = owner.record(usage) else { continue };
 
             let seems_over_limit = usage.kib > u64::from(limit_mib) * 1_024;

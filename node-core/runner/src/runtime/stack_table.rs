@@ -121,7 +121,10 @@ impl StackTable {
     /// Returns `true` if the container with this id belongs to a recorded stack.
     pub(crate) fn has_container(&self, id: &str) -> bool {
         let records = self.records.lock();
-        records.values().flat_map(|record| record.services.values()).any(|service| service.id == id)
+        records
+            .values()
+            .flat_map(|record| record.services.values())
+            .any(|service| service.id == id)
     }
 
     /// Returns the lock of a stack. It is held by the stack's instance, or by the task that stops
@@ -166,7 +169,9 @@ impl StackTable {
 
     /// Returns `true` if the node or a watchdog has begun to stop a stack.
     pub(crate) async fn has_ended(&self, name: &Name) -> bool {
-        tokio::fs::try_exists(self.path(name).join(MARKER)).await.unwrap_or(false)
+        tokio::fs::try_exists(self.path(name).join(MARKER))
+            .await
+            .unwrap_or(false)
     }
 
     /// Returns the file that remembers how much of a service's output has been copied to the log.
@@ -177,7 +182,9 @@ impl StackTable {
     /// Makes the disk match the current record of a stack, or its absence.
     fn write(&self, name: &Name) -> io::Result<()> {
         let path = self.path(name);
-        let Some(record) = self.get(name) else { return folder::remove(&path) };
+        let Some(record) = self.get(name) else {
+            return folder::remove(&path);
+        };
 
         // The record needs no sync, because no container outlives a power loss.
         folder::create_private(&path)?;
@@ -193,13 +200,19 @@ impl StackTable {
 
 impl StackRecord {
     pub(crate) fn project(&self) -> Option<&Project> {
-        if let Runtime::Project(project) = &self.spec.runtime { Some(project) } else { None }
+        if let Runtime::Project(project) = &self.spec.runtime {
+            Some(project)
+        } else {
+            None
+        }
     }
 }
 
 /// Reads the records of the current boot, and deletes the folders of all other records.
 fn read_records(folder: &Path) -> BTreeMap<Name, Arc<StackRecord>> {
-    let Ok(entries) = fs::read_dir(folder) else { return BTreeMap::new() };
+    let Ok(entries) = fs::read_dir(folder) else {
+        return BTreeMap::new();
+    };
 
     let mut records = BTreeMap::new();
     for entry in entries.flatten() {

@@ -180,7 +180,9 @@ pub(crate) fn stop_reason(
 pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> ExitReason {
     const WRONG_ARCHITECTURE_MESSAGE: &str = "exec format error";
 
-    let ExitReason::Exited { code } = reason else { return reason };
+    let ExitReason::Exited { code } = reason else {
+        return reason;
+    };
 
     let last_line = log.last_lines().pop();
     let is_wrong_architecture = last_line
@@ -204,7 +206,8 @@ fn describe_timeout(context: RunContext<'_>) -> String {
             Runtime::Program(_) | Runtime::Builtin { .. } | Runtime::Endpoint { .. } => "127.0.0.1",
         };
         let expectations = context.instance.ports().iter().map(|port| {
-            port.local.expectation(&format!("port {} of {address}", port.own_number()))
+            port.local
+                .expectation(&format!("port {} of {address}", port.own_number()))
         });
 
         return format!(

@@ -39,7 +39,9 @@ pub(crate) enum InstanceLookup {
 impl InstanceTable {
     pub(crate) fn find(&self, name: &Name, epoch: Epoch) -> InstanceLookup {
         let shard = self.0.shard_for(name).instances.read();
-        let Some(instances) = shard.get(name) else { return InstanceLookup::Missing };
+        let Some(instances) = shard.get(name) else {
+            return InstanceLookup::Missing;
+        };
 
         match instances.iter().find(|agent| agent.instance.epoch == epoch) {
             Some(agent) => InstanceLookup::Found(Arc::clone(agent)),
@@ -77,7 +79,11 @@ impl InstanceTable {
     /// Returns the latest instance of an agent.
     pub(crate) fn latest(&self, name: &Name) -> Option<Arc<RunningAgent>> {
         let shard = self.0.shard_for(name).instances.read();
-        shard.get(name)?.iter().max_by_key(|agent| agent.instance.epoch).map(Arc::clone)
+        shard
+            .get(name)?
+            .iter()
+            .max_by_key(|agent| agent.instance.epoch)
+            .map(Arc::clone)
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<RunningAgent>> {
@@ -99,8 +105,10 @@ impl InstanceTable {
 
         for agent in self.all() {
             let instance = &agent.instance;
-            let has_conflict =
-                instance.ports().iter().any(|port| fixed_numbers.contains(&port.local.number));
+            let has_conflict = instance
+                .ports()
+                .iter()
+                .any(|port| fixed_numbers.contains(&port.local.number));
             if has_conflict && instance.is_stopping() {
                 instance.ended().await;
             }

@@ -41,13 +41,19 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
     let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
     for process in members::find(groups)? {
         // A process whose files cannot be read has ended meanwhile.
-        let Some(stat) = read_proc(process, "stat") else { continue };
-        let Some(tree::ProcessStat { group, .. }) = tree::state_in_stat(&stat) else { continue };
+        let Some(stat) = read_proc(process, "stat") else {
+            continue;
+        };
+        let Some(tree::ProcessStat { group, .. }) = tree::state_in_stat(&stat) else {
+            continue;
+        };
         // `members::find` uses a cache, and the process may have changed its group since.
         if !groups.contains(&group) {
             continue;
         }
-        let Some(status) = read_proc(process, "status") else { continue };
+        let Some(status) = read_proc(process, "status") else {
+            continue;
+        };
 
         let usage = usages.entry(group).or_default();
         usage.kib += resident_in_status(&status);
@@ -61,7 +67,9 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
 #[cfg(target_os = "macos")]
 pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
     let usages = crate::macos::processes::group_usage(groups)?.into_iter();
-    Ok(usages.map(|(id, usage)| (id, GroupUsage { kib: usage.kib, cpu: usage.cpu })).collect())
+    Ok(usages
+        .map(|(id, usage)| (id, GroupUsage { kib: usage.kib, cpu: usage.cpu }))
+        .collect())
 }
 
 /// Returns the resource usage of each of `groups`, from their job objects.

@@ -101,8 +101,14 @@ fn allow(
 
     // Landlock refuses a rule that gives a file the rights that apply only to folders.
     let is_folder = FileType::from_raw_mode(fstat(&file)?.st_mode) == FileType::Directory;
-    let access = if is_folder { access } else { access & AccessFs::from_file(VERSION) };
-    ruleset.add_rule(PathBeneath::new(file, access)).map_err(io::Error::other)
+    let access = if is_folder {
+        access
+    } else {
+        access & AccessFs::from_file(VERSION)
+    };
+    ruleset
+        .add_rule(PathBeneath::new(file, access))
+        .map_err(io::Error::other)
 }
 
 /// Returns the filter that denies Unix sockets and the user's keyrings.
@@ -130,8 +136,10 @@ fn system_call_filter() -> Result<BpfProgram, BackendError> {
 
     // The x32 interface offers the same calls under other numbers.
     if cfg!(target_arch = "x86_64") {
-        let x32_calls: Vec<_> =
-            denied_calls.iter().map(|(call, rules)| (call | X32_BIT, rules.clone())).collect();
+        let x32_calls: Vec<_> = denied_calls
+            .iter()
+            .map(|(call, rules)| (call | X32_BIT, rules.clone()))
+            .collect();
         denied_calls.extend(x32_calls);
     }
 

@@ -92,7 +92,9 @@ async fn later_instance_starts_beside_an_earlier_one_and_never_the_reverse() {
     assert!(matches!(world.event().await, HostEvent::Started { epoch: Epoch(3), .. }));
     world.host.start_agent(spec, Epoch(2));
 
-    let HostEvent::Exited { epoch: Epoch(2), exit, .. } = world.event().await else { panic!() };
+    let HostEvent::Exited { epoch: Epoch(2), exit, .. } = world.event().await else {
+        panic!()
+    };
     assert!(matches!(exit.reason, ExitReason::NotStarted { .. }));
     world.stop("counter", Duration::ZERO);
     assert!(matches!(world.event().await, HostEvent::Exited { epoch: Epoch(1), .. }));
@@ -153,7 +155,9 @@ async fn ten_thousand_agents_start_answer_and_stop() {
     for _ in 0..10_000 {
         assert_eq!(world.exit().await.reason, ExitReason::Stopped);
     }
-    world.host.start_agent(Arc::new(builtin("late", Builtin::Echo)), Epoch(1));
+    world
+        .host
+        .start_agent(Arc::new(builtin("late", Builtin::Echo)), Epoch(1));
     assert!(matches!(world.exit().await.reason, ExitReason::NotStarted { .. }));
 }
 

@@ -44,7 +44,10 @@ async fn folder_is_snapshotted_before_it_is_replaced_or_retired() {
     fs::write(&file_on_b, "kept").unwrap();
 
     run_instance(&mut host_a, 3, &second, 3).await;
-    host_b.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
+    host_b
+        .host
+        .operate_on_data(name("notes"), DataOperation::Retire(second.version()))
+        .await;
 
     let counts: Vec<u64> = catalog(&host_a).tips().map(|tip| tip.files.count).collect();
     assert_eq!((counts, file_on_a.exists(), file_on_b.exists()), (vec![2, 1], false, true));
@@ -79,7 +82,9 @@ async fn requested_snapshot_has_the_changes_to_a_closed_or_an_open_folder() {
     assert_eq!(count_after_adding("while stopped").await, 2);
 
     world.host.start_agent(Arc::new(spec()), Epoch(2));
-    world.host.restore_agent(&name("notes"), Epoch(2), Some(AgentState::from(&first)));
+    world
+        .host
+        .restore_agent(&name("notes"), Epoch(2), Some(AgentState::from(&first)));
     eventually("the program runs", || world.log("notes").contains(&"2 notes".to_owned())).await;
     assert_eq!(count_after_adding("while running").await, 3);
 }
@@ -109,7 +114,9 @@ async fn folder_without_a_snapshot_is_not_replaced() {
     fs::write(&video, (0..300_000_u64).flat_map(u64::to_be_bytes).collect::<Vec<u8>>()).unwrap();
 
     host_a.host.start_agent(Arc::new(spec()), Epoch(3));
-    host_a.host.restore_agent(&name("notes"), Epoch(3), Some(AgentState::from(&second)));
+    host_a
+        .host
+        .restore_agent(&name("notes"), Epoch(3), Some(AgentState::from(&second)));
 
     let reason = wait_for_exit(&mut host_a).await;
     assert!(matches!(reason, ExitReason::CannotRun { .. }) && video.exists(), "{reason:?}");
@@ -166,7 +173,9 @@ async fn agent_waits_for_the_disk_with_its_data() {
     (world.host, world.events) = Host::start(HostConfig { content, node, data_dir, ..config });
 
     world.host.start_agent(Arc::new(spec()), Epoch(2));
-    world.host.restore_agent(&name("notes"), Epoch(2), Some(AgentState::from(&empty_start())));
+    world
+        .host
+        .restore_agent(&name("notes"), Epoch(2), Some(AgentState::from(&empty_start())));
     let reason = wait_for_exit(&mut world).await;
     assert!(reason.to_string().contains("mount its disk"), "{reason}");
 
@@ -216,7 +225,10 @@ async fn edits_of_the_excluded_patterns_lose_no_file() {
         let start = run_spec(&mut host_a, spec_of(0), 2, &start, 2).await;
         let start = run_spec(&mut host_b, spec_of(1), 3, &start, 3).await;
         run_spec(&mut host_a, spec_of(2), 4, &start, 4).await;
-        host_b.host.operate_on_data(name("notes"), DataOperation::Retire(start.version())).await;
+        host_b
+            .host
+            .operate_on_data(name("notes"), DataOperation::Retire(start.version()))
+            .await;
 
         // A file that only the second host has excluded stays there.
         let stash = (edits == 0b010).then(|| host_b.host.list_leftovers(|_| true).remove(0));
@@ -312,7 +324,9 @@ async fn daemon_saves_its_files_at_a_stop_and_after_the_end_of_its_start_script(
     let script = r#"setsid -f sh -c 'trap "sleep 0.2; touch dump; exit" TERM; touch ready
         while :; do sleep 0.1; done'; until [ -e end ]; do sleep 0.1; done"#;
     let mut spec = spec();
-    let Runtime::Program(program) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(program) = &mut spec.runtime else {
+        panic!()
+    };
     program.command[2] = script.to_owned();
 
     for is_stopped in [true, false] {
@@ -320,7 +334,9 @@ async fn daemon_saves_its_files_at_a_stop_and_after_the_end_of_its_start_script(
         let mut world = computer(1, &content);
         let folder = files_folder(&world);
         world.host.start_agent(Arc::new(spec.clone()), Epoch(1));
-        world.host.restore_agent(&spec.name, Epoch(1), Some(AgentState::from(&empty_start())));
+        world
+            .host
+            .restore_agent(&spec.name, Epoch(1), Some(AgentState::from(&empty_start())));
         eventually("the daemon is ready", || folder.join("ready").exists()).await;
 
         if is_stopped {
@@ -346,11 +362,17 @@ async fn folder_with_a_mounted_disk_is_not_replaced_retired_or_removed() {
     let films = files_folder(&world).join("films");
     fs::create_dir(&films).unwrap();
     fs::write(films.join("wedding"), "kept").unwrap();
-    let mount = std::process::Command::new("mount").arg("--bind").args([&films, &films]).status();
+    let mount = std::process::Command::new("mount")
+        .arg("--bind")
+        .args([&films, &films])
+        .status();
     assert!(mount.unwrap().success());
     let second = run_instance(&mut world, 2, &first, 2).await;
 
-    world.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
+    world
+        .host
+        .operate_on_data(name("notes"), DataOperation::Retire(second.version()))
+        .await;
     let reason = failed_start(&mut world, 3, &DataStart::empty(DataSetId(2))).await;
     covey_os::folder::remove(&files_folder(&world)).unwrap_err();
 
@@ -366,11 +388,15 @@ async fn folder_to_which_another_program_writes_is_not_replaced_or_retired() {
     let first = run_instance(&mut world, 1, &empty_start(), 1).await;
     let film = files_folder(&world).join("film");
     let mut copy = std::process::Command::new("cat");
-    copy.stdin(std::process::Stdio::piped()).stdout(fs::File::create(&film).unwrap());
+    copy.stdin(std::process::Stdio::piped())
+        .stdout(fs::File::create(&film).unwrap());
     let mut copy = copy.spawn().unwrap();
     let second = run_instance(&mut world, 2, &first, 2).await;
 
-    world.host.operate_on_data(name("notes"), DataOperation::Retire(second.version())).await;
+    world
+        .host
+        .operate_on_data(name("notes"), DataOperation::Retire(second.version()))
+        .await;
     let reason = failed_start(&mut world, 3, &DataStart::empty(DataSetId(2))).await;
     copy.wait().unwrap();
 
@@ -385,10 +411,15 @@ async fn shell_cannot_save_to_a_retired_folder() {
     let mut world = computer(1, &content);
     let first = run_instance(&mut world, 1, &empty_start(), 1).await;
     let mut shell = std::process::Command::new("sh");
-    shell.args(["-c", "cat; touch letter"]).current_dir(files_folder(&world));
+    shell
+        .args(["-c", "cat; touch letter"])
+        .current_dir(files_folder(&world));
     let mut shell = shell.stdin(std::process::Stdio::piped()).spawn().unwrap();
 
-    world.host.operate_on_data(name("notes"), DataOperation::Retire(first.version())).await;
+    world
+        .host
+        .operate_on_data(name("notes"), DataOperation::Retire(first.version()))
+        .await;
 
     assert!(!shell.wait().unwrap().success());
 }
@@ -417,7 +448,9 @@ async fn link_in_place_of_the_folder_stays_with_and_without_its_disk() {
 #[cfg(target_os = "linux")]
 async fn failed_start(world: &mut World, epoch: u64, start: &DataStart) -> String {
     world.host.start_agent(Arc::new(spec()), Epoch(epoch));
-    world.host.restore_agent(&name("notes"), Epoch(epoch), Some(AgentState::from(start)));
+    world
+        .host
+        .restore_agent(&name("notes"), Epoch(epoch), Some(AgentState::from(start)));
     wait_for_exit(world).await.to_string()
 }
 
@@ -503,7 +536,9 @@ fn empty_start() -> DataStart {
 
 fn spec() -> AgentSpec {
     let mut spec = program("notes", &["sh", "-c", SCRIPT], &[]);
-    let Runtime::Program(program) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(program) = &mut spec.runtime else {
+        panic!()
+    };
     program.stdio = Stdio::Log;
     let exclude = vec!["*.film".to_owned()];
     AgentSpec { data: Some(DataFolder { exclude, ..DataFolder::default() }), ..spec }

@@ -14,7 +14,12 @@ async fn python_example_greets_counts_and_crashes() {
     world.run(&spec).await;
 
     assert_eq!(world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await, "Hello, Ada!");
-    assert_eq!(world.call_json("greeter", "count", r#"{"text": "a rose is a rose"}"#).await, 5);
+    assert_eq!(
+        world
+            .call_json("greeter", "count", r#"{"text": "a rose is a rose"}"#)
+            .await,
+        5
+    );
     let top = world.call_json("greeter", "top", r#"{"limit": 1}"#).await;
     assert_eq!(top, serde_json::json!([["a", 2]]));
     assert!(world.call("greeter", "greet", "{}").await.is_err());
@@ -52,19 +57,28 @@ async fn bidding_example_bids_what_it_can_pay_and_opens_what_it_committed() {
         })
         .to_string()
     };
-    let without_value =
-        world.call_json("collector", "auction.bid", &solicitation("dutch", 0, 500)).await;
-    world.call_json("collector", "value", r#"{"lot": "a vase", "credits": 70}"#).await;
+    let without_value = world
+        .call_json("collector", "auction.bid", &solicitation("dutch", 0, 500))
+        .await;
+    world
+        .call_json("collector", "value", r#"{"lot": "a vase", "credits": 70}"#)
+        .await;
 
-    let bid = world.call_json("collector", "auction.bid", &solicitation("english", 70, 500)).await;
-    let above_value =
-        world.call_json("collector", "auction.bid", &solicitation("english", 71, 500)).await;
-    let low_balance =
-        world.call_json("collector", "auction.bid", &solicitation("dutch", 0, 12)).await;
-    let sealed_bid =
-        world.call_json("collector", "auction.bid", &solicitation("vickrey", 0, 500)).await;
-    let opened_bid =
-        world.call_json("collector", "auction.open", &solicitation("vickrey", 0, 500)).await;
+    let bid = world
+        .call_json("collector", "auction.bid", &solicitation("english", 70, 500))
+        .await;
+    let above_value = world
+        .call_json("collector", "auction.bid", &solicitation("english", 71, 500))
+        .await;
+    let low_balance = world
+        .call_json("collector", "auction.bid", &solicitation("dutch", 0, 12))
+        .await;
+    let sealed_bid = world
+        .call_json("collector", "auction.bid", &solicitation("vickrey", 0, 500))
+        .await;
+    let opened_bid = world
+        .call_json("collector", "auction.open", &solicitation("vickrey", 0, 500))
+        .await;
 
     assert_eq!(
         without_value,

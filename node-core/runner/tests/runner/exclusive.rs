@@ -34,7 +34,9 @@ async fn measure_kill_delay() -> Duration {
     let exit = world.exit().await;
 
     assert_eq!(exit.reason, ExitReason::Killed { signal: 9 });
-    clock::uptime().checked_sub(lease_end).expect("the agent ended before its lease expired")
+    clock::uptime()
+        .checked_sub(lease_end)
+        .expect("the agent ended before its lease expired")
 }
 
 #[tokio::test]

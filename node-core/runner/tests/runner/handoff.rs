@@ -22,7 +22,9 @@ async fn counter_accepts_no_call_before_its_state_is_restored() {
     let early_call =
         tokio::spawn(async move { call(&host, "counter", "add", r#"{"by": 1}"#).await });
 
-    world.host.restore_agent(&name("counter"), Epoch(1), Some(state("41")));
+    world
+        .host
+        .restore_agent(&name("counter"), Epoch(1), Some(state("41")));
 
     assert_eq!(world.event().await, HostEvent::Started { name: name("counter"), epoch: Epoch(1) });
     assert_eq!(early_call.await.unwrap().unwrap(), "42");
@@ -112,7 +114,9 @@ async fn changed_state_is_snapshotted_automatically() {
 
     world.call_json("counter", "add", r#"{"by": 3}"#).await;
 
-    let HostEvent::Snapshot { state: snapshot, .. } = world.event().await else { panic!() };
+    let HostEvent::Snapshot { state: snapshot, .. } = world.event().await else {
+        panic!()
+    };
     assert_eq!(snapshot, state("3"));
 }
 
@@ -122,7 +126,9 @@ async fn python_example_continues_in_another_instance() {
     let spec = crate::examples::example("python");
     start_with_state(&mut world, spec.clone(), None).await;
     world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await;
-    world.call_json("greeter", "count", r#"{"text": "a rose is a rose"}"#).await;
+    world
+        .call_json("greeter", "count", r#"{"text": "a rose is a rose"}"#)
+        .await;
     world.host.suspend_agent(&name("greeter"), Epoch(1));
     let exported_state = wait_for_suspension(&mut world).await.unwrap();
     world.stop("greeter", WAIT_TIMEOUT);
@@ -159,7 +165,9 @@ async fn state_that_cannot_be_restored_ends_the_instance() {
     world.host.start_agent(Arc::new(spec), Epoch(1));
     assert!(matches!(world.event().await, HostEvent::Warm { .. }));
 
-    world.host.restore_agent(&name("counter"), Epoch(1), Some(state("rose")));
+    world
+        .host
+        .restore_agent(&name("counter"), Epoch(1), Some(state("rose")));
 
     let exit = world.exit().await;
     assert!(matches!(exit.reason, ExitReason::NotStarted { .. }), "{exit:?}");

@@ -77,7 +77,9 @@ async fn refused_key_ends_the_agent_with_the_remedy() {
 
     let (_, exit) = tokio::join!(serve_one(&api, "\r\n\r\n", REFUSAL), world.exit());
 
-    let ExitReason::CannotRun { error } = exit.reason else { panic!("{exit:?}") };
+    let ExitReason::CannotRun { error } = exit.reason else {
+        panic!("{exit:?}")
+    };
     assert!(error.ends_with("change the secret API_TOKEN"), "{error}");
 }
 

@@ -16,7 +16,9 @@ async fn agent_over_its_memory_limit_is_killed() {
     let _result = world.call("eater", "eat", r#"{"mib": 150}"#).await;
 
     let reason = world.exit().await.reason;
-    let ExitReason::OverMemory { used_mib, limit_mib: 100 } = reason else { panic!("{reason:?}") };
+    let ExitReason::OverMemory { used_mib, limit_mib: 100 } = reason else {
+        panic!("{reason:?}")
+    };
     assert!((101..400).contains(&used_mib), "{used_mib}");
 }
 

@@ -108,6 +108,9 @@ async fn request(client: &mut Client, tool: &str, text: &str) {
 
 async fn read_message(client: &mut Client) -> Value {
     let mut line = String::new();
-    timeout(WAIT_TIMEOUT, client.read_line(&mut line)).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, client.read_line(&mut line))
+        .await
+        .unwrap()
+        .unwrap();
     serde_json::from_str(&line).unwrap()
 }

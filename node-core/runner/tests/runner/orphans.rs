@@ -28,7 +28,11 @@ async fn agent_and_its_children_die_with_a_killed_node() {
     let pids = output.lines().find_map(|line| {
         let line = line.unwrap();
         let (_, pids) = line.split_once("pids: ")?;
-        Some(pids.split(' ').map(|pid| pid.parse::<u64>().unwrap()).collect::<Vec<_>>())
+        Some(
+            pids.split(' ')
+                .map(|pid| pid.parse::<u64>().unwrap())
+                .collect::<Vec<_>>(),
+        )
     });
     let pids = pids.unwrap();
     assert_eq!(pids.len(), 2);
@@ -49,7 +53,9 @@ async fn agent_and_its_children_die_with_a_killed_node() {
 /// Child process of the test above. Run alone, it does nothing.
 #[tokio::test]
 async fn node_to_be_killed() {
-    let Some(folder) = std::env::var_os(VICTIM_VARIABLE) else { return };
+    let Some(folder) = std::env::var_os(VICTIM_VARIABLE) else {
+        return;
+    };
     let (host, mut events) = Host::start(config(folder.into()));
     host.start_agent(Arc::new(python("victim")), Epoch(1));
     assert!(matches!(events.recv().await, Some(HostEvent::Started { .. })));
@@ -70,8 +76,9 @@ async fn node_to_be_killed() {
 async fn guard_that_was_killed_is_replaced() {
     if std::env::var_os(VICTIM_VARIABLE).is_none() {
         // Runs in a separate process, which has exactly one guard.
-        let status =
-            rerun("orphans::guard_that_was_killed_is_replaced").env(VICTIM_VARIABLE, "").status();
+        let status = rerun("orphans::guard_that_was_killed_is_replaced")
+            .env(VICTIM_VARIABLE, "")
+            .status();
         assert!(status.unwrap().success());
         return;
     }
@@ -98,7 +105,10 @@ fn rerun(test: &str) -> Command {
 
 /// Returns the process id of the live guard that the process `parent` started.
 fn guard_pid(parent: u32) -> u64 {
-    let output = Command::new("ps").args(["-A", "-o", "pid=,ppid=,stat=,args="]).output().unwrap();
+    let output = Command::new("ps")
+        .args(["-A", "-o", "pid=,ppid=,stat=,args="])
+        .output()
+        .unwrap();
     let output = String::from_utf8(output.stdout).unwrap();
     let guard = output.lines().rev().find_map(|line| {
         let mut words = line.split_whitespace();

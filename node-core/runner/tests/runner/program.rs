@@ -30,7 +30,9 @@ async fn python_agent_answers() {
         serde_json::Value::Null
     );
     let error = world.call("greeter", "nonsense", "").await.unwrap_err();
-    let LocalCallError::Agent { code, message, data } = error else { panic!("{error:?}") };
+    let LocalCallError::Agent { code, message, data } = error else {
+        panic!("{error:?}")
+    };
     assert_eq!((code, message.as_str()), (-32_601, "no such method"));
     assert_eq!(&data[..], br#"["nonsense"]"#);
 }
@@ -39,7 +41,9 @@ async fn python_agent_answers() {
 async fn program_finds_its_stored_files() {
     let mut world = World::new();
     let mut spec = python("greeter");
-    let Runtime::Program(program) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(program) = &mut spec.runtime else {
+        panic!()
+    };
     (program.files, program.tree) = (Vec::new(), Some(ContentId([7; 32])));
 
     world.run(&spec).await;
@@ -56,7 +60,11 @@ async fn notification_and_idempotency_key_reach_the_program() {
     let notification = LocalCall { expects_response: false, ..call("keep", r#"{"n":1}"#) };
     let keyed_call = LocalCall { key: Some("k\"1".into()), ..call("keep", r#"{"n":2}"#) };
 
-    let result = world.host.call(&name("greeter"), Epoch(1), notification).await.unwrap();
+    let result = world
+        .host
+        .call(&name("greeter"), Epoch(1), notification)
+        .await
+        .unwrap();
     world.host.call(&name("greeter"), Epoch(1), keyed_call).await.unwrap();
 
     assert!(result.is_empty());
@@ -81,7 +89,11 @@ async fn notifications_to_an_agent_that_does_not_read_are_bounded() {
     // Messages in the pipe and in the current write have left the mailbox.
     let mut error = None;
     for _ in 0..16 {
-        error = world.host.call(&name("greeter"), Epoch(1), notification()).await.err();
+        error = world
+            .host
+            .call(&name("greeter"), Epoch(1), notification())
+            .await
+            .err();
         if error.is_some() {
             break;
         }
@@ -95,7 +107,9 @@ async fn notifications_to_an_agent_that_does_not_read_are_bounded() {
 async fn agent_gets_its_own_variables_and_none_of_the_node() {
     let mut world = World::new();
     let mut spec = python("space/greeter");
-    let Runtime::Program(Program { env, .. }) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(Program { env, .. }) = &mut spec.runtime else {
+        panic!()
+    };
     env.extend([("COLOUR", "red"), ("COVEY_EPOCH", "9")].map(|(k, v)| (k.into(), v.into())));
     world.run(&spec).await;
 
@@ -200,7 +214,9 @@ async fn unrunnable_program_is_reported_with_the_remedy() {
 
         let reason = world.exit().await.reason;
 
-        let ExitReason::CannotRun { error } = reason else { panic!("{command:?}: {reason:?}") };
+        let ExitReason::CannotRun { error } = reason else {
+            panic!("{command:?}: {reason:?}")
+        };
         assert!(error.contains(expected_text), "{command:?}: {error}");
     }
 }
@@ -214,7 +230,9 @@ async fn start_timeout_explains_how_to_extend_it() {
     world.host.start_agent(Arc::new(spec), Epoch(1));
 
     let reason = world.exit().await.reason;
-    let ExitReason::NotStarted { error } = reason else { panic!("{reason:?}") };
+    let ExitReason::NotStarted { error } = reason else {
+        panic!("{reason:?}")
+    };
     assert!(error.contains("within 100ms") && error.contains("--start-timeout"), "{error}");
     assert!(error.contains("flush its output after each line"), "{error}");
 }
@@ -275,7 +293,9 @@ async fn file_of_the_agent_can_be_its_program() {
     let mut world = World::new();
     let script = "#!/bin/sh\nread line\necho '{\"id\":0,\"result\":{}}'\nread line\n\
                   echo '{\"id\":1,\"result\":\"from a file\"}'\nread line\n";
-    world.run(&program("script", &["./bin/run"], &[("bin/run", script)])).await;
+    world
+        .run(&program("script", &["./bin/run"], &[("bin/run", script)]))
+        .await;
 
     assert_eq!(world.call_json("script", "any", "").await, "from a file");
 }
@@ -297,7 +317,9 @@ async fn stop_lets_the_agent_shut_down_gracefully() {
 async fn stop_kills_an_unresponsive_program_after_the_grace_period() {
     let mut world = World::new();
     let mut spec = python("greeter");
-    let Runtime::Program(Program { env, .. }) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(Program { env, .. }) = &mut spec.runtime else {
+        panic!()
+    };
     env.insert("STUBBORN".into(), "1".into());
     world.run(&spec).await;
     let pid = world.call_json("greeter", "pid", "").await.as_u64().unwrap();
@@ -316,7 +338,9 @@ async fn stop_waits_for_a_server_whose_shell_has_ended() {
     const SERVER: &str =
         "trap 'sleep 0.5; echo saved; exit' TERM; echo ready; while :; do sleep 0.1; done";
     let mut world = World::new();
-    world.run(&script("wrapped", "sh server.sh; :", &[("server.sh", SERVER)])).await;
+    world
+        .run(&script("wrapped", "sh server.sh; :", &[("server.sh", SERVER)]))
+        .await;
     eventually("the server runs", || world.log("wrapped").contains(&"ready".to_owned())).await;
 
     world.stop("wrapped", WAIT_TIMEOUT);
@@ -332,7 +356,9 @@ print('ended' if select.select([sys.stdin], [], [], 0)[0] else 'open')
 time.sleep(1000)";
     let mut world = World::new();
 
-    world.run(&script("watcher", "exec python3 watcher.py", &[("watcher.py", WATCHER)])).await;
+    world
+        .run(&script("watcher", "exec python3 watcher.py", &[("watcher.py", WATCHER)]))
+        .await;
 
     eventually("its input is open", || world.log("watcher").contains(&"open".to_owned())).await;
 }
@@ -356,7 +382,9 @@ time.sleep(1000)
 "#;
     let mut world = World::new();
     let mut spec = program("database", &["python3", "server.py"], &[("server.py", SERVER)]);
-    let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else {
+        panic!()
+    };
     *stdio = Stdio::Log;
     let health = HealthCheck { every_ms: 100, ..HealthCheck::default() };
     spec.ports = vec![Port { health, ..Port::default() }];
@@ -393,7 +421,9 @@ async fn program_that_waits_for_a_port_can_be_stopped() {
     world.stop("second", WAIT_TIMEOUT);
 
     let event = world.event().await;
-    let HostEvent::Exited { name: exited_agent, exit, .. } = event else { panic!("{event:?}") };
+    let HostEvent::Exited { name: exited_agent, exit, .. } = event else {
+        panic!("{event:?}")
+    };
     assert_eq!(exited_agent, name("second"));
     assert!(is_clean_stop(&exit.reason));
 }
@@ -402,7 +432,9 @@ async fn program_that_waits_for_a_port_can_be_stopped() {
 async fn stop_all_ends_everything_by_its_deadline() {
     let mut world = World::new();
     let mut stubborn = python("stubborn");
-    let Runtime::Program(Program { env, .. }) = &mut stubborn.runtime else { panic!() };
+    let Runtime::Program(Program { env, .. }) = &mut stubborn.runtime else {
+        panic!()
+    };
     env.insert("STUBBORN".into(), "1".into());
     world.run(&stubborn).await;
     world.run(&python("willing")).await;
@@ -411,7 +443,11 @@ async fn stop_all_ends_everything_by_its_deadline() {
 
     assert_eq!(world.host.count(), 0);
     let reasons = [world.exit().await.reason, world.exit().await.reason];
-    assert!(reasons.iter().any(|reason| matches!(reason, ExitReason::StopTimeout { .. })));
+    assert!(
+        reasons
+            .iter()
+            .any(|reason| matches!(reason, ExitReason::StopTimeout { .. }))
+    );
 }
 
 #[tokio::test]
@@ -434,7 +470,9 @@ async fn daemons_die_with_the_agent() {
     let mut world = World::new();
     let script = "setsid sleep 1000 > /dev/null 2>&1 & echo $!; exec sleep 1000";
     let mut spec = program("server", &["sh", "-c", script], &[]);
-    let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else {
+        panic!()
+    };
     *stdio = Stdio::Log;
     world.run(&spec).await;
 
@@ -540,7 +578,9 @@ async fn deadline_can_limit_only_the_wait_for_the_agent_to_begin() {
     let call = |method: &str, params: &str| {
         let begun = watch::Sender::new(false);
         let call = request(method, params, Duration::from_millis(300));
-        world.host.call(&agent, Epoch(1), LocalCall { start_signal: Some(begun), ..call })
+        world
+            .host
+            .call(&agent, Epoch(1), LocalCall { start_signal: Some(begun), ..call })
     };
 
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -559,11 +599,15 @@ async fn deadline_can_limit_only_the_wait_for_the_agent_to_begin() {
 async fn everything_written_is_in_the_log() {
     let mut world = World::new();
     world.run(&python("greeter")).await;
-    world.call_json("greeter", "complain", r#"{"text": "on stderr"}"#).await;
+    world
+        .call_json("greeter", "complain", r#"{"text": "on stderr"}"#)
+        .await;
     world.call_json("greeter", "log", r#"{"text": "one\ntwo"}"#).await;
     world.call_json("greeter", "ask", "").await;
     let long = "x".repeat(10_000);
-    world.call_json("greeter", "complain", &format!(r#"{{"text": "{long}"}}"#)).await;
+    world
+        .call_json("greeter", "complain", &format!(r#"{{"text": "{long}"}}"#))
+        .await;
 
     let has_logged =
         |world: &World, text: &str| world.log("greeter").iter().any(|line| line.contains(text));
@@ -577,7 +621,9 @@ async fn everything_written_is_in_the_log() {
     assert_eq!(lines.iter().map(|line| line.text.len()).max(), Some(4_096));
     assert!(lines.iter().all(|line| line.at.0 > 0));
     // Output that ends with a carriage return, as that of a progress bar, is logged too.
-    world.call_json("greeter", "progress", r#"{"text": "10%\r20%\r"}"#).await;
+    world
+        .call_json("greeter", "progress", r#"{"text": "10%\r20%\r"}"#)
+        .await;
     eventually("the progress is shown", || {
         world.log("greeter").last().is_some_and(|line| line == "20%")
     })
@@ -623,7 +669,9 @@ async fn agents_start_at_the_same_time() {
 /// Shell script that accepts no messages.
 fn script(agent: &str, text: &str, files: &[(&str, &str)]) -> AgentSpec {
     let mut spec = program(agent, &["sh", "-c", text], files);
-    let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else {
+        panic!()
+    };
     *stdio = Stdio::Log;
     spec
 }
@@ -635,7 +683,9 @@ fn stubborn_servers(agents: [&str; 2]) -> [AgentSpec; 2] {
     let server = "trap '' TERM; exec python3 -m http.server $PORT --bind 127.0.0.1";
     agents.map(|agent| {
         let mut spec = program(agent, &["sh", "-c", server], &[]);
-        let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else { panic!() };
+        let Runtime::Program(Program { stdio, .. }) = &mut spec.runtime else {
+            panic!()
+        };
         *stdio = Stdio::Log;
         AgentSpec { ports: vec![Port { number: Some(free_port), ..Port::default() }], ..spec }
     })

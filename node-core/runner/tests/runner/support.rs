@@ -89,7 +89,12 @@ impl World {
     }
 
     pub(crate) fn log(&self, agent: &str) -> Vec<String> {
-        self.host.logs().recent(&name(agent), 1_000).into_iter().map(|line| line.text).collect()
+        self.host
+            .logs()
+            .recent(&name(agent), 1_000)
+            .into_iter()
+            .map(|line| line.text)
+            .collect()
     }
 }
 
@@ -236,13 +241,16 @@ fn spec(agent: &str, runtime: Runtime) -> AgentSpec {
 #[cfg(target_os = "linux")]
 pub(crate) fn is_running(pid: u64) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    stat.rsplit_once(") ").is_some_and(|(_, state)| !state.starts_with(['Z', 'X']))
+    stat.rsplit_once(") ")
+        .is_some_and(|(_, state)| !state.starts_with(['Z', 'X']))
 }
 
 #[cfg(all(unix, not(target_os = "linux")))]
 pub(crate) fn is_running(pid: u64) -> bool {
     let pid = pid.to_string();
-    let result = std::process::Command::new("ps").args(["-o", "stat=", "-p", &pid]).output();
+    let result = std::process::Command::new("ps")
+        .args(["-o", "stat=", "-p", &pid])
+        .output();
     let result = String::from_utf8(result.unwrap().stdout).unwrap();
     !result.trim().is_empty() && !result.starts_with('Z')
 }

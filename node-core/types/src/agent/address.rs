@@ -38,7 +38,9 @@ pub fn is_valid_host(host: &str) -> bool {
 
 fn is_dns_label(label: &str) -> bool {
     (1..=63).contains(&label.len())
-        && label.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+        && label
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
 /// Returns `true` for an agent's name, or for a web origin such as `http://localhost:3000`.
@@ -55,8 +57,10 @@ pub fn is_valid_origin(origin: &str) -> bool {
         && scheme
             .chars()
             .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "+-.".contains(c));
-    let has_valid_host =
-        !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._:[]".contains(c));
+    let has_valid_host = !host.is_empty()
+        && host
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "-._:[]".contains(c));
     let is_wildcard = host == "*" && !matches!(scheme, "http" | "https");
 
     origin.len() <= MAX_ORIGIN_LEN && has_valid_scheme && (has_valid_host || is_wildcard)

@@ -33,7 +33,9 @@ pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
 ) -> Result<Arc<[u8]>, D::Error> {
     if deserializer.is_human_readable() {
         let text = String::deserialize(deserializer)?;
-        decode(&text).map(Arc::from).ok_or_else(|| D::Error::custom("expected base64"))
+        decode(&text)
+            .map(Arc::from)
+            .ok_or_else(|| D::Error::custom("expected base64"))
     } else {
         Vec::<u8>::deserialize(deserializer).map(Arc::from)
     }

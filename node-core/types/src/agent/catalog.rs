@@ -184,7 +184,9 @@ impl Catalog {
 
     /// Returns the snapshots that have no descendant in this catalog.
     pub fn tips(&self) -> impl Iterator<Item = &DataSnapshot> {
-        self.snapshots.iter().filter(|snapshot| !self.has_descendant(snapshot))
+        self.snapshots
+            .iter()
+            .filter(|snapshot| !self.has_descendant(snapshot))
     }
 
     /// Returns `true` if another snapshot in this catalog amends `snapshot` or descends from it.
@@ -209,7 +211,10 @@ impl Catalog {
     /// Returns the latest snapshot with exactly this version.
     #[must_use]
     pub fn snapshot(&self, version: &Version) -> Option<&DataSnapshot> {
-        self.snapshots.iter().rev().find(|snapshot| snapshot.version == *version)
+        self.snapshots
+            .iter()
+            .rev()
+            .find(|snapshot| snapshot.version == *version)
     }
 
     /// Returns the snapshot that the data folder is based on.
@@ -305,8 +310,9 @@ impl Catalog {
         self.branch_if_reverted(&snapshot.version);
         self.label(&snapshot.version, snapshot.before_update);
 
-        let is_new =
-            self.snapshot(&snapshot.version).is_none_or(|own| own.amendment < snapshot.amendment);
+        let is_new = self
+            .snapshot(&snapshot.version)
+            .is_none_or(|own| own.amendment < snapshot.amendment);
         if is_new {
             // The snapshot may not be the latest: a retiring member passes on older history.
             self.insert(snapshot);
@@ -494,7 +500,11 @@ impl Catalog {
             }
             folder.holder.state = HolderState::Closed(folder.version.clone());
 
-            if self.holder.as_ref().is_some_and(|current| folder.holder.supersedes(current)) {
+            if self
+                .holder
+                .as_ref()
+                .is_some_and(|current| folder.holder.supersedes(current))
+            {
                 self.holder = Some(folder.holder.clone());
             }
         }
@@ -545,7 +555,8 @@ impl Catalog {
 
     /// Gives up the replacement `id` if it is only prepared, so that its files need not be kept.
     pub fn abandon_replacement(&mut self, id: u64) {
-        self.replacement.take_if(|stage| stage.id() == id && stage.prepared_tree().is_some());
+        self.replacement
+            .take_if(|stage| stage.id() == id && stage.prepared_tree().is_some());
     }
 
     /// Records files from a user as a child of `base`, with `me` as the holder.
@@ -612,7 +623,9 @@ impl Catalog {
     #[must_use]
     pub fn expendable(&self) -> Option<&DataSnapshot> {
         let required_ids = self.required_snapshot_ids();
-        self.snapshots.iter().find(|snapshot| !required_ids.contains(&snapshot.id()))
+        self.snapshots
+            .iter()
+            .find(|snapshot| !required_ids.contains(&snapshot.id()))
     }
 
     /// Makes `me` the holder after `start.predecessor`, and returns the new holder record.
@@ -621,8 +634,11 @@ impl Catalog {
     /// pick a term above that node's, because we are not continuing from its data.
     fn become_holder(&mut self, me: NodeId, start: &DataStart, state: HolderState) -> Holder {
         let folder_holder = self.folder.as_ref().map(|folder| &folder.holder);
-        let own_records =
-            self.holder.iter().chain(folder_holder).filter(|holder| holder.node == me);
+        let own_records = self
+            .holder
+            .iter()
+            .chain(folder_holder)
+            .filter(|holder| holder.node == me);
         let latest = start
             .predecessor
             .iter()
@@ -656,8 +672,11 @@ impl Catalog {
     ) -> Version {
         let change = self.next_change(base, parent, capture);
         let work = if capture.is_incidental { None } else { Some(change) };
-        let served =
-            if capture.has_served { Some(change) } else { parent.and_then(|parent| parent.served) };
+        let served = if capture.has_served {
+            Some(change)
+        } else {
+            parent.and_then(|parent| parent.served)
+        };
 
         // Limit the size of the version, but keep the writers of other members' copies. We need
         // those to recognize the copies as ancestors.
@@ -697,14 +716,18 @@ impl Catalog {
         }
 
         // A `Crashed` snapshot is taken after the restart, but its changes were made before it.
-        let Some(snapshot) = self.folder_snapshot() else { return false };
+        let Some(snapshot) = self.folder_snapshot() else {
+            return false;
+        };
         Some(snapshot.change) == self.last_change && snapshot.cause != SnapshotCause::Crashed
     }
 
     /// Records in the newest snapshot whether the folder is provisional. If the folder has waited
     /// long enough for its standby (`Overdue`), this snapshot makes it `Established`.
     fn mark_confirmation(&mut self, folder: &mut FolderState) {
-        let Some(snapshot) = self.snapshots.last_mut() else { return };
+        let Some(snapshot) = self.snapshots.last_mut() else {
+            return;
+        };
 
         snapshot.precedence.is_provisional = folder.confirmation == Confirmation::Provisional;
         if folder.confirmation == Confirmation::Overdue {
@@ -719,7 +742,11 @@ impl Catalog {
         self.tips()
             .chain(self.folder_snapshot())
             .chain(self.ways_back())
-            .chain(self.snapshots.iter().filter(|own| own.version.set == DataSetId::RECOVERED))
+            .chain(
+                self.snapshots
+                    .iter()
+                    .filter(|own| own.version.set == DataSetId::RECOVERED),
+            )
             .map(DataSnapshot::id)
             .collect()
     }
@@ -739,17 +766,24 @@ impl Catalog {
         // Remember which snapshots are not tips, while their versions still prove it.
         let tip_ids = self.tips().map(DataSnapshot::id).collect();
         self.ancestors = &retained_ids - &tip_ids;
-        self.snapshots.retain(|snapshot| retained_ids.contains(&snapshot.id()));
+        self.snapshots
+            .retain(|snapshot| retained_ids.contains(&snapshot.id()));
     }
 
     /// Returns the snapshots of `set` that the retention rules keep; an id may appear repeatedly.
     fn retained_history(&self, set: DataSetId) -> Vec<SnapshotId> {
         use SnapshotCause::{Killed, Put, Restored};
 
-        let newest_first =
-            || self.snapshots.iter().rev().filter(|snapshot| snapshot.version.set == set);
-        let mut ids: Vec<SnapshotId> =
-            newest_first().take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id).collect();
+        let newest_first = || {
+            self.snapshots
+                .iter()
+                .rev()
+                .filter(|snapshot| snapshot.version.set == set)
+        };
+        let mut ids: Vec<SnapshotId> = newest_first()
+            .take(Self::RECENT_SNAPSHOTS)
+            .map(DataSnapshot::id)
+            .collect();
 
         // These causes may have damaged or replaced files, so the parent snapshot stays too.
         let notable =

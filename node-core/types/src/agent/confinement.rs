@@ -66,7 +66,10 @@ impl Confinement {
     /// access, because it could be a symbolic link to anywhere.
     #[must_use]
     pub fn path_beyond(&self, outer: &Self) -> Option<&String> {
-        let new_read = self.read.iter().find(|path| !outer.paths().any(|known| known == *path));
+        let new_read = self
+            .read
+            .iter()
+            .find(|path| !outer.paths().any(|known| known == *path));
         new_read.or_else(|| self.write.iter().find(|path| !outer.write.contains(path)))
     }
 }
@@ -88,7 +91,11 @@ impl Runtime {
     /// Returns the confinement of a program; `None` for all other runtimes.
     #[must_use]
     pub fn confinement(&self) -> Option<&Confinement> {
-        if let Self::Program(program) = self { program.confinement.as_ref() } else { None }
+        if let Self::Program(program) = self {
+            program.confinement.as_ref()
+        } else {
+            None
+        }
     }
 
     /// Returns the isolation of an agent. An endpoint counts as unconfined, because it can expose
@@ -98,8 +105,11 @@ impl Runtime {
         match self {
             Self::Program(program) => {
                 // A working folder that the owner chose is a shared path too.
-                let limit =
-                    if program.folder.is_some() { Isolation::SharedPaths } else { Isolation::Full };
+                let limit = if program.folder.is_some() {
+                    Isolation::SharedPaths
+                } else {
+                    Isolation::Full
+                };
                 Isolation::from_confinement(self.confinement()).min(limit)
             }
             Self::Builtin { .. } => Isolation::Full,
@@ -117,7 +127,10 @@ mod tests {
     fn inner_confinement_opens_no_further_path() {
         let outer = confinement(&["/srv/in"], &["/srv/out"]);
         let beyond = |read: &[&str], write: &[&str]| {
-            confinement(read, write).path_beyond(&outer).cloned().unwrap_or_default()
+            confinement(read, write)
+                .path_beyond(&outer)
+                .cloned()
+                .unwrap_or_default()
         };
 
         assert_eq!(beyond(&["/srv/in", "/srv/out"], &["/srv/out"]), "");

@@ -185,7 +185,10 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
 
         // All is well if the volume is still mounted at the same path. A read-only mount at another
         // path passes too, because that is how a user gives up a volume on purpose.
-        if kept.iter().any(|after| after.path == before.path || !after.is_writable) {
+        if kept
+            .iter()
+            .any(|after| after.path == before.path || !after.is_writable)
+        {
             continue;
         }
 
@@ -232,7 +235,9 @@ fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
     let mut uses = Vec::new();
     for (name, service) in &project.services {
         for volume in &service.volumes {
-            let Some((source, rest)) = volume.split_once(':') else { continue };
+            let Some((source, rest)) = volume.split_once(':') else {
+                continue;
+            };
             let (path, options) = rest.split_once(':').unwrap_or((rest, ""));
 
             uses.push(VolumeUse {

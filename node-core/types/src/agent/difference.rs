@@ -96,7 +96,11 @@ fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldCh
     let count_before = changes.len();
     let keys: BTreeSet<_> = old.keys().chain(new.keys()).collect();
     for key in keys {
-        let path = if field.is_empty() { key.clone() } else { format!("{field}.{key}") };
+        let path = if field.is_empty() {
+            key.clone()
+        } else {
+            format!("{field}.{key}")
+        };
         let old_child = old.get(key).unwrap_or(&Value::Null);
         let new_child = new.get(key).unwrap_or(&Value::Null);
         compare(&path, old_child, new_child, changes);

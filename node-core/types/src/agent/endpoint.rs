@@ -83,7 +83,10 @@ fn is_keyless_http_url(url: &str) -> bool {
     };
 
     let has_host = !rest.is_empty() && !rest.starts_with('/');
-    has_host && rest.chars().all(|c| c.is_ascii_graphic() && !matches!(c, '@' | '?' | '#'))
+    has_host
+        && rest
+            .chars()
+            .all(|c| c.is_ascii_graphic() && !matches!(c, '@' | '?' | '#'))
 }
 
 #[cfg(test)]

@@ -109,7 +109,9 @@ impl Runtime {
     /// Returns the images of all services.
     #[must_use]
     pub fn images(&self) -> ServiceImages {
-        let Self::Project(project) = self else { return ServiceImages::new() };
+        let Self::Project(project) = self else {
+            return ServiceImages::new();
+        };
         project
             .services
             .iter()
@@ -124,7 +126,9 @@ impl Runtime {
         let Self::Project(project) = self else { return false };
 
         for (name, old_image) in old.images() {
-            let Some(service) = project.services.get(&name) else { continue };
+            let Some(service) = project.services.get(&name) else {
+                continue;
+            };
 
             let has_new_pin = service.pinned_image().hash() != old_image.hash();
             let is_rollback = service.skipped_image.as_deref() == old_image.hash();
@@ -185,7 +189,9 @@ impl Runtime {
             }
 
             for (name, service) in &mut project.services {
-                let Some(old_service) = old.services.get(name) else { continue };
+                let Some(old_service) = old.services.get(name) else {
+                    continue;
+                };
                 service.clear_stale_pin(&old_service.pinned_image());
                 service.skipped_image.clone_from(&old_service.skipped_image);
             }
@@ -201,8 +207,10 @@ impl Runtime {
         if let (Self::Project(project), Self::Project(other)) = (&mut *self, other) {
             project.updates.clone_from(&other.updates);
             for (name, service) in &mut project.services {
-                service.skipped_image =
-                    other.services.get(name).and_then(|service| service.skipped_image.clone());
+                service.skipped_image = other
+                    .services
+                    .get(name)
+                    .and_then(|service| service.skipped_image.clone());
             }
         }
 

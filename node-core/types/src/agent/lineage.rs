@@ -53,7 +53,9 @@ impl Change {
     #[must_use]
     pub fn id(self) -> SnapshotId {
         // Finalizer of SplitMix64.
-        let mut bits = self.writer.wrapping_add(self.count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
+        let mut bits = self
+            .writer
+            .wrapping_add(self.count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
         bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         SnapshotId((bits ^ (bits >> 31)).to_be_bytes())
@@ -147,7 +149,9 @@ impl Version {
 
     /// Returns this version without the changes after `position`, as the base for a new branch.
     pub(super) fn up_to(&self, position: u64) -> Self {
-        let counts = self.changes().map(|change| (change.writer, change.count.min(position)));
+        let counts = self
+            .changes()
+            .map(|change| (change.writer, change.count.min(position)));
         Self { set: self.set, counts: counts.collect(), horizon: self.horizon.min(position) }
     }
 
@@ -178,7 +182,9 @@ impl Version {
     }
 
     fn changes(&self) -> impl Iterator<Item = Change> {
-        self.counts.iter().map(|(writer, count)| Change { writer: *writer, count: *count })
+        self.counts
+            .iter()
+            .map(|(writer, count)| Change { writer: *writer, count: *count })
     }
 
     fn count(&self, writer: u64) -> u64 {

@@ -88,7 +88,10 @@ impl LogFilter {
                 continue;
             }
 
-            if lines_by_position.get(&position).is_none_or(|existing| existing.times < line.times) {
+            if lines_by_position
+                .get(&position)
+                .is_none_or(|existing| existing.times < line.times)
+            {
                 lines_by_position.insert(position, line);
             }
         }
@@ -113,11 +116,18 @@ mod tests {
     fn lines_of_several_sources_are_merged_searched_and_paged() {
         let repeated = LogLine { times: 7, ..line(1, 2, "Refused") };
         let copies = [line(1, 1, "started"), line(1, 2, "Refused"), line(2, 4, "refused again")];
-        let lines = || [repeated.clone(), line(1, 3, "accepted")].into_iter().chain(copies.clone());
+        let lines = || {
+            [repeated.clone(), line(1, 3, "accepted")]
+                .into_iter()
+                .chain(copies.clone())
+        };
         let find = |search: Option<&str>, before, limit| {
             let filter = LogFilter { search: search.map(str::to_owned), before };
             let matches = filter.newest(lines(), limit);
-            matches.into_iter().map(|line| (line.seq, line.times)).collect::<Vec<_>>()
+            matches
+                .into_iter()
+                .map(|line| (line.seq, line.times))
+                .collect::<Vec<_>>()
         };
 
         assert_eq!(find(None, None, 3), [(2, 7), (3, 1), (4, 1)]);

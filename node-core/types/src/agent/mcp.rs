@@ -51,7 +51,9 @@ impl AgentSpec {
     }
 
     pub(super) fn check_mcp(&self) -> Result<(), SpecError> {
-        let Some(McpOptions { approve, header }) = &self.mcp else { return Ok(()) };
+        let Some(McpOptions { approve, header }) = &self.mcp else {
+            return Ok(());
+        };
 
         require(self.serves_mcp(), "mcp", "an MCP server")?;
         require(

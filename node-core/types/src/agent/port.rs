@@ -87,7 +87,8 @@ impl Port {
     /// Returns the published number, unless it is reserved for the nodes.
     #[must_use]
     pub fn published_number(&self) -> Option<u16> {
-        self.published.filter(|number| !Self::RESERVED_FOR_NODES.contains(number))
+        self.published
+            .filter(|number| !Self::RESERVED_FOR_NODES.contains(number))
     }
 
     /// Returns the port to which the name of an agent leads: the first one that speaks HTTP.
@@ -104,13 +105,17 @@ impl Port {
 
     /// Returns `true` if the port number is reserved for the nodes themselves.
     pub(super) fn belongs_to_nodes(&self) -> bool {
-        self.number.is_some_and(|number| Self::RESERVED_FOR_NODES.contains(&number))
+        self.number
+            .is_some_and(|number| Self::RESERVED_FOR_NODES.contains(&number))
     }
 
     /// Returns `true` if the name is valid.
     pub(super) fn has_valid_name(&self) -> bool {
         (1..=Self::MAX_NAME_LEN).contains(&self.name.len())
-            && self.name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+            && self
+                .name
+                .chars()
+                .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
     }
 }
 
@@ -194,7 +199,9 @@ mod tests {
         let is_valid = |ports: Vec<Port>| {
             let program = Program { command: vec!["serve".to_owned()], ..Program::default() };
             let name = Name::new("photos").unwrap();
-            AgentSpec { ports, ..AgentSpec::new(name, Runtime::Program(program)) }.check().is_ok()
+            AgentSpec { ports, ..AgentSpec::new(name, Runtime::Program(program)) }
+                .check()
+                .is_ok()
         };
         let tcp = port("tcp", PortProtocol::Tcp, PortReach::Cluster);
         let web = |reach| port("web", PortProtocol::Http, reach);

@@ -139,12 +139,17 @@ impl DataSnapshot {
     #[must_use]
     pub fn overrules(&self, other: &Self) -> bool {
         let Change { writer, count } = other.change;
-        self.precedence.overruled.iter().any(|last| last.writer == writer && last.count >= count)
+        self.precedence
+            .overruled
+            .iter()
+            .any(|last| last.writer == writer && last.count >= count)
     }
 
     /// Returns `true` if this side has more than incidental changes since it forked from `other`.
     fn has_worked_beyond(&self, other: &Self) -> bool {
-        self.precedence.worked.is_some_and(|change| !other.version.may_contain(change))
+        self.precedence
+            .worked
+            .is_some_and(|change| !other.version.may_contain(change))
     }
 
     fn rank_against(&self, other: &Self) -> SideRank {

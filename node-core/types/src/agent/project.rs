@@ -123,7 +123,11 @@ impl Project {
     #[must_use]
     pub fn into_spec(self, name: Name, ports: Vec<Port>) -> AgentSpec {
         let secrets = self.secrets().into_iter().cloned().collect();
-        let data = if self.data_roots().is_empty() { None } else { Some(DataFolder::default()) };
+        let data = if self.data_roots().is_empty() {
+            None
+        } else {
+            Some(DataFolder::default())
+        };
         let limits = AgentLimits {
             memory_mib: AgentLimits::MAX_MEMORY_MIB,
             start_ms: Self::START_TIMEOUT_MS,
@@ -131,11 +135,16 @@ impl Project {
             ..AgentLimits::default()
         };
 
-        let runs_forever =
-            self.services.values().any(|service| service.restart == RestartPolicy::Permanent);
+        let runs_forever = self
+            .services
+            .values()
+            .any(|service| service.restart == RestartPolicy::Permanent);
         let mut spec = AgentSpec::new(name, Runtime::Project(self));
-        spec.restart.policy =
-            if runs_forever { RestartPolicy::Permanent } else { RestartPolicy::Transient };
+        spec.restart.policy = if runs_forever {
+            RestartPolicy::Permanent
+        } else {
+            RestartPolicy::Transient
+        };
 
         AgentSpec { limits, ports, secrets, data, ..spec }
     }
@@ -210,7 +219,9 @@ impl Project {
             let mut stage = Vec::new();
             for (name, service) in &self.services {
                 if !in_earlier_stages.contains(name.as_str())
-                    && service.prerequisites().all(|(other, _)| in_earlier_stages.contains(other))
+                    && service
+                        .prerequisites()
+                        .all(|(other, _)| in_earlier_stages.contains(other))
                 {
                     stage.push(name.as_str());
                 }
@@ -239,8 +250,15 @@ impl Project {
             || !self.networks.is_empty()
             || !self.mounts.is_empty()
             || !self.external_volumes.is_empty();
-        let limit = if has_names { Isolation::SharedPaths } else { Isolation::Full };
+        let limit = if has_names {
+            Isolation::SharedPaths
+        } else {
+            Isolation::Full
+        };
 
-        self.services.values().map(ProjectService::isolation).fold(limit, Ord::min)
+        self.services
+            .values()
+            .map(ProjectService::isolation)
+            .fold(limit, Ord::min)
     }
 }

@@ -30,7 +30,11 @@ mod tests {
 
     #[test]
     fn only_request_errors_count_as_mistakes_of_the_caller() {
-        assert!([-32_700, -32_600, -32_601, -32_602].into_iter().all(is_callers_mistake));
+        assert!(
+            [-32_700, -32_600, -32_601, -32_602]
+                .into_iter()
+                .all(is_callers_mistake)
+        );
         assert!(![-32_603, -32_599, -32_000, 1].into_iter().any(is_callers_mistake));
     }
 }

@@ -79,7 +79,9 @@ impl<T> MessageQueue<T> {
 
     /// Removes all queued messages, in order.
     pub fn drain(&mut self) -> impl Iterator<Item = T> + use<T> {
-        std::mem::take(&mut self.waiting).into_values().map(|entry| entry.message)
+        std::mem::take(&mut self.waiting)
+            .into_values()
+            .map(|entry| entry.message)
     }
 }
 

@@ -54,7 +54,11 @@ impl ReplacementStage {
     /// Returns the tree that the node keeps for the replacement; `None` once that is applied.
     #[must_use]
     pub fn prepared_tree(self) -> Option<ContentId> {
-        if let Self::Prepared { content, .. } = self { Some(content) } else { None }
+        if let Self::Prepared { content, .. } = self {
+            Some(content)
+        } else {
+            None
+        }
     }
 }
 

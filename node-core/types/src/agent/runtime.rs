@@ -109,7 +109,11 @@ impl Runtime {
     /// Returns the protocol of the standard streams; [`Stdio::Log`] for all but programs.
     #[must_use]
     pub fn stdio(&self) -> Stdio {
-        if let Self::Program(program) = self { program.stdio } else { Stdio::Log }
+        if let Self::Program(program) = self {
+            program.stdio
+        } else {
+            Stdio::Log
+        }
     }
 
     /// Returns `true` for a server of the Model Context Protocol, on its standard streams or at one

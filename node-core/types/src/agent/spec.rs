@@ -355,7 +355,10 @@ impl AgentSpec {
         if let Some(file) = files.iter().find(|file| !is_inside_folder(&file.path)) {
             return Err(SpecError::Path { path: file.path.clone() });
         }
-        if folder.as_ref().is_some_and(|folder| !super::runtime::is_absolute_path(folder)) {
+        if folder
+            .as_ref()
+            .is_some_and(|folder| !super::runtime::is_absolute_path(folder))
+        {
             return Err(SpecError::Needs { field: "runtime.folder", needs: "an absolute path" });
         }
 
@@ -547,7 +550,11 @@ impl AgentSpec {
     pub fn instances(&self) -> impl Iterator<Item = Name> + '_ {
         let count = self.replica_count();
         (1..=count).filter_map(move |number| {
-            if count == 1 { Some(self.name.clone()) } else { self.instance(number) }
+            if count == 1 {
+                Some(self.name.clone())
+            } else {
+                self.instance(number)
+            }
         })
     }
 
@@ -632,7 +639,11 @@ pub(super) fn require(
     field: &'static str,
     needs: &'static str,
 ) -> Result<(), SpecError> {
-    if is_met { Ok(()) } else { Err(SpecError::Needs { field, needs }) }
+    if is_met {
+        Ok(())
+    } else {
+        Err(SpecError::Needs { field, needs })
+    }
 }
 
 fn check_range(

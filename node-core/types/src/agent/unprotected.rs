@@ -102,12 +102,17 @@ impl AgentSpec {
             Runtime::Builtin { .. } | Runtime::Endpoint { .. } => BTreeSet::new(),
             Runtime::Program(program) => {
                 let granted = program.confinement.iter().flat_map(|confinement| &confinement.write);
-                let paths = program.folder.iter().chain(granted).filter(|path| may_hold_data(path));
+                let paths = program
+                    .folder
+                    .iter()
+                    .chain(granted)
+                    .filter(|path| may_hold_data(path));
                 paths.cloned().map(UnprotectedPlace::Path).collect()
             }
-            Runtime::Project(project) => {
-                project.service_mounts().filter_map(|mount| project.local_place(mount)).collect()
-            }
+            Runtime::Project(project) => project
+                .service_mounts()
+                .filter_map(|mount| project.local_place(mount))
+                .collect(),
         };
 
         places.into_iter().collect()
@@ -120,7 +125,9 @@ impl AgentSpec {
         if self.placement.shared_folders {
             return Vec::new();
         }
-        let Runtime::Project(project) = &self.runtime else { return self.local_places() };
+        let Runtime::Project(project) = &self.runtime else {
+            return self.local_places();
+        };
 
         project.places_without_snapshots(|mount| {
             // A path without a stored class is `StaysHere` merely by default. It pins the agent

@@ -18,7 +18,11 @@ impl Ask {
     /// Creates a price in thousandths per second; `None` for zero.
     #[must_use]
     pub fn new(thousandths: u32) -> Option<Self> {
-        if thousandths == 0 { None } else { Some(Self(thousandths)) }
+        if thousandths == 0 {
+            None
+        } else {
+            Some(Self(thousandths))
+        }
     }
 
     /// Returns the price in thousandths per second.

@@ -95,7 +95,11 @@ impl EventKind {
     }
 
     fn extended(&self) -> Option<&ExtendedPayload> {
-        if let Self::Extended(extended) = self { Some(extended) } else { None }
+        if let Self::Extended(extended) = self {
+            Some(extended)
+        } else {
+            None
+        }
     }
 
     /// Returns `true` if `text`, the JSON from which this payload was parsed, has no field that the
@@ -122,9 +126,10 @@ fn has_additional_field(original: &Value, reencoded: &Value) -> bool {
                 None => !value.is_null(),
             })
         }
-        (Value::Array(items), Value::Array(kept_items)) => {
-            items.iter().zip(kept_items).any(|(item, kept)| has_additional_field(item, kept))
-        }
+        (Value::Array(items), Value::Array(kept_items)) => items
+            .iter()
+            .zip(kept_items)
+            .any(|(item, kept)| has_additional_field(item, kept)),
         _ => false,
     }
 }

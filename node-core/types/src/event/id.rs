@@ -45,13 +45,19 @@ impl EventType {
     pub fn new(text: &str) -> Result<Self, EventNameError> {
         let is_valid =
             text.len() <= Self::MAX_LEN && text.contains('.') && text.split('.').all(is_word);
-        if is_valid { Ok(Self(text.into())) } else { Err(EventNameError::NotAType) }
+        if is_valid {
+            Ok(Self(text.into()))
+        } else {
+            Err(EventNameError::NotAType)
+        }
     }
 }
 
 fn is_word(word: &str) -> bool {
     !word.is_empty()
-        && word.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c))
+        && word
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c))
 }
 
 checked_text!(EventType, EventNameError);

@@ -101,6 +101,10 @@ impl EventBudget {
         }
 
         *omitted += 1;
-        if *omitted == 1 { BudgetVerdict::FirstOmitted(Some(name)) } else { BudgetVerdict::Omitted }
+        if *omitted == 1 {
+            BudgetVerdict::FirstOmitted(Some(name))
+        } else {
+            BudgetVerdict::Omitted
+        }
     }
 }

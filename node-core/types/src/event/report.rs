@@ -196,7 +196,9 @@ mod tests {
     use super::*;
 
     fn report(body: Value) -> AppEvent {
-        let Value::Object(body) = body else { panic!("a body is an object") };
+        let Value::Object(body) = body else {
+            panic!("a body is an object")
+        };
         let kind = EventType::new("shop.order").unwrap();
         let body = body.into();
         let correlation = None;

@@ -125,7 +125,9 @@ mod tests {
 
         assert!(text.starts_with(REPORT_PREFIX), "{text}");
         assert_eq!(EventKind::from_json(&text).unwrap(), parsed_kind);
-        let EventKind::Reported(report) = parsed_kind else { panic!("{parsed_kind:?}") };
+        let EventKind::Reported(report) = parsed_kind else {
+            panic!("{parsed_kind:?}")
+        };
         assert_eq!(report.body.as_str(), r#"{"of":["a\"}",{}],"total":12}"#);
     }
 

@@ -33,7 +33,9 @@ pub fn for_request(
         "resources/read" => "uri",
         _ => return headers,
     };
-    let Some(name) = scalar_text(&parse_member(params, member)) else { return headers };
+    let Some(name) = scalar_text(&parse_member(params, member)) else {
+        return headers;
+    };
     headers.push(("mcp-name".to_owned(), name.clone()));
 
     // The schema of a tool can ask for some of the arguments to be repeated as well.
@@ -49,7 +51,9 @@ pub fn for_request(
 
 /// Adds the arguments whose schema names a header.
 fn add_arguments(schema: &Value, arguments: &Value, headers: &mut Vec<(String, String)>) {
-    let Some(properties) = schema.get("properties").and_then(Value::as_object) else { return };
+    let Some(properties) = schema.get("properties").and_then(Value::as_object) else {
+        return;
+    };
 
     for (name, property) in properties {
         let Some(argument) = arguments.get(name) else { continue };
@@ -67,7 +71,9 @@ fn add_arguments(schema: &Value, arguments: &Value, headers: &mut Vec<(String, S
 
 /// Parses a member; null if it is absent.
 fn parse_member(params: &Members, name: &str) -> Value {
-    let Some(value) = params.get(name) else { return Value::Null };
+    let Some(value) = params.get(name) else {
+        return Value::Null;
+    };
     serde_json::from_str(value.get()).unwrap_or_default()
 }
 
@@ -96,7 +102,10 @@ pub fn encode(text: &str) -> String {
 /// Decodes the value of a header; `None` if its base64 is invalid.
 #[must_use]
 pub fn decode(value: &str) -> Option<String> {
-    match value.strip_prefix(BASE64_PREFIX).and_then(|value| value.strip_suffix(BASE64_SUFFIX)) {
+    match value
+        .strip_prefix(BASE64_PREFIX)
+        .and_then(|value| value.strip_suffix(BASE64_SUFFIX))
+    {
         Some(encoded) => String::from_utf8(blob::decode(encoded)?).ok(),
         None => Some(value.to_owned()),
     }
@@ -118,7 +127,9 @@ mod tests {
             let params = serde_json::from_str(params).unwrap();
             let schema = |_: &str| serde_json::from_str(schema).ok();
             let headers = for_request(method, &params, schema).into_iter();
-            headers.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>()
+            headers
+                .map(|(name, value)| format!("{name}: {value}"))
+                .collect::<Vec<_>>()
         };
 
         let arguments = r#"{"region":"eu","query":"a","page":{"size":20},"dry":null}"#;

@@ -94,7 +94,11 @@ impl<'de> WireReader<'de> {
     #[inline]
     fn count(&mut self) -> ReadResult<usize> {
         let count = self.number()?;
-        if count > self.input.len() { Err(FormatError::End) } else { Ok(count) }
+        if count > self.input.len() {
+            Err(FormatError::End)
+        } else {
+            Ok(count)
+        }
     }
 
     /// Reads bytes that are preceded by their length.

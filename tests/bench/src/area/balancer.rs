@@ -62,7 +62,11 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
     let node = embed(site.data("steward", Discovery::Keyed)?).await?;
     for number in 0..WORKERS {
-        let task_seconds = if number == 0 { SLOW_TASK_SECONDS } else { FAST_TASK_SECONDS };
+        let task_seconds = if number == 0 {
+            SLOW_TASK_SECONDS
+        } else {
+            FAST_TASK_SECONDS
+        };
         start_worker(&node, name("worker", number)?, &site, task_seconds).await?;
     }
     let mut round_robin_samples = Vec::new();
@@ -148,7 +152,9 @@ async fn start_worker(
     let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
     node.command(node.id(), start).await?;
     until(format!("{name} runs"), STEP_TIMEOUT, async || {
-        node.lookup(&name).map(drop).ok_or_else(|| "the agent has no route".to_owned())
+        node.lookup(&name)
+            .map(drop)
+            .ok_or_else(|| "the agent has no route".to_owned())
     })
     .await
 }
@@ -179,12 +185,16 @@ async fn p99_task_duration_ms(node: &NodeHandle, kind: StrategyKind) -> Result<f
 }
 
 fn task_for_queue(queue: &str) -> Result<NewTask, BenchError> {
-    let queue = queue.parse().map_err(|error: QueueError| refused_error("task.submit", &error))?;
+    let queue = queue
+        .parse()
+        .map_err(|error: QueueError| refused_error("task.submit", &error))?;
     Ok(NewTask { queue, ..task()? })
 }
 
 fn task() -> Result<NewTask, BenchError> {
-    let queue = "work".parse().map_err(|error: QueueError| refused_error("task.submit", &error))?;
+    let queue = "work"
+        .parse()
+        .map_err(|error: QueueError| refused_error("task.submit", &error))?;
     Ok(NewTask {
         queue,
         payload: TaskPayload::Call { method: "work".to_owned(), params: "1".to_owned() },

@@ -91,7 +91,11 @@ async fn start_echo(node: &NodeHandle, name: Name, pin: Option<NodeId>) -> Resul
         let call = RpcCall::new(name, "echo", params, Duration::from_secs(5));
         let reply = node.call(call).await.map_err(|error| error.to_string())?;
         let is_placed = pin.is_none_or(|pin| pin == reply.node);
-        if is_placed { Ok(()) } else { Err("the agent answers from another node".to_owned()) }
+        if is_placed {
+            Ok(())
+        } else {
+            Err("the agent answers from another node".to_owned())
+        }
     })
     .await
 }

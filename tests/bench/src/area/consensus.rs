@@ -108,14 +108,18 @@ fn put(group: Primitives, number: usize) -> BoxFuture<'static, Result<(), BenchE
         let command =
             CoordinationCommand::Write { variable: variable(number)?, value, expected: None };
         let result = group.propose(command, None).await;
-        result.map(drop).map_err(|error| refused_error("variable.set", &error))
+        result
+            .map(drop)
+            .map_err(|error| refused_error("variable.set", &error))
     })
 }
 
 fn get(group: Primitives, number: usize) -> BoxFuture<'static, Result<(), BenchError>> {
     Box::pin(async move {
         let result = group.variable(&variable(number)?, Freshness::Linearizable).await;
-        result.map(drop).map_err(|error| refused_error("variable.get", &error))
+        result
+            .map(drop)
+            .map_err(|error| refused_error("variable.get", &error))
     })
 }
 
@@ -137,9 +141,15 @@ async fn measure_lock_handover(report: &mut Report, group: &Primitives) -> Resul
         });
         until("the waiter is queued", STEP_TIMEOUT, async || {
             let lock_state = group.lock_state(&lock_key, Freshness::Stale).await;
-            let queue_length =
-                lock_state.map_err(|error| error.to_string())?.0.map_or(0, |lock| lock.queue.len());
-            if queue_length > number { Ok(()) } else { Err(format!("{queue_length} do")) }
+            let queue_length = lock_state
+                .map_err(|error| error.to_string())?
+                .0
+                .map_or(0, |lock| lock.queue.len());
+            if queue_length > number {
+                Ok(())
+            } else {
+                Err(format!("{queue_length} do"))
+            }
         })
         .await?;
     }
@@ -151,8 +161,10 @@ async fn measure_lock_handover(report: &mut Report, group: &Primitives) -> Resul
             .propose(release, None)
             .await
             .map_err(|error| refused_error("lease.release", &error))?;
-        let next_waiter =
-            waiters.join_next().await.ok_or_else(|| refused_error("lock", &"nobody waits"))?;
+        let next_waiter = waiters
+            .join_next()
+            .await
+            .ok_or_else(|| refused_error("lock", &"nobody waits"))?;
         let (next_token, acquired_at) =
             next_waiter.map_err(|error| refused_error("lock", &error))??;
         times.push(ms(acquired_at.duration_since(started_at)));
@@ -171,7 +183,10 @@ async fn acquire(group: &Primitives, lock: &LockKey, session: &str) -> Result<u6
         wait: LEASE,
         key: None,
     };
-    group.acquire(request).await.map_err(|error| refused_error("lease.acquire", &error))
+    group
+        .acquire(request)
+        .await
+        .map_err(|error| refused_error("lease.acquire", &error))
 }
 
 /// Time from the death of the leader until another node has a change acknowledged.
@@ -194,7 +209,10 @@ async fn measure_failover(report: &mut Report) -> Result<(), BenchError> {
         until("a change is acknowledged", STEP_TIMEOUT, async || {
             let survivor = nodes.first().ok_or("no node is left")?;
             let add = json!({ "counter": "hits", "by": 1 });
-            survivor.ask("counter.add", &add).await.map_err(|error| error.to_string())
+            survivor
+                .ask("counter.add", &add)
+                .await
+                .map_err(|error| error.to_string())
         })
         .await?;
         times.extend((loss > 0).then(|| ms(started_at.elapsed())));
@@ -216,11 +234,15 @@ pub(super) async fn find_leader(nodes: &[Node]) -> Result<usize, String> {
     }));
     let groups = groups.await?;
     let leader = groups.first().and_then(|group| group.leader);
-    let has_common_leader =
-        groups.iter().all(|group| group.leader == leader && voter_count(group) == 3);
-    let leader_index =
-        nodes.iter().position(|node| leader.is_some_and(|id| id.to_string() == node.id()));
-    leader_index.filter(|_| has_common_leader).ok_or_else(|| format!("{groups:?}"))
+    let has_common_leader = groups
+        .iter()
+        .all(|group| group.leader == leader && voter_count(group) == 3);
+    let leader_index = nodes
+        .iter()
+        .position(|node| leader.is_some_and(|id| id.to_string() == node.id()));
+    leader_index
+        .filter(|_| has_common_leader)
+        .ok_or_else(|| format!("{groups:?}"))
 }
 
 fn voter_count(group: &GroupView) -> usize {

@@ -83,7 +83,9 @@ async fn measure_snapshots(script: &str) -> Result<(Vec<f64>, Vec<f64>), BenchEr
     let mut pauses = Vec::new();
     let mut ages = Vec::new();
     for _ in 0..RUNS {
-        let snapshot = agent.snapshot_after(previous_snapshot.taken_at, MIN_SNAPSHOT_BYTES).await?;
+        let snapshot = agent
+            .snapshot_after(previous_snapshot.taken_at, MIN_SNAPSHOT_BYTES)
+            .await?;
         pauses.push(ms(snapshot.pause));
         ages.push(shared_now().saturating_sub(previous_snapshot.taken_at).as_secs_f64());
         previous_snapshot = snapshot;
@@ -121,7 +123,9 @@ async fn copy_once(site: &Site, nodes: &[Node], files: &Path) -> Result<f64, Ben
     agent.receive(files)?;
     // A stop takes a snapshot at once, without waiting for the snapshot interval.
     agent.stop().await?;
-    agent.snapshot_after(Duration::ZERO, NEW_FILES * SMALL_FILE_BYTES).await?;
+    agent
+        .snapshot_after(Duration::ZERO, NEW_FILES * SMALL_FILE_BYTES)
+        .await?;
     Ok(ms(started_at.elapsed()))
 }
 
@@ -175,8 +179,13 @@ async fn measure_large_file(report: &mut Report) -> Result<(), BenchError> {
 async fn time_restic_backup(files: &Path) -> Result<Option<f64>, BenchError> {
     let run = async |arguments: &[&str]| {
         let mut command = Command::new("restic");
-        command.args(["--quiet", "--no-cache", "--repo"]).arg(files.with_extension("restic"));
-        command.args(arguments).current_dir(files).env("RESTIC_PASSWORD", "bench");
+        command
+            .args(["--quiet", "--no-cache", "--repo"])
+            .arg(files.with_extension("restic"));
+        command
+            .args(arguments)
+            .current_dir(files)
+            .env("RESTIC_PASSWORD", "bench");
         command.stdin(Stdio::null()).kill_on_drop(true).output().await
     };
     let mut started_at = Instant::now();
@@ -201,7 +210,11 @@ fn write_small_files(folder: &Path, count: u64) -> io::Result<()> {
     fs::create_dir(folder)?;
     (0..count)
         .try_for_each(|number| write_random(&folder.join(number.to_string()), SMALL_FILE_BYTES))?;
-    std::process::Command::new("sync").arg("-f").arg(folder).status().map(drop)
+    std::process::Command::new("sync")
+        .arg("-f")
+        .arg(folder)
+        .status()
+        .map(drop)
 }
 
 fn write_random(path: &Path, size: u64) -> io::Result<()> {

@@ -142,7 +142,11 @@ async fn run_auction(
             let phase = AuctionPhase::Revealing;
             // All bids are revealed, so the steward of the auction may have proceeded already. The
             // proposal then fails, which is harmless.
-            drop(market.propose(auction::AuctionCommand::Proceed { auction, phase }, None).await);
+            drop(
+                market
+                    .propose(auction::AuctionCommand::Proceed { auction, phase }, None)
+                    .await,
+            );
         }
     }
     Ok(())
@@ -152,7 +156,10 @@ async fn commit(
     market: &Market,
     command: impl Into<MarketCommand>,
 ) -> Result<MarketResponse, BenchError> {
-    market.propose(command, None).await.map_err(|error| refused_error("economics", &error))
+    market
+        .propose(command, None)
+        .await
+        .map_err(|error| refused_error("economics", &error))
 }
 
 /// Measures the auction rules and the ledger alone. The commitments of sealed bids are computed
@@ -165,8 +172,9 @@ fn measure_pure(
     let mut rates = Vec::new();
     for run in 0..=RUNS {
         let mut economics = LocalMarket::new()?;
-        let auctions: Vec<_> =
-            (1..=PURE_AUCTIONS).map(|auction| commands(kind, auction)).collect::<Result<_, _>>()?;
+        let auctions: Vec<_> = (1..=PURE_AUCTIONS)
+            .map(|auction| commands(kind, auction))
+            .collect::<Result<_, _>>()?;
         let started_at = Instant::now();
         for command in auctions.into_iter().flatten() {
             economics.apply(command)?;
@@ -255,7 +263,10 @@ fn terms(kind: &str) -> AuctionTerms {
         kind: kind.to_owned(),
         lot: "an hour".to_owned(),
         duration: std::time::Duration::from_secs(600),
-        options: options.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
+        options: options
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), *value))
+            .collect(),
         qualification: AuctionQualification::default(),
         solicits: false,
     }

@@ -130,8 +130,10 @@ async fn search(report: &mut Report) -> Result<(), BenchError> {
         let kinds = [kind.as_str().to_owned()].into();
         let query = StoreEventQuery { kinds, limit: PAGE_SIZE, ..StoreEventQuery::default() };
         let started_at = Instant::now();
-        let page =
-            node.query_events(&query).await.map_err(|error| refused_error(&error.to_string()))?;
+        let page = node
+            .query_events(&query)
+            .await
+            .map_err(|error| refused_error(&error.to_string()))?;
         let duration_ms = ms(started_at.elapsed());
         if page.events.len() != PAGE_SIZE as usize {
             return Err(refused_error(&format!("{} of {PAGE_SIZE} are found", page.events.len())));

@@ -58,7 +58,11 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     let [gateway, remote_node] = &nodes;
     let local_service = start_service(gateway, gateway, "near", 1, Some(LOCAL_PORT)).await?;
     let remote_service = start_service(gateway, remote_node, "far", 1, Some(REMOTE_PORT)).await?;
-    let nginx = if peers { nginx::start(&site, NGINX_PORT, LOCAL_PORT)? } else { None };
+    let nginx = if peers {
+        nginx::start(&site, NGINX_PORT, LOCAL_PORT)?
+    } else {
+        None
+    };
     let mut targets = vec![local_service.clone(), remote_service.clone()];
     if nginx.is_some() {
         let target = loopback_target(NGINX_PORT);
@@ -110,7 +114,9 @@ async fn start_service(
         // Thousands of connections need more memory than the default limit.
         "limits": { "memory_mib": 4_096 },
     });
-    gateway.ask("agent.start", &json!({ "spec": spec, "pin": host_node.id() })).await?;
+    gateway
+        .ask("agent.start", &json!({ "spec": spec, "pin": host_node.id() }))
+        .await?;
     let target = Target { address: gateway.address()?, host: format!("{name}.localhost") };
     await_response(&target).await?;
     Ok(target)
@@ -120,7 +126,10 @@ async fn start_service(
 fn start_relay(from: u16, to: u16) -> Result<Option<PeerServer>, BenchError> {
     let program = env::current_exe().map_err(BenchError::io("find this program"))?;
     PeerServer::start(
-        Command::new(program).arg("--relay").arg(from.to_string()).arg(to.to_string()),
+        Command::new(program)
+            .arg("--relay")
+            .arg(from.to_string())
+            .arg(to.to_string()),
     )
 }
 

@@ -48,13 +48,20 @@ struct Counters {
 }
 
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
-    let binary = site::covey()?.metadata().map_err(BenchError::io("read the size of covey"))?;
+    let binary = site::covey()?
+        .metadata()
+        .map_err(BenchError::io("read the size of covey"))?;
     report.median("binary", "MB", &[machine::float(binary.len()) / 1e6]);
     let site = Site::new()?;
     let nodes = cluster(&site, &["a", "b", "c"]).await?;
     start_services(&nodes).await?;
-    let start_process =
-        |_| Command::new("sleep").arg("600").stdout(Stdio::null()).kill_on_drop(true).spawn();
+    let start_process = |_| {
+        Command::new("sleep")
+            .arg("600")
+            .stdout(Stdio::null())
+            .kill_on_drop(true)
+            .spawn()
+    };
     let processes: io::Result<Vec<_>> = (0..OTHER_PROCESSES).map(start_process).collect();
     let _processes = processes.map_err(BenchError::io("start other processes"))?;
     sleep(SETTLE_TIME).await;
@@ -73,7 +80,9 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 
     let rates = |total: fn(&Counters) -> f64, factor: f64| -> Vec<f64> {
         let pairs = counters.iter().zip(&first_counters);
-        pairs.map(|(last, first)| (total(last) - total(first)) / seconds * factor).collect()
+        pairs
+            .map(|(last, first)| (total(last) - total(first)) / seconds * factor)
+            .collect()
     };
     report.median("idle_cpu", "%", &rates(Counters::cpu_ns, 100.0 / 1e9));
     report.median("idle_wakeups", "1/s", &rates(Counters::wakeups, 1.0));
@@ -115,7 +124,9 @@ async fn check_services(nodes: &[Node]) -> Result<(), BenchError> {
 
 fn read_all(nodes: &[Node], counters: &mut [Counters]) -> Result<(), BenchError> {
     for (node, counters) in nodes.iter().zip(counters) {
-        counters.read(node.pid()?).map_err(BenchError::io("read the counters of a node"))?;
+        counters
+            .read(node.pid()?)
+            .map_err(BenchError::io("read the counters of a node"))?;
     }
     Ok(())
 }
@@ -127,11 +138,13 @@ impl Counters {
                 number_after(&fs::read_to_string(thread.path().join(file)).ok()?, label)
             };
             let reading = read("schedstat", "").zip(read("status", "voluntary_ctxt_switches:"));
-            self.threads.extend(reading.map(|reading| (thread.file_name(), reading)));
+            self.threads
+                .extend(reading.map(|reading| (thread.file_name(), reading)));
         }
         let bytes = number_after(&fs::read_to_string(format!("/proc/{pid}/io"))?, "write_bytes:");
-        self.written_bytes =
-            bytes.filter(|_| self.cpu_ns() > 0.0).ok_or(io::ErrorKind::Unsupported)?;
+        self.written_bytes = bytes
+            .filter(|_| self.cpu_ns() > 0.0)
+            .ok_or(io::ErrorKind::Unsupported)?;
         Ok(())
     }
 
@@ -146,5 +159,6 @@ impl Counters {
 
 /// Returns the first number of the line that begins with `label`.
 fn number_after(text: &str, label: &str) -> Option<f64> {
-    text.lines().find_map(|line| line.strip_prefix(label)?.split_whitespace().next()?.parse().ok())
+    text.lines()
+        .find_map(|line| line.strip_prefix(label)?.split_whitespace().next()?.parse().ok())
 }

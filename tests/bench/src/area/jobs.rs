@@ -60,7 +60,10 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
 async fn run_gnu_parallel(numbers: &[&str]) -> Result<Option<f64>, BenchError> {
     let mut command = Command::new("parallel");
     command.args(["true", ":::"]).args(numbers).kill_on_drop(true);
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    command
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null());
     let started_at = Instant::now();
     match command.status().await {
         Ok(status) if status.success() => Ok(Some(rate(started_at))),

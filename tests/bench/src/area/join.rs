@@ -53,7 +53,10 @@ async fn discovery_time_ms(lan: &std::sync::Arc<Lan>) -> Result<f64, BenchError>
     let started_at = second.launch()?;
     let discovery = until("the first sees the second", STEP_TIMEOUT, async || {
         let pairing = pairing(&first).await?;
-        rows(&pairing, "nearby").first().map(drop).ok_or_else(|| pairing.to_string())
+        rows(&pairing, "nearby")
+            .first()
+            .map(drop)
+            .ok_or_else(|| pairing.to_string())
     });
     discovery.await?;
     Ok(machine::ms(started_at.elapsed()))
@@ -69,7 +72,9 @@ async fn join_time_ms() -> Result<f64, BenchError> {
     joiner.start().await?;
     let discovery = until("the joiner sees the host", STEP_TIMEOUT, async || {
         let pairing = pairing(&joiner).await?;
-        let is_nearby = rows(&pairing, "nearby").iter().any(|row| is_row_of_node(row, host.id()));
+        let is_nearby = rows(&pairing, "nearby")
+            .iter()
+            .any(|row| is_row_of_node(row, host.id()));
         if is_nearby { Ok(()) } else { Err(pairing.to_string()) }
     });
     discovery.await?;
@@ -77,8 +82,9 @@ async fn join_time_ms() -> Result<f64, BenchError> {
     let code_shown = until("both show the code", STEP_TIMEOUT, async || {
         let host_pairing = pairing(&host).await?;
         let joiner_pairing = pairing(&joiner).await?;
-        let is_requested =
-            rows(&host_pairing, "requests").iter().any(|row| is_row_of_node(row, joiner.id()));
+        let is_requested = rows(&host_pairing, "requests")
+            .iter()
+            .any(|row| is_row_of_node(row, joiner.id()));
         let is_waiting = joiner_pairing
             .pointer("/own_request/phase/kind")
             .is_some_and(|phase| phase == "waiting");
@@ -93,25 +99,39 @@ async fn join_time_ms() -> Result<f64, BenchError> {
     let confirmation = until("the host has the confirmation", STEP_TIMEOUT, async || {
         let pairing = pairing(&host).await?;
         let progress = pairing.pointer("/requests/0/progress").and_then(Value::as_str);
-        if progress == Some("confirmed") { Ok(()) } else { Err(pairing.to_string()) }
+        if progress == Some("confirmed") {
+            Ok(())
+        } else {
+            Err(pairing.to_string())
+        }
     });
     confirmation.await?;
     let started_at = Instant::now();
     host.ask("pairing.accept", &json!({ "node": joiner.id() })).await?;
     let members = until("both are members", STEP_TIMEOUT, async || {
         let alive_counts = (host.member_counts().await?.0, joiner.member_counts().await?.0);
-        if alive_counts == (2, 2) { Ok(()) } else { Err(format!("{alive_counts:?}")) }
+        if alive_counts == (2, 2) {
+            Ok(())
+        } else {
+            Err(format!("{alive_counts:?}"))
+        }
     });
     members.await?;
     Ok(machine::ms(started_at.elapsed()))
 }
 
 async fn pairing(node: &Node) -> Result<Value, String> {
-    node.ask("pairing.get", &json!({})).await.map_err(|error| error.to_string())
+    node.ask("pairing.get", &json!({}))
+        .await
+        .map_err(|error| error.to_string())
 }
 
 fn rows<'a>(pairing: &'a Value, list: &str) -> &'a [Value] {
-    pairing.get(list).and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default()
+    pairing
+        .get(list)
+        .and_then(Value::as_array)
+        .map(Vec::as_slice)
+        .unwrap_or_default()
 }
 
 fn is_row_of_node(row: &Value, id: &str) -> bool {

@@ -40,7 +40,8 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
     let nodes = cluster(&site, &["one", "two", "three"]).await?;
     let Some(node) = nodes.first() else { return Ok(()) };
-    node.covey(&["start", "dice", "--mcp", "--on", "one", "--", "python3", SERVER]).await?;
+    node.covey(&["start", "dice", "--mcp", "--on", "one", "--", "python3", SERVER])
+        .await?;
     let params = json!({ "name": "where", "arguments": {} });
     let call = json!({ "jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params });
     let call = format!("{call}\n");
@@ -102,10 +103,13 @@ impl PipedServer {
             self.input.write_all(call.as_bytes()).await?;
             self.output.next_line().await
         };
-        let response =
-            timeout(STEP_TIMEOUT, response).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+        let response = timeout(STEP_TIMEOUT, response)
+            .await
+            .unwrap_or_else(|elapsed| Err(elapsed.into()));
         let time = sent_at.elapsed().as_secs_f64() * 1e6;
-        let response = response.map_err(BenchError::io("ask an MCP server"))?.unwrap_or_default();
+        let response = response
+            .map_err(BenchError::io("ask an MCP server"))?
+            .unwrap_or_default();
         if response.contains(RESULT) {
             Ok(time)
         } else {

@@ -115,7 +115,10 @@ async fn measure_lookups(
         .await?;
         let handle = node.clone();
         let rates = tokio::task::spawn_blocking(move || {
-            (0..=RUNS).map(|_| lookup_rate(&handle, &names)).skip(1).collect::<Vec<_>>()
+            (0..=RUNS)
+                .map(|_| lookup_rate(&handle, &names))
+                .skip(1)
+                .collect::<Vec<_>>()
         });
         report.median(figure, "1/s", &rates.await.unwrap_or_default());
     }

@@ -42,7 +42,10 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         Worker::start(&site.data("votes_too", Discovery::Keyed)?).await?,
     ];
     await_convergence(&node, 3).await?;
-    let views = node.view_now().await.map_err(|error| refused_error(&error.to_string()))?;
+    let views = node
+        .view_now()
+        .await
+        .map_err(|error| refused_error(&error.to_string()))?;
     let node_ids: Vec<NodeId> = views.nodes.iter().map(|member| member.id).collect();
     let mut voters = Vec::new();
     for (number, node_id) in (0..VOTERS).zip(node_ids.into_iter().cycle()) {
@@ -97,7 +100,9 @@ async fn vote(node: &NodeHandle, voters: Vec<Name>) -> Result<(), BenchError> {
     let session_client = node.session_client();
     let mut plan = SessionPlan::new("vote", voters);
     plan.options = [("early".to_owned(), "no".to_owned())].into();
-    let response = session_client.propose(SessionCommand::Start(Box::new(plan)), None).await;
+    let response = session_client
+        .propose(SessionCommand::Start(Box::new(plan)), None)
+        .await;
     let session = match response {
         Ok(SessionResponse::Started { session }) => session,
         other => return Err(refused_error(&format!("{other:?}"))),
@@ -115,7 +120,8 @@ async fn start_delegate(node: &NodeHandle, name: Name, node_id: NodeId) -> Resul
     let spec = AgentSpec::new(name.clone(), Runtime::Builtin { agent: Builtin::Delegate });
     let spec = Box::new(spec);
     let pin = Some(node_id);
-    node.command(node.id(), Command::StartAgent { spec, pin, replace: false }).await?;
+    node.command(node.id(), Command::StartAgent { spec, pin, replace: false })
+        .await?;
     until("an agent answers", STEP_TIMEOUT, async || {
         let call = RpcCall::new(name.clone(), "session.ended", bytes::Bytes::new(), VOTE_TIMEOUT);
         node.call(call).await.map_err(|error| error.to_string())

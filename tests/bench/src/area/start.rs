@@ -64,8 +64,13 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 /// Returns the time until `covey demo` prints its address: guest book, vote and auction are ready.
 async fn time_demo(site: &Site) -> Result<Duration, BenchError> {
     let mut command = Command::new(site::covey()?);
-    command.args(["--json", "demo", "--attached"]).env("TMPDIR", site.path());
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    command
+        .args(["--json", "demo", "--attached"])
+        .env("TMPDIR", site.path());
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null());
     let ended = || BenchError::Ended { node: "the demo".to_owned() };
 
     let started_at = Instant::now();

@@ -42,7 +42,9 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
     await_convergence(&nodes).await?;
     let mut one_holder_times = Vec::new();
     let mut three_holder_times = Vec::new();
-    let [source, second, third, _] = nodes.as_slice() else { return Ok(()) };
+    let [source, second, third, _] = nodes.as_slice() else {
+        return Ok(());
+    };
     let [single_holder_id, three_holder_id] =
         [store(&site, source, "single").await?, store(&site, source, "shared").await?];
     for holder in [second, third] {
@@ -52,7 +54,9 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
         lan.limit(host, LINK_RATE_MBIT);
     }
     for run in 0..=RUNS {
-        let [.., reader] = nodes.as_mut_slice() else { return Ok(()) };
+        let [.., reader] = nodes.as_mut_slice() else {
+            return Ok(());
+        };
         let times =
             (fetch(reader, &single_holder_id).await?, fetch(reader, &three_holder_id).await?);
         if run > 0 {
@@ -79,8 +83,9 @@ async fn store(site: &Site, node: &Node, name: &str) -> Result<String, BenchErro
         .and_then(|source| io::copy(&mut source.take(FILE_BYTES), &mut File::create(&path)?));
     write_result.map_err(BenchError::io("write a file"))?;
     let path_text = path.to_string_lossy();
-    let job =
-        node.covey(&["--json", "run", "--on", "one", "--send", &path_text, "--", "true"]).await?;
+    let job = node
+        .covey(&["--json", "run", "--on", "one", "--send", &path_text, "--", "true"])
+        .await?;
     let job: Value = serde_json::from_slice(&job).unwrap_or_default();
     let id = job.pointer("/spec/send").and_then(Value::as_str).map(str::to_owned);
     id.ok_or_else(|| BenchError::Refused { command: "run".to_owned(), answer: job.to_string() })

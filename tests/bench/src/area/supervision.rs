@@ -104,8 +104,9 @@ async fn cluster(
         nodes.push(node);
     }
     await_convergence(&nodes).await?;
-    for (node, agent) in
-        nodes.iter().zip([builtin("echo", Builtin::Echo), test_program("pupil", &[])])
+    for (node, agent) in nodes
+        .iter()
+        .zip([builtin("echo", Builtin::Echo), test_program("pupil", &[])])
     {
         node.ask("agent.start", &json!(agent.into_request())).await?;
     }
@@ -136,7 +137,9 @@ async fn fail_node(
     loss: Loss,
 ) -> Result<Vec<f64>, BenchError> {
     nodes.rotate_left(victim_index);
-    let Some((victim, survivors)) = nodes.split_first_mut() else { return Ok(Vec::new()) };
+    let Some((victim, survivors)) = nodes.split_first_mut() else {
+        return Ok(Vec::new());
+    };
     move_agents_to(victim, survivors).await?;
     let started_at = Instant::now();
     match loss {
@@ -146,8 +149,9 @@ async fn fail_node(
     }
     let victim_id = victim.id();
     let recoveries = AGENTS.map(|agent| {
-        let waits =
-            survivors.iter().map(move |node| await_response_from_survivor(node, agent, victim_id));
+        let waits = survivors
+            .iter()
+            .map(move |node| await_response_from_survivor(node, agent, victim_id));
         async move {
             try_join_all(waits).await?;
             Ok::<_, BenchError>(ms(started_at.elapsed()))
@@ -167,7 +171,8 @@ async fn fail_node(
 /// Moves every agent to `node`, and then removes the placement preference.
 async fn move_agents_to(node: &Node, other_nodes: &[Node]) -> Result<(), BenchError> {
     for (agent, method) in AGENTS {
-        node.ask("agent.move", &json!({ "name": agent, "to": node.id() })).await?;
+        node.ask("agent.move", &json!({ "name": agent, "to": node.id() }))
+            .await?;
         for caller in other_nodes.iter().chain([node]) {
             until(format!("{agent} answers where it should"), STEP_TIMEOUT, async || {
                 let responder = caller.call(agent, method).await;
@@ -196,7 +201,11 @@ async fn await_response_from_survivor(
 ) -> Result<(), BenchError> {
     until(format!("{agent} answers elsewhere"), STEP_TIMEOUT, async || {
         let responder = node.call(agent, method).await.map_err(|error| error.to_string())?;
-        if responder == victim_id { Err("the lost node answered".to_owned()) } else { Ok(()) }
+        if responder == victim_id {
+            Err("the lost node answered".to_owned())
+        } else {
+            Ok(())
+        }
     })
     .await
 }

@@ -14,7 +14,9 @@ use super::{NOTES, assert_private_files, start_notes};
 
 #[test]
 fn folders_are_used_only_as_a_person_on_their_computer_allows() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     let text = NOTES.replace("services:\n", "services:\n  other: { image: 'REGISTRY/web:1' }\n");
     let (node, file) = (&desk.node, start_notes(&home, &desk, &text));
     let row = desk.site(8080).add_row();
@@ -27,7 +29,12 @@ fn folders_are_used_only_as_a_person_on_their_computer_allows() {
     assert!(error.contains("cancelled. Its containers were not touched"), "{error}");
     shell(&home, "rm notes/data/large");
     let error = adopt_with(&desk, StackStep::Starting, || {
-        assert!(desk.engine.try_run(&["start", old.trim()]).unwrap_err().contains("pids.max"));
+        assert!(
+            desk.engine
+                .try_run(&["start", old.trim()])
+                .unwrap_err()
+                .contains("pids.max")
+        );
     });
     assert!(!node.agents().is_empty(), "{error}");
 
@@ -67,7 +74,9 @@ fn folders_are_used_only_as_a_person_on_their_computer_allows() {
 
 #[test]
 fn lost_home_is_replaced_and_the_stack_is_released_there() {
-    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     home.write("notes/site.conf", "title");
     let text = NOTES.replace("\"/cache\"", "\"/cache\", \"./site.conf:/www/site.conf:ro\"");
     let file = start_notes(&home, &desk, &text);
@@ -104,7 +113,11 @@ fn lost_home_is_replaced_and_the_stack_is_released_there() {
 fn adopt_with(Computer { node, .. }: &Computer, step: StackStep, action: impl FnOnce()) -> String {
     thread::scope(|scope| {
         let adoption = scope.spawn(|| node.cli(&["adopt", "notes", "--yes"]));
-        while node.request(&GetStackProgress {}).iter().all(|progress| progress.step != step) {
+        while node
+            .request(&GetStackProgress {})
+            .iter()
+            .all(|progress| progress.step != step)
+        {
             assert!(!adoption.is_finished(), "{:?}", adoption.join());
             hold(Duration::from_millis(10));
         }
@@ -125,6 +138,9 @@ fn add_data_mount(Computer { node, .. }: &Computer, source: &str) {
 }
 
 fn shell(home: &Household, script: &str) {
-    let status = Command::new("sh").args(["-ec", script]).current_dir(home.path("")).status();
+    let status = Command::new("sh")
+        .args(["-ec", script])
+        .current_dir(home.path(""))
+        .status();
     assert!(status.unwrap().success(), "{script}");
 }

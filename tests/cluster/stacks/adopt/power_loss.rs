@@ -25,7 +25,9 @@ on_each_engine! {
 }
 
 fn stack_runs_once_with_all_its_data_after_each_power_loss(engine: EngineKind) {
-    let Some((home, mut desk)) = Household::new(engine) else { return };
+    let Some((home, mut desk)) = Household::new(engine) else {
+        return;
+    };
     let file = start_notes(&home, &desk, &NOTES.replace("services:\n", SLOW_SERVICE));
     let mut rows = writes_during(&desk, || ()).rows;
 
@@ -64,7 +66,9 @@ fn stack_runs_once_with_all_its_data_after_each_power_loss(engine: EngineKind) {
 }
 
 fn undo_and_move_home_lose_nothing_in_a_power_loss(engine: EngineKind) {
-    let Some((home, mut desk)) = Household::new(engine) else { return };
+    let Some((home, mut desk)) = Household::new(engine) else {
+        return;
+    };
     let text = NOTES.replace("services:\n", SLOW_SERVICE);
     let file = start_notes(&home, &desk, &text);
     let first = desk.site(8080).add_row();
@@ -87,7 +91,8 @@ fn undo_and_move_home_lose_nothing_in_a_power_loss(engine: EngineKind) {
     let second = attic.site(8080).add_row();
     desk.node.cli_ok(&["stop", "notes"]);
     interrupt_and_recover(&mut desk, "release", StackStep::Returning);
-    desk.node.await_agent("notes", "is stopped as before", |agent| !agent.should_run);
+    desk.node
+        .await_agent("notes", "is stopped as before", |agent| !agent.should_run);
 
     desk.node.await_cli(&["release", "notes", "--yes"]);
     desk.engine.compose(&file, &["up", "-d"]);
@@ -102,7 +107,12 @@ fn interrupt(desk: &mut Computer, verb: &str, step: StackStep, delay: Duration) 
     let mut client = desk.node.lan().inside(desk.node.host(), || command.spawn()).unwrap();
 
     // Some steps take only milliseconds.
-    while desk.node.request(&GetStackProgress {}).iter().all(|progress| progress.step != step) {
+    while desk
+        .node
+        .request(&GetStackProgress {})
+        .iter()
+        .all(|progress| progress.step != step)
+    {
         if let Some(status) = client.try_wait().unwrap() {
             assert!(status.success(), "{verb} has failed");
             break;

@@ -14,7 +14,9 @@ use super::{
 
 #[test]
 fn failed_adoption_is_undone_and_the_next_keeps_the_running_image() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     let file = start_notes(&home, &desk, NOTES);
     run_in_web(&desk, "echo text > /written");
     let id = desk.engine.compose(&file, &["ps", "-q"]);
@@ -37,7 +39,12 @@ fn failed_adoption_is_undone_and_the_next_keeps_the_running_image() {
     home.registry.publish_version("web:1", Image::Busybox, "2", "");
     desk.engine.compose(&file, &["pull"]);
     let writes = writes_during(&desk, || {
-        assert!(desk.node.cli_ok(&["apply", "--yes", &file]).to_string().contains("/written"));
+        assert!(
+            desk.node
+                .cli_ok(&["apply", "--yes", &file])
+                .to_string()
+                .contains("/written")
+        );
     });
 
     desk.site(8080).await_page("/", "1");
@@ -57,7 +64,9 @@ on_each_engine! {
 }
 
 fn old_containers_block_neither_a_new_subnet_nor_the_forwarded_port(engine: EngineKind) {
-    let Some((home, desk)) = Household::new(engine) else { return };
+    let Some((home, desk)) = Household::new(engine) else {
+        return;
+    };
     let file = start_notes(&home, &desk, NOTES);
     run_in_web(&desk, "echo text > /written");
     desk.node.cli_ok(&["adopt", "notes", "--yes"]);
@@ -78,7 +87,9 @@ fn old_containers_block_neither_a_new_subnet_nor_the_forwarded_port(engine: Engi
 
 #[test]
 fn file_of_a_bind_mount_is_restored_by_its_absolute_path() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     start_notes(&home, &desk, NOTES);
     let write = |text| ["notes/data/a", "notes/data/b"].map(|path| home.write(path, text));
     write("old");
@@ -99,7 +110,9 @@ fn file_of_a_bind_mount_is_restored_by_its_absolute_path() {
 }
 
 fn compose_by_habit_loses_nothing_and_is_reported(engine: EngineKind) {
-    let Some((home, desk)) = Household::new(engine) else { return };
+    let Some((home, desk)) = Household::new(engine) else {
+        return;
+    };
     let file = start_notes(&home, &desk, NOTES);
     desk.node.cli_ok(&["adopt", "notes", "--yes"]);
     let writer = desk.site(8080).writer();
@@ -118,7 +131,10 @@ fn compose_by_habit_loses_nothing_and_is_reported(engine: EngineKind) {
 
     desk.engine.compose(&file, &["up", "-d", "--force-recreate"]);
     desk.node.await_status("Compose is reported", |status| {
-        status.problems.iter().any(|problem| problem.detail.contains("Compose has created"))
+        status
+            .problems
+            .iter()
+            .any(|problem| problem.detail.contains("Compose has created"))
     });
     write_private_files(&desk, "second");
     writer.await_more(2);
@@ -138,7 +154,9 @@ fn compose_by_habit_loses_nothing_and_is_reported(engine: EngineKind) {
 
 #[test]
 fn stack_that_is_down_is_adopted_with_its_volumes_and_removed_without_them() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     let file = start_notes(&home, &desk, NOTES);
     let first = desk.site(8080).add_row();
     desk.engine.compose(&file, &["down"]);
@@ -160,7 +178,9 @@ fn stack_that_is_down_is_adopted_with_its_volumes_and_removed_without_them() {
 
 #[test]
 fn release_brings_a_new_stack_home_with_its_volumes_and_its_text() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     home.registry.publish("web:1", Image::Busybox);
     let file = home.write("notes/compose.yaml", NOTES);
     let text = fs::read_to_string(&file).unwrap();
@@ -170,7 +190,13 @@ fn release_brings_a_new_stack_home_with_its_volumes_and_its_text() {
     desk.node.await_running_on("notes", &attic.node);
     let writes = writes_during(&attic, || write_private_files(&attic, "first"));
     home.write("notes/compose.yaml", &NOTES.replace("web:1", "web:0"));
-    assert!(attic.node.cli(&["release", "notes", "--yes"]).stderr.contains("are on desk"));
+    assert!(
+        attic
+            .node
+            .cli(&["release", "notes", "--yes"])
+            .stderr
+            .contains("are on desk")
+    );
 
     press_in_browser(&desk, "release", "notes");
     desk.engine.compose(&file, &["up", "-d"]);

@@ -31,7 +31,9 @@ const DIFFERENCES: &[&str] = &[
 
 #[test]
 fn engine_gets_the_same_containers_and_networks_as_from_compose() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     let (engine, node) = (&desk.engine, &desk.node);
     home.registry.publish("web:1", Image::Busybox);
     let image = format!("{}/web:1", home.registry.address());
@@ -87,7 +89,9 @@ fn describe(engine: &Docker) -> BTreeSet<String> {
 
     lines.retain(|line| !DIFFERENCES.iter().any(|part| line.contains(part)));
     let with_names = |line: String| {
-        names.iter().fold(line, |line, (id, name)| line.replace(id, name).replace(&id[..12], name))
+        names
+            .iter()
+            .fold(line, |line, (id, name)| line.replace(id, name).replace(&id[..12], name))
     };
     lines.into_iter().map(with_names).collect()
 }
@@ -98,7 +102,9 @@ fn flatten(path: &str, value: &Value, lines: &mut Vec<String>) {
             lines.extend(fields.keys().map(|port| format!("{path} = {port}")));
         }
         Value::Object(fields) => {
-            fields.iter().for_each(|(key, value)| flatten(&format!("{path}/{key}"), value, lines));
+            fields
+                .iter()
+                .for_each(|(key, value)| flatten(&format!("{path}/{key}"), value, lines));
         }
         Value::Array(items) => items.iter().for_each(|item| flatten(path, item, lines)),
         Value::String(text) if !text.is_empty() => lines.push(format!("{path} = {text}")),

@@ -52,8 +52,12 @@ networks: { proxy: { external: true } }";
 #[test]
 fn proxy_and_the_stacks_behind_it_are_adopted_one_by_one() {
     let program = env::var_os("COVEY_TRAEFIK").or_else(|| skip("COVEY_TRAEFIK is not set"));
-    let Some(program) = program.map(PathBuf::from) else { return };
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    let Some(program) = program.map(PathBuf::from) else {
+        return;
+    };
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
     let (engine, node) = (&desk.engine, &desk.node);
     home.registry.publish("web:1", Image::Busybox);
     add_outsider(&home);

@@ -19,7 +19,9 @@ pub(crate) struct Absence {
 
 /// Checks a conflict, given the writes that only the conflict has, and that only the agent has.
 pub(super) fn check(round: &Round, lost: &[Write], kept: &[Write]) -> Result<(), Violation> {
-    let Some(first_lost) = lost.first().filter(|_| round.causes.is_empty()) else { return Ok(()) };
+    let Some(first_lost) = lost.first().filter(|_| round.causes.is_empty()) else {
+        return Ok(());
+    };
     let violation = |rule, text: &str| {
         let sides = format!("lost {}; kept {}", describe(lost), describe(kept));
         Err(Violation::new(rule, format!("{text}: {sides}")))

@@ -54,7 +54,9 @@ impl Run<'_> {
         command: &Command,
         interruption: Option<(Computer, Duration)>,
     ) -> bool {
-        let Some((command, restored)) = self.prepare(from, command) else { return false };
+        let Some((command, restored)) = self.prepare(from, command) else {
+            return false;
+        };
         self.note(&format!("at computer {from}: {command:?}"));
         self.driver.begin(from, &command);
         if let Some((victim, after)) = interruption {
@@ -158,7 +160,9 @@ impl Run<'_> {
     pub(super) fn release(&mut self) -> Result<(), Violation> {
         let is_calm = self.model.round.absences.is_empty() && self.model.round.causes.is_empty();
         let instance = self.driver.instances(Agent::Notes).pop().filter(|_| is_calm);
-        let data = instance.map(|instance| self.driver.folder(&instance)).unwrap_or_default();
+        let data = instance
+            .map(|instance| self.driver.folder(&instance))
+            .unwrap_or_default();
 
         let is_released = self.is_usable(0) && self.command(0, &Command::Release, None);
         if is_released && !self.driver.original_folder().starts_with(&data) {
@@ -181,7 +185,10 @@ impl Run<'_> {
             && self.model.round.edits.is_empty()
             && !self.is(0, Condition::Unmounted)
             && (0..self.home.computers).any(is_heir)
-            && self.wishes.get(&Agent::Notes).is_some_and(|wish| !wish.may_rest && !travels(wish))
+            && self
+                .wishes
+                .get(&Agent::Notes)
+                .is_some_and(|wish| !wish.may_rest && !travels(wish))
             && !self.driver.instances(Agent::Notes).is_empty();
         if !self.command(computer, &Command::Shutdown, None) || !must_continue {
             return Ok(());

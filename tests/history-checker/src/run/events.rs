@@ -53,7 +53,11 @@ impl Run<'_> {
             return;
         }
         let is_crash_of_holder = event == Event::PowerOff
-            && self.driver.instances(Agent::Notes).iter().any(|each| each.computer == computer);
+            && self
+                .driver
+                .instances(Agent::Notes)
+                .iter()
+                .any(|each| each.computer == computer);
         let is_pointless =
             event == Event::EditOriginal && self.driver.instances(Agent::Notes).is_empty();
         if is_pointless || !self.driver.inject(computer, event) {
@@ -66,7 +70,8 @@ impl Run<'_> {
         }
 
         let (begun, ended) = effect_of(event);
-        self.conditions.retain(|(each, condition)| *each != computer || !ended.contains(condition));
+        self.conditions
+            .retain(|(each, condition)| *each != computer || !ended.contains(condition));
         self.conditions.extend(begun.map(|condition| (computer, condition)));
         self.record_presence(computer, is_crash_of_holder);
         if matches!(event, Event::RestoreImage | Event::Destroy) {

@@ -66,7 +66,9 @@ impl Run<'_> {
     /// Waits until the agents run as people have asked, if necessary with the offered remedies.
     pub(super) fn await_agents(&mut self) -> Result<(), Violation> {
         for _ in 0..MAX_REMEDIES {
-            let Some(agent) = self.unsettled_agent() else { return Ok(()) };
+            let Some(agent) = self.unsettled_agent() else {
+                return Ok(());
+            };
             if self.wishes.entry(agent).or_default().mistake.take().is_some() {
                 self.command(0, &Command::Agent(agent, Action::Update(0)), None);
                 continue;
@@ -81,7 +83,9 @@ impl Run<'_> {
             }
         }
 
-        let Some(agent) = self.unsettled_agent() else { return Ok(()) };
+        let Some(agent) = self.unsettled_agent() else {
+            return Ok(());
+        };
         let instances = self.driver.instances(agent);
         let status = self.driver.status(0);
         let evidence = format!("{} does not run as asked: {instances:?}; {status}", agent.name());

@@ -41,7 +41,11 @@ pub const PARSERS: &[Parser] = &[
 
 /// Returns the lines of a corpus without their version byte.
 fn stored(name: &str) -> Vec<Vec<u8>> {
-    corpus::encodings(name).iter().filter_map(|bytes| bytes.get(1..)).map(<[u8]>::to_vec).collect()
+    corpus::encodings(name)
+        .iter()
+        .filter_map(|bytes| bytes.get(1..))
+        .map(<[u8]>::to_vec)
+        .collect()
 }
 
 fn check_certificate(bytes: &[u8]) {
@@ -54,6 +58,11 @@ fn check_certificate(bytes: &[u8]) {
 /// Returns the valid chains of a founder and of a member.
 fn certificates() -> Vec<Vec<u8>> {
     let world = World::preformed(Setup::new(1, 2));
-    let profiles = world.machines().iter().filter_map(|machine| machine.disk.profile.as_ref());
-    profiles.map(|profile| must(wire::to_bytes(&profile.certificate))).collect()
+    let profiles = world
+        .machines()
+        .iter()
+        .filter_map(|machine| machine.disk.profile.as_ref());
+    profiles
+        .map(|profile| must(wire::to_bytes(&profile.certificate)))
+        .collect()
 }

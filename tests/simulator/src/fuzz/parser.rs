@@ -42,7 +42,9 @@ impl Parser {
         let seeds = (self.seeds)().into_iter().chain([Vec::new()]);
         let inputs = seeds.map(|seed| [self.name.as_bytes(), b" ", seed.as_slice()].concat());
         let findings = fixtures(FINDINGS, "").into_iter();
-        inputs.chain(findings.filter(|input| self.bytes_of(input).is_some())).collect()
+        inputs
+            .chain(findings.filter(|input| self.bytes_of(input).is_some()))
+            .collect()
     }
 
     /// Returns the bytes to parse; `None` if `input` names another parser.
@@ -73,5 +75,8 @@ pub fn replay(parsers: &[Parser]) {
 }
 
 fn encoded_samples<T: Serialize + DeserializeOwned>() -> Vec<Vec<u8>> {
-    corpus::samples::<T>().iter().map(|value| must(wire::to_bytes(value))).collect()
+    corpus::samples::<T>()
+        .iter()
+        .map(|value| must(wire::to_bytes(value)))
+        .collect()
 }

@@ -17,7 +17,9 @@ use serde::{Serialize, de::DeserializeOwned};
 ///
 /// If the value does not encode, or its encoding decodes to another value.
 pub fn wire_round_trip<T: Serialize + DeserializeOwned>(bytes: &[u8]) {
-    let Ok(value) = wire::from_bytes::<T>(bytes) else { return };
+    let Ok(value) = wire::from_bytes::<T>(bytes) else {
+        return;
+    };
     let encoded = must(wire::to_bytes(&value));
     let decoded: T = must(wire::from_bytes(&encoded));
     assert_eq!(must(wire::to_bytes(&decoded)), encoded);
@@ -29,7 +31,9 @@ pub fn wire_round_trip<T: Serialize + DeserializeOwned>(bytes: &[u8]) {
 ///
 /// If the value does not encode, or its encoding decodes to another value.
 pub fn json_round_trip<T: Serialize + DeserializeOwned>(bytes: &[u8]) {
-    let Ok(value) = serde_json::from_slice::<T>(bytes) else { return };
+    let Ok(value) = serde_json::from_slice::<T>(bytes) else {
+        return;
+    };
     let encoded = must(serde_json::to_string(&value));
     let decoded: T = must(serde_json::from_str(&encoded));
     assert_eq!(must(serde_json::to_string(&decoded)), encoded);
@@ -41,7 +45,9 @@ pub fn json_round_trip<T: Serialize + DeserializeOwned>(bytes: &[u8]) {
 ///
 /// If the text of the value parses to another value, or to none.
 pub fn text_round_trip<T: FromStr<Err: Debug> + Display>(bytes: &[u8]) {
-    let Ok(value) = String::from_utf8_lossy(bytes).parse::<T>() else { return };
+    let Ok(value) = String::from_utf8_lossy(bytes).parse::<T>() else {
+        return;
+    };
     let text = value.to_string();
     assert_eq!(must(text.parse::<T>()).to_string(), text);
 }

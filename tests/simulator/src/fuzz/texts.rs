@@ -36,7 +36,10 @@ const TOOL_CALL: &str = r#"{"name":"a","arguments":{"b":"c"},"_meta":{"progressT
 "schema":{"properties":{"b":{"type":"string","x-mcp-header":"B"}}}}"#;
 
 fn json_samples<T: Serialize + DeserializeOwned>() -> Vec<Vec<u8>> {
-    corpus::samples::<T>().iter().map(|value| must(serde_json::to_vec(value))).collect()
+    corpus::samples::<T>()
+        .iter()
+        .map(|value| must(serde_json::to_vec(value)))
+        .collect()
 }
 
 fn check_specification(bytes: &[u8]) {
@@ -65,7 +68,9 @@ fn check_setting(bytes: &[u8]) {
 }
 
 fn settings() -> Vec<Vec<u8>> {
-    let defaults = SCHEMA.iter().map(|setting| setting.kind.default().to_string().into_bytes());
+    let defaults = SCHEMA
+        .iter()
+        .map(|setting| setting.kind.default().to_string().into_bytes());
     let examples = ["smtp://user:word@mail.lan:587", "https://ntfy.lan/a", "web-*, db", "1h 30m"];
     defaults.chain(seeds_of(&examples)).collect()
 }

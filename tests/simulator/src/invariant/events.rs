@@ -34,7 +34,9 @@ pub fn check(world: &World) -> Result<(), Violation> {
             return Err(Violation::new(NAME, message));
         }
         let mismatch = events.iter().find(|(key, event)| {
-            expected_events.get(*key).is_some_and(|expected_event| expected_event != *event)
+            expected_events
+                .get(*key)
+                .is_some_and(|expected_event| expected_event != *event)
         });
         if let Some((key, event)) = mismatch {
             let other_event = expected_events.get(key);
@@ -65,7 +67,9 @@ pub fn check_whole_batches(world: &World) -> Result<(), Violation> {
         for (origin, range) in &machine.disk.event_extents {
             let missing_seq =
                 (range.first..=range.last).find(|seq| !events.contains_key(&(*origin, *seq)));
-            let is_torn = events.get(&(*origin, range.last)).is_some_and(|last| !last.ends_batch());
+            let is_torn = events
+                .get(&(*origin, range.last))
+                .is_some_and(|last| !last.ends_batch());
             if missing_seq.is_some() || is_torn {
                 let message = format!(
                     "n{} holds {range:?} of {origin:?}: {missing_seq:?} is missing, or the \
@@ -94,5 +98,7 @@ fn check_acknowledged(world: &World, machine: &Machine) -> Result<(), Violation>
 
 fn events_by_seq(machine: &Machine) -> BTreeMap<(NodeId, u64), Arc<EventRecord>> {
     let events = machine.disk.events.iter();
-    events.map(|event| ((event.origin, event.seq), Arc::clone(event))).collect()
+    events
+        .map(|event| ((event.origin, event.seq), Arc::clone(event)))
+        .collect()
 }

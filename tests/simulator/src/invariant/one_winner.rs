@@ -16,14 +16,20 @@ const NAME: &str = "one winner";
 /// The first name with different owners, with an owner that is down, or with none although a single
 /// node was granted the name.
 pub fn check(world: &World) -> Result<(), Violation> {
-    let routes: BTreeMap<usize, &BTreeMap<Name, Route>> =
-        world.live().map(|(index, process)| (index, &process.routes)).collect();
+    let routes: BTreeMap<usize, &BTreeMap<Name, Route>> = world
+        .live()
+        .map(|(index, process)| (index, &process.routes))
+        .collect();
     let names: BTreeSet<&Name> = routes.values().flat_map(|routes| routes.keys()).collect();
     for name in names {
-        let owners: BTreeMap<usize, Option<Route>> =
-            routes.iter().map(|(index, routes)| (*index, routes.get(name).copied())).collect();
-        let distinct_owners: BTreeSet<_> =
-            owners.values().map(|route| route.map(|route| (route.node, route.epoch))).collect();
+        let owners: BTreeMap<usize, Option<Route>> = routes
+            .iter()
+            .map(|(index, routes)| (*index, routes.get(name).copied()))
+            .collect();
+        let distinct_owners: BTreeSet<_> = owners
+            .values()
+            .map(|route| route.map(|route| (route.node, route.epoch)))
+            .collect();
         if distinct_owners.len() != 1 {
             let message = format!("{name} goes to different nodes: {owners:?}");
             return Err(Violation::new(NAME, message));

@@ -68,8 +68,10 @@ fn check_replay(node: &Node) -> Result<(), String> {
     if watcher.owners != owners {
         return Err(format!("watched {:?}, actual {owners:?}", watcher.owners));
     }
-    let running_agents =
-        node.agents().into_iter().filter(|agent| agent.phase == Some(AgentPhase::Running));
+    let running_agents = node
+        .agents()
+        .into_iter()
+        .filter(|agent| agent.phase == Some(AgentPhase::Running));
     for agent in running_agents {
         if !owners.contains_key(&agent.id) {
             return Err(format!("{} runs and has no name", agent.id));
@@ -88,7 +90,9 @@ fn check_replay(node: &Node) -> Result<(), String> {
 impl Watcher {
     fn apply(&mut self, change: &ChangeView) -> Result<(), String> {
         let contradiction = || Err(format!("{change:?} after {self:?}"));
-        let Some(name) = &change.name else { return contradiction() };
+        let Some(name) = &change.name else {
+            return contradiction();
+        };
         match &change.change {
             ChangeKind::Registered { owner } => {
                 if self.owners.contains_key(name) {

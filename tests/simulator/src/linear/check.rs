@@ -119,7 +119,9 @@ impl<M: Model> Path<M> {
     }
 
     fn contains(&self, index: usize) -> bool {
-        self.done.get(index / 64).is_some_and(|word| word >> (index % 64) & 1 == 1)
+        self.done
+            .get(index / 64)
+            .is_some_and(|word| word >> (index % 64) & 1 == 1)
     }
 
     fn extended_by(&self, index: usize, has_result: bool, state: M::State) -> Self {
@@ -134,7 +136,10 @@ impl<M: Model> Path<M> {
     /// end; calls without an end come last.
     fn candidates(&self, calls: &[Call<M::Op, M::Ret>]) -> Vec<usize> {
         let remaining = || calls.iter().enumerate().filter(|(index, _)| !self.contains(*index));
-        let first_end = remaining().filter_map(|(_, call)| call.end()).min().unwrap_or(u64::MAX);
+        let first_end = remaining()
+            .filter_map(|(_, call)| call.end())
+            .min()
+            .unwrap_or(u64::MAX);
         let is_pending = |call: &Call<M::Op, M::Ret>| call.completion.is_none();
         // Of several equivalent calls with unknown outcome, only the earliest is a candidate.
         let has_earlier_equivalent = |(index, call): (usize, &Call<M::Op, M::Ret>)| {

@@ -67,8 +67,11 @@ impl History {
     /// Records the result of a call. For a call with an unknown outcome, do not call this: the call
     /// stays pending.
     pub fn end(&mut self, at: u64, handle: &CallHandle, operation: &Operation, result: OpResult) {
-        let count =
-            if result == OpResult::NoEffect { &mut self.undone } else { &mut self.answered };
+        let count = if result == OpResult::NoEffect {
+            &mut self.undone
+        } else {
+            &mut self.answered
+        };
         *count += 1;
         match (operation, result) {
             (Operation::Lock(_), OpResult::Lock(ret)) => {
@@ -138,7 +141,9 @@ fn begin<O: Clone, R>(calls: &mut Calls<O, R>, object: &str, at: u64, op: &O) ->
 
 fn end<O, R>(calls: &mut Calls<O, R>, handle: &CallHandle, answer: Option<(u64, R)>) {
     let calls = calls.get_mut(&handle.object);
-    let Some(call) = calls.and_then(|calls| calls.get_mut(handle.index)) else { return };
+    let Some(call) = calls.and_then(|calls| calls.get_mut(handle.index)) else {
+        return;
+    };
     match (answer, call) {
         (Some(answer), Some(call)) => call.completion = Some(answer),
         (_, call) => *call = None,
@@ -164,7 +169,11 @@ fn check_object<M: Model>(
 /// without drift.
 fn check_mutual_exclusion(calls: &[Call<LockOp, LockRet>]) -> Result<(), String> {
     let permits = calls.iter().find_map(|call| {
-        if let LockOp::Acquire { permits, .. } = call.op { Some(permits) } else { None }
+        if let LockOp::Acquire { permits, .. } = call.op {
+            Some(permits)
+        } else {
+            None
+        }
     });
     let released_at = |token: u64| {
         let releases = calls.iter().filter(|call| call.op == LockOp::Release { token });

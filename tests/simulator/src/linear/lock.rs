@@ -108,7 +108,8 @@ struct Hold {
 
 impl Hold {
     fn may_have_token(&self, token: u64) -> bool {
-        self.token.map_or(token > self.token_floor, |own_token| own_token == token)
+        self.token
+            .map_or(token > self.token_floor, |own_token| own_token == token)
     }
 }
 
@@ -123,7 +124,9 @@ impl Hold {
 #[must_use]
 pub fn with_ends(mut calls: Vec<Call<LockOp, LockRet>>, early: bool) -> Vec<Call<LockOp, LockRet>> {
     let unnoticed_grant = |call: &Call<LockOp, LockRet>| {
-        let LockOp::Acquire { holder, lease, .. } = &call.op else { return None };
+        let LockOp::Acquire { holder, lease, .. } = &call.op else {
+            return None;
+        };
         let end = call.end().filter(|end| end - call.started_at > *lease)?;
         // The unnoticed lease matters only if the result of another call shows the client as the
         // holder.
@@ -218,7 +221,11 @@ impl LockState {
         }
         let is_token_known = self.holds.iter().any(|hold| hold.token == Some(token));
         let may_have_token = |hold: &&Hold| {
-            if is_token_known { hold.token == Some(token) } else { hold.may_have_token(token) }
+            if is_token_known {
+                hold.token == Some(token)
+            } else {
+                hold.may_have_token(token)
+            }
         };
         let state_after = |hold: &Hold| {
             let observed_hold = Hold { token: Some(token), is_seen: true, ..*hold };
@@ -227,7 +234,11 @@ impl LockState {
             ret.is_none_or(|ret| *ret == expected_ret)
                 .then(|| observed_state.with_hold(&observed_hold, next))
         };
-        self.holds.iter().filter(may_have_token).filter_map(state_after).collect()
+        self.holds
+            .iter()
+            .filter(may_have_token)
+            .filter_map(state_after)
+            .collect()
     }
 }
 
@@ -284,9 +295,14 @@ impl LockState {
             }
             LockOp::End { of } => {
                 let must_end = state.obligation == Some(Obligation::End);
-                let expired_hold =
-                    state.holds.iter().find(|hold| hold.by == *of && (hold.is_seen || must_end));
-                expired_hold.map(|hold| state.with_hold(hold, None)).into_iter().collect()
+                let expired_hold = state
+                    .holds
+                    .iter()
+                    .find(|hold| hold.by == *of && (hold.is_seen || must_end));
+                expired_hold
+                    .map(|hold| state.with_hold(hold, None))
+                    .into_iter()
+                    .collect()
             }
             LockOp::Read => match ret {
                 Some(LockRet::Read(None)) if state.holds.is_empty() => vec![state.clone()],
@@ -294,7 +310,14 @@ impl LockState {
                     let read_result = LockRet::Read(Some((*holder, *token)));
                     state.present_token(*token, ret, |hold| {
                         let is_same_holder = hold.holder == *holder;
-                        (Some(hold), if is_same_holder { read_result } else { LockRet::Read(None) })
+                        (
+                            Some(hold),
+                            if is_same_holder {
+                                read_result
+                            } else {
+                                LockRet::Read(None)
+                            },
+                        )
                     })
                 }
                 _ => Vec::new(),
@@ -316,7 +339,11 @@ impl Model for Lock {
         if ret.is_none() && has_no_effect {
             return Vec::new();
         }
-        let obligation = if ret.is_some() { None } else { state.obligation_after(op) };
+        let obligation = if ret.is_some() {
+            None
+        } else {
+            state.obligation_after(op)
+        };
         let after = state.next_states(call, op, ret).into_iter();
         let valid_states = after.filter(|after| state.meets_obligation(op, ret, after));
         valid_states.map(|after| LockState { obligation, ..after }).collect()

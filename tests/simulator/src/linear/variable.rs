@@ -83,9 +83,9 @@ impl Model for Variable {
         ret: Option<&VariableRet>,
     ) -> Vec<VariableState> {
         let next_state = match (op, ret) {
-            (VariableOp::Write { value, expected }, None) => {
-                state.require_version(*expected).and_then(|before| before.after_write(*value, None))
-            }
+            (VariableOp::Write { value, expected }, None) => state
+                .require_version(*expected)
+                .and_then(|before| before.after_write(*value, None)),
             (VariableOp::Write { value, expected }, Some(VariableRet::Wrote(version))) => state
                 .require_version(*expected)
                 .and_then(|before| before.after_write(*value, Some(*version))),

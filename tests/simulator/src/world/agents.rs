@@ -64,7 +64,10 @@ impl World {
         }
         self.starts.push(Start { at, machine, name: name.clone(), epoch });
         let default_delay = self.rng.log_micros(1_000, 30_000);
-        let delay = self.slow_starts.get(&name).map_or(default_delay, |duration| micros(*duration));
+        let delay = self
+            .slow_starts
+            .get(&name)
+            .map_or(default_delay, |duration| micros(*duration));
         if let Some(reason) = refusal {
             self.after(delay, SimEvent::Ended { machine, boot_count, name, epoch, reason });
             return;
@@ -75,7 +78,11 @@ impl World {
             return;
         }
         let crashes = self.crashing.contains(&(machine, name.clone()));
-        let script = if crashes { Some(Script::Crashes) } else { Script::of(spec) };
+        let script = if crashes {
+            Some(Script::Crashes)
+        } else {
+            Script::of(spec)
+        };
         if script != Some(Script::Hangs) {
             self.after(delay, SimEvent::Started { machine, boot_count, name: name.clone(), epoch });
         }
@@ -134,7 +141,9 @@ impl World {
     ) {
         let boot_count = self.machine(machine).boot_count;
         let has_state = state.is_some();
-        let Some(process) = &mut self.machine_mut(machine).process else { return };
+        let Some(process) = &mut self.machine_mut(machine).process else {
+            return;
+        };
         if !process.host.restore_state(&name, epoch, state) {
             return;
         }
@@ -153,10 +162,17 @@ impl World {
             return self.stop_agent(machine, name, epoch, Duration::from_secs(1));
         }
         let boot_count = self.machine(machine).boot_count;
-        let Some(process) = &mut self.machine_mut(machine).process else { return };
-        let Some(nth) = process.host.suspend(&name, epoch) else { return };
-        let max_call_duration =
-            self.slow_calls.get(&name).copied().unwrap_or(Duration::from_millis(50));
+        let Some(process) = &mut self.machine_mut(machine).process else {
+            return;
+        };
+        let Some(nth) = process.host.suspend(&name, epoch) else {
+            return;
+        };
+        let max_call_duration = self
+            .slow_calls
+            .get(&name)
+            .copied()
+            .unwrap_or(Duration::from_millis(50));
         let delay = self.rng.log_micros(500, micros(max_call_duration).max(500));
         self.after(delay, SimEvent::Suspended { machine, boot_count, name, epoch, nth });
     }
@@ -169,16 +185,30 @@ impl World {
         epoch: Epoch,
         nth: u64,
     ) {
-        let Some(process) = self.process_mut(machine, boot_count) else { return };
-        let Some(state) = process.host.suspended_state(&name, epoch, nth) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else {
+            return;
+        };
+        let Some(state) = process.host.suspended_state(&name, epoch, nth) else {
+            return;
+        };
         let fails = self.rng.chance(self.bad_states);
-        let result = if fails { Err("the agent exported no state".to_owned()) } else { Ok(state) };
+        let result = if fails {
+            Err("the agent exported no state".to_owned())
+        } else {
+            Ok(state)
+        };
         self.deliver(machine, boot_count, Input::AgentSuspended { name, epoch, result });
     }
 
     pub(super) fn checkpoint(&mut self, machine: usize, boot_count: u64, name: Name, epoch: Epoch) {
-        let Some(process) = self.process_mut(machine, boot_count) else { return };
-        if !process.host.instances().any(|instance| (instance.0, instance.1) == (&name, epoch)) {
+        let Some(process) = self.process_mut(machine, boot_count) else {
+            return;
+        };
+        if !process
+            .host
+            .instances()
+            .any(|instance| (instance.0, instance.1) == (&name, epoch))
+        {
             return;
         }
         let state = process.host.snapshot(&name, epoch);
@@ -197,7 +227,9 @@ impl World {
         // One stop in twenty may take the whole grace period.
         let max_delay = if self.rng.chance(50) { micros(grace) } else { 50_000 };
         let delay = self.rng.log_micros(500, max_delay.max(1_000));
-        let Some(process) = &mut self.machine_mut(machine).process else { return };
+        let Some(process) = &mut self.machine_mut(machine).process else {
+            return;
+        };
         let (is_stopping, final_state) = process.host.stop(&name, epoch);
         if let Some(state) = final_state.filter(|_| !self.has_data(machine, &name, epoch)) {
             let input = Input::AgentSnapshot { name: name.clone(), epoch, state };

@@ -54,7 +54,11 @@ impl World {
         let mut writes = Vec::new();
         let mut certificates = Vec::new();
         for (serial, machine) in (1..).zip(&world.machines) {
-            let role = if machine.index % 2 == 0 { Role::Admin } else { Role::Operator };
+            let role = if machine.index % 2 == 0 {
+                Role::Admin
+            } else {
+                Role::Operator
+            };
             let certificate = match machine.index {
                 0 => founder.clone(),
                 _ => founder.issue(&key, machine.id, role, serial, issued_at, None),
@@ -108,7 +112,9 @@ impl World {
         assert!(
             self.run_until(Self::PAIRING_TIMEOUT, Self::one_cluster),
             "{machines} nodes do not become one cluster: {:?}",
-            self.live().map(|(_, process)| process.node.status()).collect::<Vec<_>>()
+            self.live()
+                .map(|(_, process)| process.node.status())
+                .collect::<Vec<_>>()
         );
         self.run_for(Duration::from_secs(2));
     }

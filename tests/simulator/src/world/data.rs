@@ -96,7 +96,8 @@ impl World {
     pub fn folder(&self, machine: usize, name: &Name) -> Vec<usize> {
         let data = self.data.agents.get(&(machine, name.clone()));
         self.writes_up_to(
-            data.filter(|data| data.catalog.folder.is_some()).and_then(|data| data.last),
+            data.filter(|data| data.catalog.folder.is_some())
+                .and_then(|data| data.last),
         )
     }
 
@@ -135,7 +136,8 @@ impl World {
 
     /// Returns `true` if an instance has a data folder.
     pub(super) fn has_data(&self, machine: usize, name: &Name, epoch: Epoch) -> bool {
-        self.instance(machine, name).is_some_and(|instance| instance.epoch == epoch)
+        self.instance(machine, name)
+            .is_some_and(|instance| instance.epoch == epoch)
     }
 
     pub(super) fn schedule_data_step(&mut self, machine: usize, name: Name, step: DataStep) {
@@ -162,7 +164,9 @@ impl World {
         name: Name,
         step: DataStep,
     ) {
-        let Some(process) = self.process_mut(machine, boot_count) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else {
+            return;
+        };
         if process.frozen() {
             self.after(1_000_000, SimEvent::Data { machine, boot_count, name, step });
             return;
@@ -227,7 +231,11 @@ impl World {
         }
         let was_open = old_catalog.has_folder_for(start)
             && old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open());
-        let outcome = if was_open { DataOutcome::Done } else { DataOutcome::Verified };
+        let outcome = if was_open {
+            DataOutcome::Done
+        } else {
+            DataOutcome::Verified
+        };
         self.report(machine, name.clone(), outcome);
         let count = self.files(machine, &name).size;
         self.pass_state_to_host(machine, name, epoch, Some(state_of(count)));
@@ -262,8 +270,9 @@ impl World {
     }
 
     fn operate(&mut self, machine: usize, name: &Name, operation: DataOperation) -> DataOutcome {
-        let is_used =
-            self.instance(machine, name).is_some_and(|instance| instance.stage != Stage::Waiting);
+        let is_used = self
+            .instance(machine, name)
+            .is_some_and(|instance| instance.stage != Stage::Waiting);
         let folder = self.catalog(machine, name).folder.clone().filter(|_| !is_used);
         match operation {
             DataOperation::Fetch { snapshot, sources, .. } => {
@@ -280,8 +289,10 @@ impl World {
                 }
             }
             DataOperation::Replace(replacement, step) => {
-                let failure =
-                    self.replace_files(machine, name, &replacement, step).err().map(str::to_owned);
+                let failure = self
+                    .replace_files(machine, name, &replacement, step)
+                    .err()
+                    .map(str::to_owned);
                 return DataOutcome::ReplacementStep { id: replacement.id, failure };
             }
             DataOperation::AbandonReplacement(id) => {
@@ -320,8 +331,11 @@ impl World {
         let has_snapshot =
             |index: usize| self.catalog(index, name).snapshot(&snapshot.version).is_some();
         let can_deliver = |index: usize| {
-            let is_running =
-                self.machine(index).process.as_ref().is_some_and(|process| !process.frozen());
+            let is_running = self
+                .machine(index)
+                .process
+                .as_ref()
+                .is_some_and(|process| !process.frozen());
             is_running
                 && has_snapshot(index)
                 && self.passes(index, machine)
@@ -375,15 +389,22 @@ impl World {
         let count = self.files(machine, name).size + u64::from(is_acknowledged);
         let previous = self.stored_agent_mut(machine, name).last.replace(index);
         let name = name.clone();
-        self.data.writes.push(Write { name, machine, at, is_acknowledged, previous, count });
+        self.data
+            .writes
+            .push(Write { name, machine, at, is_acknowledged, previous, count });
     }
 
     /// Snapshots the folder of a running program.
     pub(super) fn snapshot_running_folder(&mut self, machine: usize, name: &Name) {
-        let is_running =
-            self.machine(machine).process.as_ref().is_some_and(|process| !process.frozen());
+        let is_running = self
+            .machine(machine)
+            .process
+            .as_ref()
+            .is_some_and(|process| !process.frozen());
         if is_running
-            && self.instance(machine, name).is_some_and(|instance| instance.stage != Stage::Waiting)
+            && self
+                .instance(machine, name)
+                .is_some_and(|instance| instance.stage != Stage::Waiting)
         {
             let outcome = self.snapshot(machine, name, SnapshotCause::Running);
             self.report(machine, name.clone(), outcome);
@@ -402,8 +423,9 @@ impl World {
 
     /// Takes the last snapshot of an instance that has ended.
     pub(super) fn end_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
-        let Some(instance) =
-            self.instance(machine, name).filter(|instance| instance.epoch == epoch)
+        let Some(instance) = self
+            .instance(machine, name)
+            .filter(|instance| instance.epoch == epoch)
         else {
             return;
         };
@@ -414,15 +436,21 @@ impl World {
         self.stored_agent_mut(machine, name).instance = None;
         if instance.stage == Stage::Moving {
             let start = self.catalog(machine, name).successor_start();
-            let result =
-                start.as_ref().map(AgentState::from).ok_or_else(|| FULL_STORE_ERROR.to_owned());
+            let result = start
+                .as_ref()
+                .map(AgentState::from)
+                .ok_or_else(|| FULL_STORE_ERROR.to_owned());
             let input = Input::AgentSuspended { name: name.clone(), epoch, result };
             self.deliver(machine, instance.boot_count, input);
         }
     }
 
     fn snapshot(&mut self, machine: usize, name: &Name, cause: SnapshotCause) -> DataOutcome {
-        if self.stored_agent_mut(machine, name).original.is_some_and(|folder| folder.is_unmounted) {
+        if self
+            .stored_agent_mut(machine, name)
+            .original
+            .is_some_and(|folder| folder.is_unmounted)
+        {
             return DataOutcome::SnapshotFailed(MISSING_DISK_ERROR.to_owned());
         }
 
@@ -433,11 +461,16 @@ impl World {
             });
             return DataOutcome::SnapshotFailed(FULL_STORE_ERROR.to_owned());
         }
-        let has_served = self.instance(machine, name).is_some_and(|instance| instance.has_served);
+        let has_served = self
+            .instance(machine, name)
+            .is_some_and(|instance| instance.has_served);
         let taken = self.local_time(machine).wall;
         let writer = self.rng.below(u64::MAX);
         let os = Some(self.system(machine));
-        let former = self.catalog(machine, name).folder_snapshot().map(|former| former.files.size);
+        let former = self
+            .catalog(machine, name)
+            .folder_snapshot()
+            .map(|former| former.files.size);
         let is_incidental = files.size == former.unwrap_or(0);
         let capture = Capture {
             files,
@@ -458,8 +491,9 @@ impl World {
     fn files(&mut self, machine: usize, name: &Name) -> SnapshotFiles {
         let last = self.stored_agent_mut(machine, name).last;
         let count = last.map_or(0, |index| index as u64 + 1);
-        let size =
-            last.and_then(|index| self.data.writes.get(index)).map_or(0, |write| write.count);
+        let size = last
+            .and_then(|index| self.data.writes.get(index))
+            .map_or(0, |write| write.count);
         let mut content = ContentId([0; 32]);
         content.0[..8].copy_from_slice(&count.to_be_bytes());
         SnapshotFiles { content, digest: content, size, count }

@@ -103,7 +103,9 @@ impl World {
     /// Opens one end of a connection. The node receives `Connected` for its first connection to the
     /// peer, and `Renewed` for any further one.
     fn open(&mut self, connection: ConnectionId, machine: usize) {
-        let Some(entry) = self.network.connections.get(&connection) else { return };
+        let Some(entry) = self.network.connections.get(&connection) else {
+            return;
+        };
         let peer = entry.peer_of(machine);
         self.network.open_end(connection, machine);
         let open_connections = self.network.open(machine, peer);
@@ -114,7 +116,11 @@ impl World {
             .copied();
         let boot_count = self.machine(machine).boot_count;
         let peer = self.id(peer);
-        let input = if is_first { Input::Connected { peer } } else { Input::Renewed { peer } };
+        let input = if is_first {
+            Input::Connected { peer }
+        } else {
+            Input::Renewed { peer }
+        };
         self.after(0, SimEvent::Deliver { machine, boot_count, input });
         if let Some(oldest) = surplus {
             self.close(oldest, machine);
@@ -191,7 +197,9 @@ impl World {
 
     /// Sends a frame to the end of a connection at `to`.
     fn transmit(&mut self, connection: ConnectionId, to: usize, frame: Frame) {
-        let Some(entry) = self.network.connections.get_mut(&connection) else { return };
+        let Some(entry) = self.network.connections.get_mut(&connection) else {
+            return;
+        };
         let from = entry.peer_of(to);
         if self.passes(from, to) {
             let latency = self.network.stream_latency(from, to);
@@ -210,21 +218,27 @@ impl World {
         to: usize,
         frame: Frame,
     ) -> bool {
-        let Some(entry) = self.network.connections.get_mut(&connection) else { return false };
+        let Some(entry) = self.network.connections.get_mut(&connection) else {
+            return false;
+        };
         let Some(end) = entry.end_mut(to) else { return false };
         end.queued_frames.push_back(frame);
         end.queued_frames.len() > Connection::MAX_QUEUED_FRAMES
     }
 
     fn schedule(&mut self, connection: ConnectionId, to: usize, frame: Frame, at: u64) {
-        let Some(entry) = self.network.connections.get_mut(&connection) else { return };
+        let Some(entry) = self.network.connections.get_mut(&connection) else {
+            return;
+        };
         let Some(end) = entry.end_mut(to) else { return };
         let at = end.arrival(&frame, at);
         self.at(at, SimEvent::Arrive { connection, side: to, frame });
     }
 
     pub(super) fn arrive(&mut self, connection: ConnectionId, side: usize, frame: Frame) {
-        let Some(entry) = self.network.connections.get(&connection) else { return };
+        let Some(entry) = self.network.connections.get(&connection) else {
+            return;
+        };
         let from = entry.peer_of(side);
         if !self.passes(from, side) {
             self.queue_frame(connection, side, frame);

@@ -173,7 +173,9 @@ impl World {
         sent_on_node_clock: Instant,
         sent_at: u64,
     ) {
-        let Some(claim) = self.group.claims.get(&key).cloned() else { return };
+        let Some(claim) = self.group.claims.get(&key).cloned() else {
+            return;
+        };
         if !self.reaches_group(machine) {
             return self.handle_unreachable_group(key);
         }
@@ -230,7 +232,9 @@ impl World {
     /// Handles a request that does not reach the group. A holder retries until its lease ends; any
     /// other claim fails.
     fn handle_unreachable_group(&mut self, key @ (machine, boot_count, id): ClaimKey) {
-        let Some(claim) = self.group.claims.get(&key).cloned() else { return };
+        let Some(claim) = self.group.claims.get(&key).cloned() else {
+            return;
+        };
         if claim.token.is_some() && self.now < claim.until {
             let delay = Self::ATTEMPT_TIMEOUT + Self::RETRY_PAUSE;
             self.after(delay, SimEvent::Group(GroupStep::SendRequest(key)));
@@ -245,16 +249,23 @@ impl World {
     /// Kills a program at the end of its lease if the node is frozen; a running node must have
     /// stopped the program itself.
     fn check_guard(&mut self, key @ (machine, boot_count, _): ClaimKey) {
-        let Some(claim) = self.group.claims.get(&key).cloned() else { return };
+        let Some(claim) = self.group.claims.get(&key).cloned() else {
+            return;
+        };
         if self.now < claim.until - micros(Self::GUARD_MARGIN) {
             return;
         }
-        let Some(process) = self.process_mut(machine, boot_count) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else {
+            return;
+        };
         if !process.frozen() {
             self.after(Self::CHECK_INTERVAL, SimEvent::Group(GroupStep::Guard(key)));
             return;
         }
-        let instances = process.host.instances().filter(|(name, _, _)| **name == claim.lock.name);
+        let instances = process
+            .host
+            .instances()
+            .filter(|(name, _, _)| **name == claim.lock.name);
         let epochs: Vec<Epoch> = instances.map(|(_, epoch, _)| epoch).collect();
         for epoch in epochs {
             let name = claim.lock.name.clone();

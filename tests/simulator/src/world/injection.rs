@@ -198,7 +198,9 @@ impl World {
         }
         let boot_count = self.machine(index).boot_count;
         let process = self.machine_mut(index).process.as_mut();
-        let Some(parked) = process.and_then(|process| process.parked.take()) else { return };
+        let Some(parked) = process.and_then(|process| process.parked.take()) else {
+            return;
+        };
         self.trace.note(self.now, index, &"thaw");
         if self.rng.chance(500) {
             self.wake(index, boot_count);
@@ -267,7 +269,8 @@ impl World {
     pub fn isolate(&mut self, side: &[usize]) -> u64 {
         let others = (0..self.setup.machines).filter(|other| !side.contains(other));
         let pairs = others.flat_map(|other| {
-            side.iter().flat_map(move |inside| [(*inside, other), (other, *inside)])
+            side.iter()
+                .flat_map(move |inside| [(*inside, other), (other, *inside)])
         });
         let pairs = pairs.collect();
         self.cut(pairs)
@@ -275,7 +278,9 @@ impl World {
 
     /// Reverts a cut.
     pub fn restore_link(&mut self, cut: u64) {
-        let Some(directions) = self.cuts.remove(&cut) else { return };
+        let Some(directions) = self.cuts.remove(&cut) else {
+            return;
+        };
         self.trace.note(self.now, 0, &("mend", &directions));
         for (from, to) in directions {
             if let Some(outage) = self.network.restore_link(self.now, from, to)
@@ -289,8 +294,11 @@ impl World {
     /// Crashes the instance of an agent on a machine; `false` if there is none.
     pub fn crash_agent(&mut self, index: usize, name: &Name) -> bool {
         let boot_count = self.machine(index).boot_count;
-        let instances =
-            self.machine(index).process.iter().flat_map(|process| process.host.instances());
+        let instances = self
+            .machine(index)
+            .process
+            .iter()
+            .flat_map(|process| process.host.instances());
         let instance_epoch: Option<Epoch> = instances
             .filter(|(instance_name, _, _)| *instance_name == name)
             .map(|(_, epoch, _)| epoch)
@@ -383,7 +391,9 @@ impl World {
     }
 
     pub(super) fn send_next_command(&mut self) {
-        let Some(mut workload) = self.workload.take() else { return };
+        let Some(mut workload) = self.workload.take() else {
+            return;
+        };
         let pause = workload.send_next_command(self);
         self.workload = Some(workload);
         self.after(micros(pause), SimEvent::Workload);

@@ -95,8 +95,9 @@ impl World {
     }
 
     pub(super) fn lobby_answer(&mut self, machine: usize, ticket: Ticket, answer: LobbyAnswer) {
-        let Some((_, to, boot_count, ticket)) =
-            self.current_lobby_request.take_if(|(receiver_ticket, ..)| *receiver_ticket == ticket)
+        let Some((_, to, boot_count, ticket)) = self
+            .current_lobby_request
+            .take_if(|(receiver_ticket, ..)| *receiver_ticket == ticket)
         else {
             assert!(
                 self.machine(machine).process.is_none(),

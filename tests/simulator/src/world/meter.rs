@@ -32,7 +32,10 @@ impl World {
     /// Traffic of a machine since the start of the world; zero unless the world is measured.
     #[must_use]
     pub fn traffic(&self, machine: usize) -> Traffic {
-        self.meters.get(machine).map(|meter| meter.traffic).unwrap_or_default()
+        self.meters
+            .get(machine)
+            .map(|meter| meter.traffic)
+            .unwrap_or_default()
     }
 
     /// Total traffic of all machines since the start of the world.
@@ -46,8 +49,12 @@ impl World {
     /// Counts a frame as traffic, and returns the time at which the machine has finished sending
     /// it.
     pub(super) fn depart(&mut self, machine: usize, frame: &Frame) -> u64 {
-        let Frame::Message(message) = frame else { return self.now };
-        let Some(meter) = self.meters.get_mut(machine) else { return self.now };
+        let Frame::Message(message) = frame else {
+            return self.now;
+        };
+        let Some(meter) = self.meters.get_mut(machine) else {
+            return self.now;
+        };
         let body = u64::try_from(wire::encode(message).len()).unwrap_or(u64::MAX);
         let bytes = wire_bytes(body);
         match message.lane() {
@@ -61,7 +68,9 @@ impl World {
     /// Time at which a machine that received a gossip message at `at` has finished forwarding a
     /// copy.
     pub(super) fn depart_gossip(&mut self, machine: usize, at: u64, size: u64) -> u64 {
-        let Some(meter) = self.meters.get_mut(machine) else { return at };
+        let Some(meter) = self.meters.get_mut(machine) else {
+            return at;
+        };
         let bytes = wire_bytes(size);
         meter.traffic.gossip.add(1, bytes);
         meter.occupy(at, bytes)
@@ -72,7 +81,9 @@ impl World {
     pub(super) fn announce_message(&mut self, machine: usize, at: u64, size: u64) {
         let peer_count = self.network.meshes.connected(machine).len();
         let outside_mesh = peer_count.saturating_sub(self.network.meshes.members_of(machine).len());
-        let Some(meter) = self.meters.get_mut(machine).filter(|_| size > 0) else { return };
+        let Some(meter) = self.meters.get_mut(machine).filter(|_| size > 0) else {
+            return;
+        };
         let (beats, max_peers) = Self::ANNOUNCEMENTS;
         let peers = u64::try_from(outside_mesh.min(max_peers)).unwrap_or(0);
         let next_beat = at / Self::GOSSIP_HEARTBEAT_INTERVAL + 1;

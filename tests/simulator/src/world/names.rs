@@ -85,7 +85,11 @@ impl World {
             return;
         }
         self.group.names.proposals.remove(&key);
-        let result = if is_response_lost { Err(NameCommandError::Unknown) } else { result };
+        let result = if is_response_lost {
+            Err(NameCommandError::Unknown)
+        } else {
+            result
+        };
         let delay = self.rng.log_micros(200, 200_000);
         let input = Input::NameLeaseResponse { ticket, result };
         self.after(delay, SimEvent::Deliver { machine, boot_count, input });
@@ -95,8 +99,9 @@ impl World {
     pub(super) fn follow_names(&mut self, machine: usize) {
         let boot_count = self.machine(machine).boot_count;
         let delay = self.rng.log_micros(1_000, 300_000);
-        let is_running =
-            self.process_mut(machine, boot_count).is_some_and(|process| !process.frozen());
+        let is_running = self
+            .process_mut(machine, boot_count)
+            .is_some_and(|process| !process.frozen());
         if is_running && self.reaches_group(machine) {
             self.expire_leases();
             self.end_previous_lease(machine);
@@ -111,8 +116,12 @@ impl World {
     /// Returns the changes of names that a process has not applied yet, or all names if the changes
     /// are no longer available; `None` if the process is up to date.
     fn updates_for(&mut self, machine: usize, boot_count: u64) -> Option<Input> {
-        let applied_revision =
-            self.group.names.applied_revisions.get(&(machine, boot_count)).copied();
+        let applied_revision = self
+            .group
+            .names
+            .applied_revisions
+            .get(&(machine, boot_count))
+            .copied();
         let leases = self.group.cluster_state.name_leases();
         let index = leases.last_change();
         let changed_names =
@@ -130,7 +139,10 @@ impl World {
                 (true, entries.collect())
             }
         };
-        self.group.names.applied_revisions.insert((machine, boot_count), index);
+        self.group
+            .names
+            .applied_revisions
+            .insert((machine, boot_count), index);
         Some(Input::NamesHeld { index, whole, names })
     }
 
@@ -142,10 +154,16 @@ impl World {
     #[must_use]
     pub fn believed_token(&self, machine: usize, name: &covey_types::Name) -> Option<u64> {
         let process = self.machine(machine).process.as_ref()?;
-        let has_due_timer =
-            process.node.poll_timeout().is_some_and(|at| at <= self.local_time(machine).at);
+        let has_due_timer = process
+            .node
+            .poll_timeout()
+            .is_some_and(|at| at <= self.local_time(machine).at);
         let own_id: NodeId = self.machine(machine).id;
-        let owner = process.node.registry().owner(name).filter(|owner| owner.node == own_id)?;
+        let owner = process
+            .node
+            .registry()
+            .owner(name)
+            .filter(|owner| owner.node == own_id)?;
         owner.token.filter(|_| !process.frozen() && !has_due_timer)
     }
 }

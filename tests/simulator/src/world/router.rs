@@ -94,7 +94,11 @@ impl World {
     pub(super) fn probe_uplink(&mut self, machine: usize) {
         let uplink = self.uplink(machine);
         let is_silent = matches!(uplink, Uplink::Silent(_));
-        let delay = if is_silent { Self::PROBE_TIMEOUT } else { Self::PROBE_REPLY };
+        let delay = if is_silent {
+            Self::PROBE_TIMEOUT
+        } else {
+            Self::PROBE_REPLY
+        };
         let boot_count = self.machine(machine).boot_count;
         self.after(delay, SimEvent::Deliver { machine, boot_count, input: Input::Uplink(uplink) });
     }
@@ -110,7 +114,11 @@ impl World {
                 let ip = Ipv4Addr::new(10, 0, 0, u8::try_from(member).unwrap_or(u8::MAX));
                 let router = Router { ip, mac: None };
                 let replies = self.passes(machine, member) && self.passes(member, machine);
-                if replies { Uplink::Replied(router) } else { Uplink::Silent(router) }
+                if replies {
+                    Uplink::Replied(router)
+                } else {
+                    Uplink::Silent(router)
+                }
             }
             _ if outage.is_some() => Uplink::Silent(Router { mac: None, ..router }),
             Gateway::Mute => Uplink::Silent(router),

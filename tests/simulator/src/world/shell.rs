@@ -142,7 +142,9 @@ impl World {
     /// Delivers an input to a process, if it still runs; a frozen process receives the input when
     /// it thaws.
     pub(super) fn deliver(&mut self, machine: usize, boot_count: u64, input: Input) {
-        let Some(process) = self.process_mut(machine, boot_count) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else {
+            return;
+        };
         match &mut process.parked {
             Some(parked) => parked.push(input),
             None => self.feed(machine, input),
@@ -172,13 +174,17 @@ impl World {
 
     pub(super) fn wake(&mut self, machine: usize, boot_count: u64) {
         let now = self.local_time(machine);
-        let Some(process) = self.process_mut(machine, boot_count) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else {
+            return;
+        };
         process.wake = None;
         if process.frozen() {
             return;
         }
         self.expire_name_leases(machine);
-        let Some(process) = self.process_mut(machine, boot_count) else { return };
+        let Some(process) = self.process_mut(machine, boot_count) else {
+            return;
+        };
         process.node.handle_timeout(now);
         let stuck = process.node.poll_timeout().is_some_and(|at| at <= now.at);
         process.spins = if stuck { process.spins + 1 } else { 0 };
@@ -224,7 +230,10 @@ impl World {
 
     /// Version of a machine's replica of a shard.
     fn shard_version(&self, machine: usize, origin: NodeId, kind: RecordKind) -> u64 {
-        let digest = self.node(machine).map(covey_node_logic::Node::digest).unwrap_or_default();
+        let digest = self
+            .node(machine)
+            .map(covey_node_logic::Node::digest)
+            .unwrap_or_default();
         let holding = digest.nodes.into_iter().find(|holding| holding.origin == origin);
         let position = RecordKind::ALL.into_iter().position(|other| other == kind);
         let shard = holding
@@ -237,7 +246,9 @@ impl World {
     fn is_dropped_by_bug(&self, machine: usize, effect: &Effect) -> bool {
         let runs_elsewhere =
             |name: &Name| self.instances(name).into_iter().any(|(other, _)| other != machine);
-        self.setup.planted.is_some_and(|planted| planted.drops_effect(effect, runs_elsewhere))
+        self.setup
+            .planted
+            .is_some_and(|planted| planted.drops_effect(effect, runs_elsewhere))
     }
 
     /// Schedules the next timeout of a machine's node.
@@ -245,8 +256,13 @@ impl World {
         let now = self.now;
         let lateness = self.rng.below(Self::TIMER_LATENESS);
         let boot_count = self.machine(machine).boot_count;
-        let Some(process) = &mut self.machine_mut(machine).process else { return };
-        let deadline = process.node.poll_timeout().map(|at| (process.started + at.0).max(now));
+        let Some(process) = &mut self.machine_mut(machine).process else {
+            return;
+        };
+        let deadline = process
+            .node
+            .poll_timeout()
+            .map(|at| (process.started + at.0).max(now));
         let scheduled_key = process.wake;
         // The scheduled timeout is kept if it fires within the allowed lateness after the deadline.
         let meets_deadline = |(at, _): (u64, u64)| {
@@ -340,7 +356,9 @@ impl World {
                 self.stop_agent(machine, name, epoch, grace);
             }
             Effect::Route { name, route } => {
-                let Some(process) = &mut self.machine_mut(machine).process else { return };
+                let Some(process) = &mut self.machine_mut(machine).process else {
+                    return;
+                };
                 match route {
                     Some(route) => process.routes.insert(name, route),
                     None => process.routes.remove(&name),
@@ -415,6 +433,8 @@ impl World {
         boot_count: u64,
     ) -> Option<&mut super::Process> {
         let machine = self.machine_mut(machine);
-        (machine.boot_count == boot_count).then_some(machine.process.as_mut()).flatten()
+        (machine.boot_count == boot_count)
+            .then_some(machine.process.as_mut())
+            .flatten()
     }
 }

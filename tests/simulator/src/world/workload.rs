@@ -29,7 +29,9 @@ impl Workload {
     #[must_use]
     pub fn new(seed: u64) -> Self {
         let names = |word: &str, count: usize| {
-            (0..count).filter_map(|n| Name::new(&format!("{word}-{n}")).ok()).collect()
+            (0..count)
+                .filter_map(|n| Name::new(&format!("{word}-{n}")).ok())
+                .collect()
         };
         Self {
             agents: names("agent", Self::AGENTS),

@@ -213,9 +213,13 @@ impl<'a> OpenPlace<'a> {
 
         // Processes that have ended or may not be inspected are skipped, as is a missing `/proc`.
         let proc_folder = entry_below(root, Path::new("/proc"))?;
-        let Ok(processes) = fs::read_dir(proc_folder.pinned_path()) else { return Ok(()) };
+        let Ok(processes) = fs::read_dir(proc_folder.pinned_path()) else {
+            return Ok(());
+        };
         for process in processes.flatten() {
-            let Ok(links) = fs::read_dir(process.path().join("fd")) else { continue };
+            let Ok(links) = fs::read_dir(process.path().join("fd")) else {
+                continue;
+            };
 
             // Each open file has a link in `fd`, whose mode shows how the file was opened.
             for link in links.flatten() {

@@ -109,7 +109,9 @@ pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
     }
 
     let file = create(entry)?;
-    let owner = Stat::from_metadata(&entry.parent.dir_metadata()?).inode.map(|inode| inode.owner);
+    let owner = Stat::from_metadata(&entry.parent.dir_metadata()?)
+        .inode
+        .map(|inode| inode.owner);
     let user = owner.map(|owner| owner.user);
     let group = owner.map(|owner| owner.group);
     ignore_unsupported(fchown(&file, user, group))?;
@@ -136,11 +138,16 @@ fn create(entry: &Place) -> io::Result<File> {
 
 /// Deletes an entry that is still in its saved state.
 fn remove(entry: &Place, saved: SavedState) -> io::Result<()> {
-    let Some(stat) = unless_vanished(entry.stat())? else { return Ok(()) };
+    let Some(stat) = unless_vanished(entry.stat())? else {
+        return Ok(());
+    };
     check_saved(&stat, saved)?;
 
-    let result =
-        if saved == SavedState::Folder { entry.remove_folder() } else { entry.remove_file() };
+    let result = if saved == SavedState::Folder {
+        entry.remove_folder()
+    } else {
+        entry.remove_file()
+    };
     match result {
         // The folder still has files that must stay, such as excluded ones.
         Err(error) if error.kind() == ErrorKind::DirectoryNotEmpty => Ok(()),

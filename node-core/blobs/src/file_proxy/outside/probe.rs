@@ -132,7 +132,9 @@ fn count(folder: &FolderHandle, max_files: u64, probe: &mut PathProbe) -> io::Re
     while probe.files < max_files
         && let Some(next) = pending.pop()
     {
-        let Some(entries) = unless_vanished(walk::list_folder(folder, &next))? else { continue };
+        let Some(entries) = unless_vanished(walk::list_folder(folder, &next))? else {
+            continue;
+        };
 
         for (path, stat) in entries {
             probe.files += 1;

@@ -65,7 +65,9 @@ fn dependency(text: &str) -> Result<Dependency, String> {
         _ => return Err("expected ignore, stop or restart after =".to_owned()),
     };
 
-    let on = agent.parse().map_err(|error: covey_types::ids::IdError| error.to_string())?;
+    let on = agent
+        .parse()
+        .map_err(|error: covey_types::ids::IdError| error.to_string())?;
     Ok(Dependency { on, loss })
 }
 

@@ -79,7 +79,9 @@ async fn wait(client: &Client, out: &Out, map: &MapView) -> CliResult<()> {
 /// Returns the map with the name or id `text`.
 async fn find(client: &Client, text: &str) -> CliResult<MapView> {
     let maps = client.request(&ListMaps {}).await?;
-    let map = maps.into_iter().find(|map| map.name == text || text.parse() == Ok(map.id));
+    let map = maps
+        .into_iter()
+        .find(|map| map.name == text || text.parse() == Ok(map.id));
     map.ok_or_else(|| CliError::Failed(format!("there is no map {text}")))
 }
 

@@ -190,7 +190,9 @@ impl<'a> MapOutput<'a> {
 
     /// Names the arguments of a job, or their position if the map is detached.
     fn describe_input(&self, index: usize) -> String {
-        let Some(command) = self.command else { return format!("input {}", index + 1) };
+        let Some(command) = self.command else {
+            return format!("input {}", index + 1);
+        };
         let arguments = command.arguments(index).join(OsStr::new(" "));
         format!("{:?}", arguments.to_string_lossy())
     }

@@ -14,7 +14,11 @@ fn calls_beyond_slots_and_queue_are_refused() {
     let results: Vec<_> = (0..5).map(|number| bulkhead.enter(&RULE, || number)).collect();
 
     assert_eq!(results[..2], [Ok(BulkheadEntry::Runs), Ok(BulkheadEntry::Runs)]);
-    assert!(results[2..4].iter().all(|results| matches!(results, Ok(BulkheadEntry::Waits(_)))));
+    assert!(
+        results[2..4]
+            .iter()
+            .all(|results| matches!(results, Ok(BulkheadEntry::Waits(_))))
+    );
     assert_eq!(results[4], Err(BulkheadFull { running: 2, queued: 2 }));
 }
 

@@ -49,8 +49,9 @@ fn invalid_rule_is_refused() {
 
 #[test]
 fn rule_matches_a_name_or_a_prefix() {
-    let rules: RateRules =
-        "agent.call:shop:* 5/s; agent.call:* 6/s; variable.set 7/s".parse().unwrap();
+    let rules: RateRules = "agent.call:shop:* 5/s; agent.call:* 6/s; variable.set 7/s"
+        .parse()
+        .unwrap();
     let matching_counts = |operation: &str| -> Vec<u32> {
         rules.matching(operation).map(|rule| rule.quota.count).collect()
     };

@@ -44,7 +44,8 @@ fn reset_refills_the_rate_of_the_cluster_in_the_log_and_on_the_node() {
     let rule = rule(RateScope::Cluster(NoMajorityPolicy::Closed));
     let request_token = |log: &mut Quotas| {
         let key = rate_key(&rule.operation, None);
-        log.grant(&QuotaRequest { key, quota: rule.quota, want: 1, clock: 5 }).unwrap()
+        log.grant(&QuotaRequest { key, quota: rule.quota, want: 1, clock: 5 })
+            .unwrap()
     };
     assert_eq!(request_token(&mut log).count, 1);
     assert!(matches!(limiter.take(at(0), &rule, None, 1), TokenDecision::Draw(_)));

@@ -28,12 +28,18 @@ fn lock_events_report_acquisition_and_each_kind_of_release() {
     for session in ["a", "b", "c"] {
         log.execute(acquire(session)).unwrap();
     }
-    log.execute(CoordinationCommand::Release { lock: lock(), token: 1 }).unwrap();
-    log.execute(CoordinationCommand::Renew { lock: lock(), token: 4 }).unwrap();
-    log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 4 }).unwrap();
-    log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 5 }).unwrap();
-    log.execute_as(OTHER, CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap();
-    log.execute(CoordinationCommand::Revoke { lock: lock(), token: 7 }).unwrap_err();
+    log.execute(CoordinationCommand::Release { lock: lock(), token: 1 })
+        .unwrap();
+    log.execute(CoordinationCommand::Renew { lock: lock(), token: 4 })
+        .unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 4 })
+        .unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token: 4, renewed: 5 })
+        .unwrap();
+    log.execute_as(OTHER, CoordinationCommand::Revoke { lock: lock(), token: 7 })
+        .unwrap();
+    log.execute(CoordinationCommand::Revoke { lock: lock(), token: 7 })
+        .unwrap_err();
 
     let granted_event =
         |session, token| EventKind::LeaseGranted { lock: lock(), holder: holder(session), token };
@@ -71,8 +77,10 @@ fn variable_events_report_bounded_old_and_new_values() {
     log.execute(write("slow", Some(9))).unwrap_err();
     let command = Box::new(write(&long_value, Some(1)));
     log.execute(acquire("a")).unwrap();
-    log.execute(CoordinationCommand::Fenced { lock: lock(), token: 3, command }).unwrap();
-    log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
+    log.execute(CoordinationCommand::Fenced { lock: lock(), token: 3, command })
+        .unwrap();
+    log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None })
+        .unwrap();
 
     let changed_event = |old: Option<&str>, new: Option<&str>, old_version, version| {
         let old = old.map(Excerpt::new);
@@ -93,14 +101,16 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
     let add = || CoordinationCommand::Add { counter: name("hits"), by: 2 };
     log.execute(add()).unwrap();
     log.execute(add()).unwrap();
-    log.execute(CoordinationCommand::Discard { counter: name("hits") }).unwrap();
+    log.execute(CoordinationCommand::Discard { counter: name("hits") })
+        .unwrap();
     let decide = |value: &str| CoordinationCommand::Decide {
         question: name("who"),
         value: value.to_owned(),
     };
     log.execute(decide("me")).unwrap();
     log.execute(decide("you")).unwrap();
-    log.execute(CoordinationCommand::Reopen { question: name("who") }).unwrap();
+    log.execute(CoordinationCommand::Reopen { question: name("who") })
+        .unwrap();
     let arrive = |session, parties| CoordinationCommand::Arrive {
         barrier: name("gate"),
         party: holder(session),
@@ -109,7 +119,8 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
     log.execute(arrive("a", 2)).unwrap();
     log.execute(arrive("b", 2)).unwrap();
     log.execute(arrive("a", 2)).unwrap();
-    log.execute(CoordinationCommand::Depart { node: ONE, before: 9 }).unwrap();
+    log.execute(CoordinationCommand::Depart { node: ONE, before: 9 })
+        .unwrap();
 
     let ended_event = |generation, outcome| {
         let barrier = name("gate");
@@ -179,7 +190,8 @@ fn flood_of_many_names_is_cut_and_counted() {
         log.write(&format!("v{number}"), number);
     }
     log.clock += 60 * SECOND;
-    log.execute(CoordinationCommand::Renew { lock: lock(), token: 1 }).unwrap_err();
+    log.execute(CoordinationCommand::Renew { lock: lock(), token: 1 })
+        .unwrap_err();
 
     let events = log.event_kinds();
     assert_eq!(events.len(), ChangeLog::MAX_CHANGES, "the oldest are forgotten");
@@ -248,13 +260,15 @@ impl Log {
         let entry = ProposalEntry::new(ONE, Wall(self.at), command);
         let key =
             IdempotencyKey::new(key).map(|key| RequestKey::new(key, ONE, None, &entry.proposal));
-        self.state.apply_checked(ProposalEntry { clock: self.clock, key, ..entry })
+        self.state
+            .apply_checked(ProposalEntry { clock: self.clock, key, ..entry })
     }
 
     fn write(&mut self, variable: &str, value: u64) {
         let variable = name(variable);
         let value = value.to_string();
-        self.execute(CoordinationCommand::Write { variable, value, expected: None }).unwrap();
+        self.execute(CoordinationCommand::Write { variable, value, expected: None })
+            .unwrap();
     }
 
     fn change_events(&self) -> Vec<EventRecord> {

@@ -159,7 +159,9 @@ fn schedules_are_added_and_removed_without_a_majority() {
     let mut overlay = Overlay::new(SURVIVOR, log.clone());
     let other_name = Name::new("other").unwrap();
     let plan = plan(SURVIVOR, AloneRule::Run);
-    overlay.propose(SURVIVOR, ScheduleCommand::Remove { name: name() }).unwrap();
+    overlay
+        .propose(SURVIVOR, ScheduleCommand::Remove { name: name() })
+        .unwrap();
     let add = ScheduleCommand::Add { name: other_name.clone(), plan, after: Wall(15) };
     overlay.propose(SURVIVOR, add).unwrap();
 
@@ -196,7 +198,8 @@ fn no_job_is_merged_in_the_name_of_another_node() {
     let tasks = [(FIRST_OVERLAY_ID, forger_state.tasks().get(1).unwrap().clone())].into();
 
     let overlay_tasks = OverlayTasks { base: 0, last: FIRST_OVERLAY_ID, clock: 0, tasks };
-    log.propose(SURVIVOR, TaskCommand::MergeOverlay(overlay_tasks)).unwrap();
+    log.propose(SURVIVOR, TaskCommand::MergeOverlay(overlay_tasks))
+        .unwrap();
 
     assert_eq!(log.jobs(), []);
 }

@@ -78,7 +78,9 @@ fn submission_accepts_new_tasks_and_returns_all_ids() {
     let existing_id = log.submit_keyed("k").unwrap();
 
     let keyed = |key| keyed(key, ONE, None, task());
-    let ids = log.submit(vec![task(), keyed("k"), keyed("l"), keyed("l"), task()]).unwrap();
+    let ids = log
+        .submit(vec![task(), keyed("k"), keyed("l"), keyed("l"), task()])
+        .unwrap();
 
     assert_eq!(
         ids,
@@ -99,7 +101,9 @@ impl Log {
         let entry =
             ProposalEntry { clock: self.clock, ..ProposalEntry::new(ONE, Wall(7), command) };
         let response = self.state.apply(entry)?;
-        let ApplyResponse::Tasks(task_response) = response else { panic!("{response:?}") };
+        let ApplyResponse::Tasks(task_response) = response else {
+            panic!("{response:?}")
+        };
         Ok(task_response.ids())
     }
 }

@@ -45,7 +45,8 @@ fn barrier_breaks_for_all_and_names_the_party_that_left() {
         party: holder(session),
         cause,
     };
-    log.execute(leave(generation, "stranger", BarrierBreak::Left)).unwrap();
+    log.execute(leave(generation, "stranger", BarrierBreak::Left))
+        .unwrap();
     assert_eq!(
         log.barrier_outcome(generation),
         None,
@@ -59,7 +60,8 @@ fn barrier_breaks_for_all_and_names_the_party_that_left() {
     let next = log.expect_generation(arrive("a", 3));
     log.execute(leave(generation, "a", BarrierBreak::Left)).unwrap();
     assert_eq!(log.barrier_outcome(next), None, "the previous generation has ended");
-    log.execute(CoordinationCommand::Depart { node: NODE, before: log.index }).unwrap();
+    log.execute(CoordinationCommand::Depart { node: NODE, before: log.index })
+        .unwrap();
     let lost = BarrierOutcome::Broken { by: holder("a"), cause: BarrierBreak::NodeLost };
     assert_eq!(log.barrier_outcome(next), Some(&lost));
 }

@@ -48,7 +48,8 @@ fn token_of_an_expired_lease_is_refused() {
     let token = log.expect_token(acquire("a", true));
     log.execute(acquire("b", true)).unwrap();
     let renewed = log.first_lease().renewed;
-    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed })
+        .unwrap();
 
     let fenced_error = Err(CoordinationError::Fenced { lock: lock(), token });
     assert_eq!(log.execute(CoordinationCommand::Renew { lock: lock(), token }), fenced_error);
@@ -101,9 +102,11 @@ fn renewal_before_the_expiry_keeps_the_lease() {
     let mut log = Log::default();
     let token = log.expect_token(acquire("a", true));
     let renewed = log.first_lease().renewed;
-    log.execute(CoordinationCommand::Renew { lock: lock(), token }).unwrap();
+    log.execute(CoordinationCommand::Renew { lock: lock(), token })
+        .unwrap();
 
-    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed })
+        .unwrap();
 
     assert_eq!(log.first_lease().token, token);
 }
@@ -139,7 +142,8 @@ fn cancelled_waiter_is_skipped() {
         gone: true,
     })
     .unwrap();
-    log.execute(CoordinationCommand::Release { lock: lock(), token }).unwrap();
+    log.execute(CoordinationCommand::Release { lock: lock(), token })
+        .unwrap();
 
     assert_eq!(log.first_lease().holder, holder("c"));
 }
@@ -160,7 +164,8 @@ fn cancelling_one_of_two_waits_keeps_the_other() {
         gone: true,
     };
     log.execute(withdraw_request).unwrap();
-    log.execute(CoordinationCommand::Release { lock: lock(), token }).unwrap();
+    log.execute(CoordinationCommand::Release { lock: lock(), token })
+        .unwrap();
 
     assert_eq!(log.first_lease().holder, holder);
 }
@@ -174,7 +179,8 @@ fn cancelled_wait_releases_its_unobserved_grant() {
         let token = log.expect_token(acquire("a", true));
         log.execute(acquire("b", true)).unwrap();
         let request_revision = log.index;
-        log.execute(CoordinationCommand::Release { lock: lock(), token }).unwrap();
+        log.execute(CoordinationCommand::Release { lock: lock(), token })
+            .unwrap();
         CoordinationCommand::Withdraw {
             lock: lock(),
             holder: holder("b"),
@@ -302,7 +308,8 @@ fn semaphore_has_as_many_holders_as_permits() {
     let mismatch = CoordinationError::Permits { lock: pool(), permits: 2 };
     assert_eq!(log.execute(acquire_permit(pool(), "e", 3, true)), Err(mismatch));
 
-    log.execute(CoordinationCommand::Release { lock: pool(), token: first }).unwrap();
+    log.execute(CoordinationCommand::Release { lock: pool(), token: first })
+        .unwrap();
 
     let lock_state = log.state.lock_state(&pool()).unwrap();
     let holders: Vec<_> = lock_state.leases.iter().map(|lease| lease.holder.clone()).collect();
@@ -332,7 +339,8 @@ fn resigned_leader_is_succeeded_under_a_later_term() {
         "locks and elections have separate names"
     );
 
-    log.execute(CoordinationCommand::Release { lock: election(), token: term }).unwrap();
+    log.execute(CoordinationCommand::Release { lock: election(), token: term })
+        .unwrap();
 
     let next = &log.state.lock_state(&election()).unwrap().leases[0];
     assert!(next.holder == holder("b") && next.token > term);
@@ -346,7 +354,8 @@ fn waiters_of_a_lost_node_are_removed() {
     let before = log.index;
     log.execute(acquire("c", true)).unwrap();
 
-    log.execute(CoordinationCommand::Depart { node: NODE, before }).unwrap();
+    log.execute(CoordinationCommand::Depart { node: NODE, before })
+        .unwrap();
 
     let queue = &log.state.lock_state(&lock()).unwrap().queue;
     assert_eq!(queue.iter().map(|waiter| &waiter.holder).collect::<Vec<_>>(), [&holder("c")]);
@@ -372,7 +381,8 @@ fn fenced_command_applies_only_during_the_lease() {
         Err(CoordinationError::NestedFence)
     );
     let renewed = log.first_lease().renewed;
-    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed }).unwrap();
+    log.execute(CoordinationCommand::Expire { lock: lock(), token, renewed })
+        .unwrap();
 
     let late_write = log.execute(fenced(write("still mine", None)));
 

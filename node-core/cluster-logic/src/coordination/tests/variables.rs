@@ -66,7 +66,8 @@ fn writes_since_returns_every_write_or_reports_a_gap() {
         (Variable::HISTORY + 1, false),
         "the next write is no longer in the history"
     );
-    log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None }).unwrap();
+    log.execute(CoordinationCommand::Erase { variable: name("mode"), expected: None })
+        .unwrap();
     let recreated_version = log.expect_version(write("second", None));
     assert_eq!(
         count_writes_since(&log, versions[0]),
@@ -93,7 +94,8 @@ fn question_is_settled_by_the_first_proposal() {
         Ok(CoordinationResponse::Decided { version, first: false })
     );
     assert_eq!(log.state.decision(&name("leader")).unwrap().value, "a");
-    log.execute(CoordinationCommand::Reopen { question: name("leader") }).unwrap();
+    log.execute(CoordinationCommand::Reopen { question: name("leader") })
+        .unwrap();
     assert!(matches!(
         log.execute(decide("b")),
         Ok(CoordinationResponse::Decided { first: true, .. })
@@ -116,14 +118,16 @@ fn values_of_all_variables_share_one_bound() {
 
     let full = CoordinationError::OutOfSpace { capacity: Coordination::MAX_BYTES };
     assert_eq!(log.execute(set(max_variables)), Err(full));
-    log.execute(CoordinationCommand::Erase { variable: name("v0"), expected: None }).unwrap();
+    log.execute(CoordinationCommand::Erase { variable: name("v0"), expected: None })
+        .unwrap();
     assert!(matches!(log.execute(set(max_variables)), Ok(CoordinationResponse::Wrote { .. })));
 }
 
 #[test]
 fn removed_counter_restarts_at_zero() {
     let mut log = Log::default();
-    log.execute(CoordinationCommand::Add { counter: name("hits"), by: 5 }).unwrap();
+    log.execute(CoordinationCommand::Add { counter: name("hits"), by: 5 })
+        .unwrap();
 
     assert_eq!(
         log.execute(CoordinationCommand::Discard { counter: name("hits") }),
@@ -138,7 +142,8 @@ fn removed_counter_restarts_at_zero() {
 #[test]
 fn counter_stops_at_its_bounds() {
     let mut log = Log::default();
-    log.execute(CoordinationCommand::Add { counter: name("hits"), by: i64::MAX }).unwrap();
+    log.execute(CoordinationCommand::Add { counter: name("hits"), by: i64::MAX })
+        .unwrap();
 
     let result = log.execute(CoordinationCommand::Add { counter: name("hits"), by: 1 });
 
@@ -191,7 +196,8 @@ fn state_round_trips() {
     let mut log = Log::default();
     log.execute(acquire("a", true)).unwrap();
     log.execute(acquire("b", true)).unwrap();
-    log.execute(CoordinationCommand::Add { counter: name("hits"), by: -1 }).unwrap();
+    log.execute(CoordinationCommand::Add { counter: name("hits"), by: -1 })
+        .unwrap();
     log.execute(write("one", None)).unwrap();
 
     let bytes = wire::to_bytes(&log.state).unwrap();

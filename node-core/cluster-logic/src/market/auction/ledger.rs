@@ -82,7 +82,9 @@ impl AuctionLedger<'_> {
     /// Replaces `old_hold` with a hold of `amount`, and returns the number of the new hold. To
     /// raise the amount, the caller must first check it with [`Self::check_can_pay`].
     pub fn replace_hold(&mut self, old_hold: u64, amount: Credits) -> u64 {
-        let Some((from, _)) = self.ledger.release(self.origin, old_hold) else { return old_hold };
+        let Some((from, _)) = self.ledger.release(self.origin, old_hold) else {
+            return old_hold;
+        };
         let end = CreditHoldEnd::Auction(self.auction);
         self.ledger.create_hold(self.origin, CreditHold { from, amount, end })
     }
@@ -102,7 +104,9 @@ impl AuctionLedger<'_> {
     /// Sells the lot: pays the price from the hold to the seller, and releases the rest. The price
     /// of a reservation stays on hold for [`Account::Fees`].
     pub fn sell(&mut self, outcome: &mut AuctionOutcome, hold: u64, bid: Credits, price: Credits) {
-        let Some(winner) = self.ledger.hold(hold).map(|hold| hold.from.clone()) else { return };
+        let Some(winner) = self.ledger.hold(hold).map(|hold| hold.from.clone()) else {
+            return;
+        };
 
         let (recipient, paid) = if let Some(seller) = self.seller {
             let reason = PostingReason::Captured;
@@ -133,10 +137,13 @@ impl AuctionLedger<'_> {
     /// Forfeits `fee` of a hold to [`Account::Fees`], and releases the rest. If the fee went to the
     /// seller, a seller could bid through an accomplice and withhold the reveal at no cost.
     pub fn forfeit(&mut self, outcome: &mut AuctionOutcome, hold: u64, fee: Credits) {
-        let Some(credit_hold) = self.ledger.hold(hold).cloned() else { return };
+        let Some(credit_hold) = self.ledger.hold(hold).cloned() else {
+            return;
+        };
 
         let amount =
-            self.ledger.capture(self.origin, hold, PostingReason::Forfeited, Account::Fees, fee);
+            self.ledger
+                .capture(self.origin, hold, PostingReason::Forfeited, Account::Fees, fee);
         outcome.payments.push(AuctionPayment {
             from: credit_hold.from.clone(),
             to: Account::Fees,

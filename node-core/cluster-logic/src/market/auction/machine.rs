@@ -289,7 +289,9 @@ impl Auctions {
             *phase = rules.mechanism().phase();
             (outcome, *phase)
         });
-        let Some((outcome, next_phase)) = result else { return AuctionPhase::Cancelled };
+        let Some((outcome, next_phase)) = result else {
+            return AuctionPhase::Cancelled;
+        };
 
         match outcome {
             Some(outcome) => self.close_with_outcome(origin, number, outcome, events),
@@ -340,14 +342,19 @@ impl Auctions {
         silent.truncate(Self::MAX_SILENT_AGENTS);
 
         let result = self.open.update(number, |auction| {
-            let other_nodes =
-                auction.solicitations.iter().filter(|tally| tally.node != origin.by).count();
+            let other_nodes = auction
+                .solicitations
+                .iter()
+                .filter(|tally| tally.node != origin.by)
+                .count();
             if other_nodes >= Self::MAX_SOLICITATIONS {
                 return Err(AuctionError::Full { capacity: Self::MAX_SOLICITATIONS });
             }
 
             auction.solicitations.retain(|tally| tally.node != origin.by);
-            auction.solicitations.push(AuctionTally { node: origin.by, solicited, silent });
+            auction
+                .solicitations
+                .push(AuctionTally { node: origin.by, solicited, silent });
             Ok(AuctionResponse::Noted)
         });
 
@@ -362,9 +369,14 @@ impl Auctions {
         outcome: AuctionOutcome,
         events: &mut Vec<EventKind>,
     ) -> AuctionPhase {
-        let Some(mut auction) = self.open.remove(number) else { return AuctionPhase::Cancelled };
-        auction.phase =
-            if outcome.sale.is_some() { AuctionPhase::Sold } else { AuctionPhase::Unsold };
+        let Some(mut auction) = self.open.remove(number) else {
+            return AuctionPhase::Cancelled;
+        };
+        auction.phase = if outcome.sale.is_some() {
+            AuctionPhase::Sold
+        } else {
+            AuctionPhase::Unsold
+        };
         auction.ended = origin.clock;
 
         events.push(EventKind::AuctionClosed {
@@ -489,14 +501,20 @@ fn check_terms(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionErro
 }
 
 fn check_count(what: &str, count: usize, max: usize) -> Result<(), AuctionError> {
-    if count > max { Err(AuctionError::TooLong { what: what.to_owned(), max }) } else { Ok(()) }
+    if count > max {
+        Err(AuctionError::TooLong { what: what.to_owned(), max })
+    } else {
+        Ok(())
+    }
 }
 
 impl Auction {
     /// Returns the node whose user has the leading bid.
     #[must_use]
     pub fn leading_user(&self) -> Option<NodeId> {
-        let Account::Owner(node) = self.rules.mechanism().leader()? else { return None };
+        let Account::Owner(node) = self.rules.mechanism().leader()? else {
+            return None;
+        };
         Some(*node)
     }
 

@@ -109,7 +109,10 @@ impl AuctionOptions {
     /// Returns an option as credits.
     #[must_use]
     pub fn credits(&self, name: &str) -> Credits {
-        self.0.get(name).and_then(|value| Credits::new(*value).ok()).unwrap_or_default()
+        self.0
+            .get(name)
+            .and_then(|value| Credits::new(*value).ok())
+            .unwrap_or_default()
     }
 
     /// Returns a duration in nanoseconds.

@@ -91,15 +91,22 @@ impl Ledger {
         }
 
         // Every posting takes from one account what it gives to another, so the sum must be zero.
-        let sum = self.accounts.values().map(|state| state.balance).fold(0, i64::saturating_add);
+        let sum = self
+            .accounts
+            .values()
+            .map(|state| state.balance)
+            .fold(0, i64::saturating_add);
         if sum != 0 {
             faults.push(LedgerFault::Sum { sum });
         }
 
         // The escrow account contains the credits on hold, and nothing else.
         let escrow = self.balance(&Account::Escrow);
-        let held =
-            self.holds.values().map(|hold| hold.amount.signed()).fold(0, i64::saturating_add);
+        let held = self
+            .holds
+            .values()
+            .map(|hold| hold.amount.signed())
+            .fold(0, i64::saturating_add);
         if held != escrow {
             faults.push(LedgerFault::Escrow { escrow, held });
         }
@@ -153,8 +160,11 @@ impl Ledger {
     /// Returns the balance that each account should have according to its postings.
     fn recompute_balances(&self) -> BTreeMap<&Account, i64> {
         // Start from the sum of the old postings that are no longer kept.
-        let mut balances: BTreeMap<&Account, i64> =
-            self.accounts.iter().map(|(account, state)| (account, state.forward)).collect();
+        let mut balances: BTreeMap<&Account, i64> = self
+            .accounts
+            .iter()
+            .map(|(account, state)| (account, state.forward))
+            .collect();
 
         for posting in &self.postings {
             let amount = posting.amount.signed();

@@ -60,7 +60,9 @@ impl Ledger {
                     continue;
                 }
                 PostingReason::Captured(hold) | PostingReason::Forfeited(hold) => {
-                    let Some(&payer) = payer_by_hold.get(&hold) else { continue };
+                    let Some(&payer) = payer_by_hold.get(&hold) else {
+                        continue;
+                    };
                     payer
                 }
                 PostingReason::Transferred => &posting.debit,

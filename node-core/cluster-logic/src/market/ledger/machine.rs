@@ -129,7 +129,9 @@ impl Ledger {
     /// [`LedgerError::StaleInstance`] and [`LedgerError::WrongNode`].
     pub fn account_of(&self, node: NodeId, party: &Party) -> Result<Account, LedgerError> {
         let account = party.account(node);
-        let Party::Agent { name, epoch } = party else { return Ok(account) };
+        let Party::Agent { name, epoch } = party else {
+            return Ok(account);
+        };
 
         // After a restart or a move, an agent's previous instance may still be running. It has a
         // lower epoch, and must no longer spend the agent's credits.
@@ -325,7 +327,9 @@ impl Ledger {
         to: Account,
         amount: Credits,
     ) -> Credits {
-        let Some(hold) = self.remove_hold(number) else { return Credits::ZERO };
+        let Some(hold) = self.remove_hold(number) else {
+            return Credits::ZERO;
+        };
 
         let paid = amount.min(hold.amount);
         let within = hold.context();
@@ -500,7 +504,10 @@ impl Ledger {
 
     /// Looks up a hold with a deadline. Holds of auctions and tasks have none, and yield an error.
     fn timed_hold(&self, number: u64) -> Result<TimedHold<'_>, LedgerError> {
-        let hold = self.holds.get(&number).ok_or(LedgerError::UnknownHold { hold: number })?;
+        let hold = self
+            .holds
+            .get(&number)
+            .ok_or(LedgerError::UnknownHold { hold: number })?;
 
         match &hold.end {
             CreditHoldEnd::Auction(auction) => {

@@ -138,7 +138,11 @@ fn statement_line(account: &Account, posting: &Posting, balance: i64) -> Stateme
         reason: posting.reason,
         auction: posting.within.auction,
         task: posting.within.task,
-        counterparty: if is_payer { posting.credit.clone() } else { posting.debit.clone() },
+        counterparty: if is_payer {
+            posting.credit.clone()
+        } else {
+            posting.debit.clone()
+        },
         change: if is_payer { amount.saturating_neg() } else { amount },
         balance,
     }

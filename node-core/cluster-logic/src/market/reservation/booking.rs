@@ -79,10 +79,14 @@ impl Booking {
         let product = u128::from(self.price.get()).saturating_mul(u128::from(self.served_ms));
         let length_ms = terms.length().as_millis();
         // Adding half of the divisor rounds to the nearest credit, instead of down.
-        let share =
-            product.saturating_add(length_ms / 2).checked_div(length_ms).unwrap_or_default();
+        let share = product
+            .saturating_add(length_ms / 2)
+            .checked_div(length_ms)
+            .unwrap_or_default();
 
-        let Ok(share) = u64::try_from(share) else { return self.price };
+        let Ok(share) = u64::try_from(share) else {
+            return self.price;
+        };
         Credits::new(share).unwrap_or(self.price)
     }
 

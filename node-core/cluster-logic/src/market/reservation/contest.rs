@@ -62,8 +62,9 @@ impl Contest {
 
         let holder_time_left = held.end.since(now);
         let wait = overlap.start.since(now);
-        let urgent_bidding =
-            holder_time_left.checked_div(10)?.clamp(MIN_BIDDING, MAX_URGENT_BIDDING);
+        let urgent_bidding = holder_time_left
+            .checked_div(10)?
+            .clamp(MIN_BIDDING, MAX_URGENT_BIDDING);
         let bidding = wait.checked_div(2)?.clamp(urgent_bidding, MAX_BIDDING);
 
         // The holder keeps the time during the bidding, so only the time after it is for sale.

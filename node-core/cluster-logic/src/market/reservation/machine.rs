@@ -101,7 +101,9 @@ impl Reservations {
 
     /// Returns the auction's number and the defending holder for each open contest.
     pub fn contested(&self) -> impl Iterator<Item = (u64, NodeId)> {
-        self.contests.iter().map(|(auction, contest)| (*auction, contest.holder))
+        self.contests
+            .iter()
+            .map(|(auction, contest)| (*auction, contest.holder))
     }
 
     /// Returns each reservation with the time at which its next availability report is due.
@@ -192,8 +194,13 @@ impl Reservations {
         transaction: &mut Transaction<'_>,
         auction: u64,
     ) {
-        let Some(contest) = self.contests.get(&auction) else { return };
-        let contested = self.current.iter().find(|(_, held)| held.terms.overlaps(&contest.lot));
+        let Some(contest) = self.contests.get(&auction) else {
+            return;
+        };
+        let contested = self
+            .current
+            .iter()
+            .find(|(_, held)| held.terms.overlaps(&contest.lot));
         let Some((&number, held)) = contested else { return };
 
         if transaction.auctions.has_closed(auction) {
@@ -240,7 +247,9 @@ impl Reservations {
     /// Cuts the lot of a closed auction out of the reservation `number`, and books the lot for the
     /// winner.
     fn award(&mut self, transaction: &Transaction<'_>, auction: u64, number: u64) {
-        let Some(contest) = self.contests.remove(&auction) else { return };
+        let Some(contest) = self.contests.remove(&auction) else {
+            return;
+        };
 
         // The losing bids were refunded, so the auction's only remaining hold is the winner's
         // price.
@@ -251,7 +260,9 @@ impl Reservations {
 
         // The previous holder keeps the time before and after the lot. The first of these parts
         // keeps the number of the reservation.
-        let Some(held) = self.current.remove(&number) else { return };
+        let Some(held) = self.current.remove(&number) else {
+            return;
+        };
         let mut parts = held.terms.without(&contest.lot).into_iter();
         if let Some(terms) = parts.next() {
             self.current.insert(number, Reservation { terms, ..held.clone() });
@@ -311,8 +322,10 @@ impl Reservations {
         phase: ReservationPhase,
     ) -> Result<(), ReservationError> {
         let terms = self.get_mut(number)?.terms.clone();
-        let contests: Vec<_> =
-            self.contests.extract_if(.., |_, contest| contest.lot.overlaps(&terms)).collect();
+        let contests: Vec<_> = self
+            .contests
+            .extract_if(.., |_, contest| contest.lot.overlaps(&terms))
+            .collect();
         self.defended.retain(|contest| !contest.lot.overlaps(&terms));
         self.settle(transaction, number, phase);
 
@@ -334,8 +347,12 @@ impl Reservations {
     /// Ends a reservation: pays for the time that was served, and refunds the rest.
     fn settle(&mut self, transaction: &mut Transaction<'_>, number: u64, phase: ReservationPhase) {
         let Transaction { ledger, origin, .. } = transaction;
-        let Some(view) = self.view(number, origin.at) else { return };
-        let Some(Reservation { terms, booking, .. }) = self.current.remove(&number) else { return };
+        let Some(view) = self.view(number, origin.at) else {
+            return;
+        };
+        let Some(Reservation { terms, booking, .. }) = self.current.remove(&number) else {
+            return;
+        };
 
         let mut refund = None;
         if let Some(mut booking) = booking {
@@ -360,7 +377,10 @@ impl Reservations {
 
     fn add(&mut self, reservation: Reservation) {
         debug_assert!(
-            !self.current.values().any(|other| other.terms.overlaps(&reservation.terms)),
+            !self
+                .current
+                .values()
+                .any(|other| other.terms.overlaps(&reservation.terms)),
             "$7: two reservations overlap"
         );
 

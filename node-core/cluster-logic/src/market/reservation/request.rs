@@ -56,7 +56,9 @@ impl Reservations {
             let terms = contest.auction_terms(&request.lot);
             let lot = Some(contest.lot.clone());
             let number =
-                transaction.auctions.create(ledger, origin, &Party::Owner, terms, lot, events)?;
+                transaction
+                    .auctions
+                    .create(ledger, origin, &Party::Owner, terms, lot, events)?;
 
             transaction.bid(number, user, request.bid.unwrap_or_else(|| contest.min_bid()));
             self.contests.insert(number, contest);
@@ -92,7 +94,9 @@ impl Reservations {
 
     /// Whether `user` holds the time that is contested in `auction`.
     fn is_defending(&self, user: NodeId, auction: u64) -> bool {
-        self.contests.get(&auction).is_some_and(|contest| contest.holder == user)
+        self.contests
+            .get(&auction)
+            .is_some_and(|contest| contest.holder == user)
     }
 
     /// Divides `wanted` into unreserved time, new contests, and auctions that are already open.
@@ -111,8 +115,11 @@ impl Reservations {
                 continue;
             }
 
-            plan.unreserved =
-                plan.unreserved.iter().flat_map(|part| part.without(&held.terms)).collect();
+            plan.unreserved = plan
+                .unreserved
+                .iter()
+                .flat_map(|part| part.without(&held.terms))
+                .collect();
             holds_a_part |= held.holder == user;
 
             // The user joins the auctions that are open for this time, instead of opening another.
@@ -171,7 +178,9 @@ impl Reservations {
 
         let user = transaction.origin.by;
         for number in &plan.auctions {
-            let Some(auction) = transaction.auctions.get(*number) else { continue };
+            let Some(auction) = transaction.auctions.get(*number) else {
+                continue;
+            };
             if self.is_defending(user, *number) || auction.leading_user() == Some(user) {
                 continue;
             }
@@ -214,7 +223,11 @@ impl Reservations {
     fn check_capacity(&self, auctions: &Auctions, plan: &Plan) -> Result<(), ReservationError> {
         // When a contest ends, it may cut one reservation into three, so it needs room for two
         // more.
-        let pieces = self.contests.len().saturating_add(plan.contests.len()).saturating_mul(2);
+        let pieces = self
+            .contests
+            .len()
+            .saturating_add(plan.contests.len())
+            .saturating_mul(2);
         let counts = [self.current.len(), self.defended.len(), plan.unreserved.len(), pieces];
         if counts.iter().sum::<usize>() > Self::CAPACITY {
             return Err(ReservationError::Full { capacity: Self::CAPACITY });

@@ -18,7 +18,8 @@ fn allowance_is_paid_once_in_each_interval_until_it_ends() {
     let mut log = Log::default();
     log.apply(ADA, set(100, HOUR)).unwrap();
     log.apply(ADA, set(100, HOUR)).unwrap();
-    log.apply(CAL, AllowanceCommand::Pay { to: Account::Owner(BEN) }).unwrap();
+    log.apply(CAL, AllowanceCommand::Pay { to: Account::Owner(BEN) })
+        .unwrap();
     assert_eq!(log.owner_balance(BEN), 100, "neither a change nor an early proposal pays");
 
     pass_an_hour(&mut log);

@@ -144,7 +144,8 @@ fn invalid_terms_are_refused() {
     let mut log = Log::funded();
     let mut create = |kind, options: &[_], duration| {
         let duration = Duration::from_millis(duration);
-        log.create(ADA, auction::AuctionTerms { duration, ..terms(kind, options) }).unwrap_err()
+        log.create(ADA, auction::AuctionTerms { duration, ..terms(kind, options) })
+            .unwrap_err()
     };
 
     assert!(matches!(create("combinatorial", &[], 1_000), AuctionError::UnknownKind { .. }));

@@ -96,7 +96,8 @@ fn released_or_expired_hold_is_refunded_in_full() {
     let early = log.apply_ledger(CAL, LedgerCommand::Expire { hold: expiring_hold });
     log.clock = 60 * SECOND;
     let late = log.capture(BEN, expiring_hold, None);
-    log.apply_ledger(CAL, LedgerCommand::Expire { hold: expiring_hold }).unwrap();
+    log.apply_ledger(CAL, LedgerCommand::Expire { hold: expiring_hold })
+        .unwrap();
 
     assert!(matches!(early, Err(LedgerError::TooEarly { retry_ms: 60_000, .. })));
     assert_eq!(late, Err(LedgerError::HoldExpired { hold: expiring_hold }));
@@ -117,8 +118,11 @@ fn statement_explains_the_balance_line_by_line() {
     let full_statement = log.state.ledger().statement(&Account::Owner(ADA), 100, 0);
     let short_statement = log.state.ledger().statement(&Account::Owner(ADA), 2, 0);
 
-    let lines: Vec<_> =
-        full_statement.lines.iter().map(|line| (line.reason, line.change, line.balance)).collect();
+    let lines: Vec<_> = full_statement
+        .lines
+        .iter()
+        .map(|line| (line.reason, line.change, line.balance))
+        .collect();
     assert_eq!(
         lines,
         [

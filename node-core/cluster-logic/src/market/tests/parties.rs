@@ -31,7 +31,8 @@ fn bid_as_another_agent_is_refused() {
     let mut log = Log::funded();
     log.issue(Account::Agent(Name::new("crow").unwrap()), 100);
     let id = log.open("english", &[]);
-    log.offer_as(BEN, agent("crow", 5), id, AuctionOffer::Bid(credits(1))).unwrap();
+    log.offer_as(BEN, agent("crow", 5), id, AuctionOffer::Bid(credits(1)))
+        .unwrap();
 
     let result = log.offer_as(ADA, agent("crow", 5), id, AuctionOffer::Bid(credits(2)));
 
@@ -93,7 +94,8 @@ fn agent_that_is_removed_leaves_everything_to_its_owner() {
     let owner = Account::Owner(BEN);
     log.issue(account.clone(), 500);
     let bid_auction = log.open("english", &[]);
-    log.offer_as(CAL, agent("one", 5), bid_auction, AuctionOffer::Bid(credits(50))).unwrap();
+    log.offer_as(CAL, agent("one", 5), bid_auction, AuctionOffer::Bid(credits(50)))
+        .unwrap();
     let terms = terms("english", &[]);
     let command = auction::AuctionCommand::Create { seller: agent("one", 5), terms };
     let Ok(auction::AuctionResponse::Opened { auction: own_auction }) =
@@ -104,7 +106,8 @@ fn agent_that_is_removed_leaves_everything_to_its_owner() {
     log.bid(ADA, own_auction, 30).unwrap();
 
     let name = Name::new("one").unwrap();
-    log.apply(ADA, MarketCommand::Close { agent: name, owner: BEN }).unwrap();
+    log.apply(ADA, MarketCommand::Close { agent: name, owner: BEN })
+        .unwrap();
 
     assert_eq!((log.balance(&account), log.balance(&owner)), (0, 1_450));
     let result = log.pay(ADA, agent("one", 6));

@@ -24,7 +24,12 @@ const END: u64 = START + HOUR_MS;
 fn winner_holds_the_target_for_the_span_and_pays_at_its_end() {
     let (mut log, number) = sold_hour();
     let holders = |log: &Log, at| -> Vec<NodeId> {
-        log.state.reservations().active(Wall(at)).iter().map(|active| active.holder).collect()
+        log.state
+            .reservations()
+            .active(Wall(at))
+            .iter()
+            .map(|active| active.holder)
+            .collect()
     };
     assert_eq!([START - 1, START, END].map(|at| holders(&log, at)), [vec![], vec![BEN], vec![]]);
     assert_eq!(log.balance(&Account::Escrow), 200);
@@ -62,7 +67,9 @@ fn time_without_reports_is_refunded() {
 fn only_the_holder_releases_and_gets_half_of_the_rest_back() {
     let (mut log, reservation) = sold_hour();
     report_until(&mut log, reservation, HALF_WAY, true);
-    let error = log.apply(ADA, ReservationCommand::Release { reservation }).unwrap_err();
+    let error = log
+        .apply(ADA, ReservationCommand::Release { reservation })
+        .unwrap_err();
     assert_eq!(error, ReservationError::NotHolder { reservation }.into());
 
     log.apply(BEN, ReservationCommand::Release { reservation }).unwrap();
@@ -128,7 +135,8 @@ fn challenger_cannot_cut_the_answer_of_the_holder_short() {
     reserve(&mut log, ADA, 0..180, None).unwrap();
     reserve(&mut log, BEN, 0..11, None).unwrap();
 
-    log.apply(BEN, AuctionCommand::Close { auction: 1, seller: Party::Owner }).unwrap_err();
+    log.apply(BEN, AuctionCommand::Close { auction: 1, seller: Party::Owner })
+        .unwrap_err();
     let refusal = log.offer_as(BEN, agent("planner", 1), 1, AuctionOffer::Bid(credits(9)));
     assert!(matches!(refusal, Err(AuctionError::NotQualified { .. })), "{refusal:?}");
 
@@ -159,7 +167,8 @@ fn challenger_gets_the_time_for_free_if_the_holder_gives_way() {
     reserve(&mut log, ADA, 0..180, Some(20)).unwrap();
     reserve(&mut log, BEN, 60..120, None).unwrap();
 
-    log.apply(ADA, ReservationCommand::Release { reservation: 1 }).unwrap();
+    log.apply(ADA, ReservationCommand::Release { reservation: 1 })
+        .unwrap();
 
     assert_eq!(calendar(&log), [(BEN, 60..120)]);
     assert_eq!(log.balance(&Account::Escrow), 0);
@@ -245,7 +254,9 @@ fn reserve(
         bid: bid.map(credits),
     };
     let response = log.apply(user, ReservationCommand::Reserve(request))?;
-    let MarketResponse::Reserved { auctions, .. } = response else { panic!("{response:?}") };
+    let MarketResponse::Reserved { auctions, .. } = response else {
+        panic!("{response:?}")
+    };
     Ok(auctions)
 }
 
@@ -255,7 +266,11 @@ fn calendar(log: &Log) -> Vec<(NodeId, Range<u64>)> {
         (holder, terms.start.0 / MINUTE_MS..terms.end.0 / MINUTE_MS)
     };
     let views = log.state.reservations().views(Wall(0));
-    views.into_iter().filter(|view| view.phase.is_current()).map(row).collect()
+    views
+        .into_iter()
+        .filter(|view| view.phase.is_current())
+        .map(row)
+        .collect()
 }
 
 fn report_all(log: &mut Log, at: u64) {
@@ -266,7 +281,8 @@ fn report_all(log: &mut Log, at: u64) {
 
 fn report(log: &mut Log, reservation: u64, at: u64, is_available: bool) {
     log.wall = at - (log.number + 1);
-    log.apply(CAL, ReservationCommand::Report { reservation, is_available }).unwrap();
+    log.apply(CAL, ReservationCommand::Report { reservation, is_available })
+        .unwrap();
 }
 
 /// Makes the reports that are due up to the time `until`.

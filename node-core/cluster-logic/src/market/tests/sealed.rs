@@ -181,7 +181,8 @@ fn bid_whose_credits_were_spent_after_the_reveal_does_not_set_the_price() {
     log.reveal(CAL, id, 200).unwrap();
     let from = Party::Owner;
     let to = Account::Owner(ADA);
-    log.apply_ledger(BEN, LedgerCommand::Transfer { from, to, amount: credits(900) }).unwrap();
+    log.apply_ledger(BEN, LedgerCommand::Transfer { from, to, amount: credits(900) })
+        .unwrap();
 
     log.finish_phase(id);
 
@@ -223,8 +224,15 @@ fn cancelling_before_the_reveal_refunds_deposits() {
 
 impl Log {
     fn displayed_bids(&self, auction: u64) -> Vec<(Option<Credits>, BidState)> {
-        let view = self.state.auctions().get(auction).unwrap().view(auction, self.clock, true);
-        let Some(AuctionBidsView::Sealed { rows, .. }) = view.bidding else { panic!("{view:?}") };
+        let view = self
+            .state
+            .auctions()
+            .get(auction)
+            .unwrap()
+            .view(auction, self.clock, true);
+        let Some(AuctionBidsView::Sealed { rows, .. }) = view.bidding else {
+            panic!("{view:?}")
+        };
         rows.iter().map(|row| (row.amount, row.state)).collect()
     }
 

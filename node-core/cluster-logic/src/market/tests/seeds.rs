@@ -86,7 +86,8 @@ fn sealed_outcome(kind: &str, amounts: &[u64], order: &[usize]) -> Option<(Accou
         let account = Account::Agent(name(index));
         log.issue(account.clone(), 100);
         let hash = commitment(id, &account, super::credits(*amount), &nonce(index));
-        log.offer_as(BEN, party(index), id, AuctionOffer::Commit(hash)).unwrap();
+        log.offer_as(BEN, party(index), id, AuctionOffer::Commit(hash))
+            .unwrap();
     }
     log.finish_phase(id);
     for index in order {
@@ -129,7 +130,11 @@ impl RandomRun {
     }
 
     fn random_amount(&mut self) -> Credits {
-        let max = if self.random_below(10) == 0 { Credits::MAX.get() } else { 400 };
+        let max = if self.random_below(10) == 0 {
+            Credits::MAX.get()
+        } else {
+            400
+        };
         Credits::new(self.random_below(max + 1)).unwrap()
     }
 
@@ -148,7 +153,13 @@ impl RandomRun {
     }
 
     fn random_auction(&mut self) -> u64 {
-        let newest = self.log.state.auctions().open().next_back().map_or(1, |(number, _)| number);
+        let newest = self
+            .log
+            .state
+            .auctions()
+            .open()
+            .next_back()
+            .map_or(1, |(number, _)| number);
         newest.saturating_sub(self.random_below(6))
     }
 
@@ -161,13 +172,17 @@ impl RandomRun {
             1 => {
                 let from = self.party();
                 let to = self.random_account();
-                self.log.apply(by, LedgerCommand::Transfer { from, to, amount }).is_ok()
+                self.log
+                    .apply(by, LedgerCommand::Transfer { from, to, amount })
+                    .is_ok()
             }
             2 => {
                 let from = Party::Owner;
                 let to = self.random_account();
                 let span = Duration::from_millis(self.random_below(5_000));
-                self.log.apply(by, LedgerCommand::Hold { from, to, amount, span }).is_ok()
+                self.log
+                    .apply(by, LedgerCommand::Hold { from, to, amount, span })
+                    .is_ok()
             }
             3 => self.settle_hold(by, amount),
             4 if self.random_below(20) == 0 => {
@@ -219,8 +234,11 @@ impl RandomRun {
 
     fn proceed(&mut self) -> bool {
         let auction = self.random_auction();
-        let phase =
-            if self.random_below(2) == 0 { AuctionPhase::Open } else { AuctionPhase::Revealing };
+        let phase = if self.random_below(2) == 0 {
+            AuctionPhase::Open
+        } else {
+            AuctionPhase::Revealing
+        };
         let result = self.log.proceed(auction, phase);
         if result == Ok(AuctionPhase::Sold) {
             self.sold += 1;
@@ -250,7 +268,11 @@ impl RandomRun {
                 AuctionOffer::Reveal { amount, nonce }
             }
         };
-        let party = if matches!(offer, AuctionOffer::Bid(_)) { self.party() } else { Party::Owner };
+        let party = if matches!(offer, AuctionOffer::Bid(_)) {
+            self.party()
+        } else {
+            Party::Owner
+        };
         let result = self.log.offer_as(by, party, auction, offer);
         self.sold += u64::from(matches!(result, Ok(auction::OfferTaken::Won { .. })));
         result.is_ok()

@@ -156,7 +156,9 @@ impl Protocol for Allocation {
     }
 
     fn participant_note(&self, index: usize) -> String {
-        let Some(Some(demands)) = self.demands.get(index) else { return String::new() };
+        let Some(Some(demands)) = self.demands.get(index) else {
+            return String::new();
+        };
 
         let mut notes = Vec::new();
         for (resource, (name, _)) in self.resources.iter().enumerate() {
@@ -228,8 +230,9 @@ fn divide_fairly(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<u64> {
     let mut shares = vec![0_u64; demands.len()];
     let mut remaining = capacity;
     // The participants whose demand has not been met yet.
-    let mut active: Vec<usize> =
-        (0..demands.len()).filter(|&index| value_at(demands, index) > 0).collect();
+    let mut active: Vec<usize> = (0..demands.len())
+        .filter(|&index| value_at(demands, index) > 0)
+        .collect();
 
     loop {
         let total = total_weight(&active, weights);
@@ -256,7 +259,9 @@ fn divide_fairly(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<u64> {
     // Each participant that is still active wants more than its share of the rest.
     let total = total_weight(&active, weights);
     for &index in &active {
-        let share = product(remaining, value_at(weights, index)).checked_div(total).unwrap_or(0);
+        let share = product(remaining, value_at(weights, index))
+            .checked_div(total)
+            .unwrap_or(0);
         add_units(&mut shares, index, u64::try_from(share).unwrap_or(u64::MAX));
     }
 
@@ -277,13 +282,19 @@ fn distribute_remainder(remainder: u64, shares: &mut [u64], active: &[usize], we
         scaled_a.cmp(&scaled_b).then(a.cmp(&b))
     });
 
-    for index in order.into_iter().take(usize::try_from(remainder).unwrap_or(usize::MAX)) {
+    for index in order
+        .into_iter()
+        .take(usize::try_from(remainder).unwrap_or(usize::MAX))
+    {
         add_units(shares, index, 1);
     }
 }
 
 fn total_weight(participants: &[usize], weights: &[u64]) -> u128 {
-    participants.iter().map(|&index| u128::from(value_at(weights, index))).sum()
+    participants
+        .iter()
+        .map(|&index| u128::from(value_at(weights, index)))
+        .sum()
 }
 
 /// Multiplies without the risk of an overflow.

@@ -194,7 +194,9 @@ impl Protocol for ContractNet {
     }
 
     fn participant_note(&self, index: usize) -> String {
-        let Some(Some(answer)) = self.answers.get(index) else { return String::new() };
+        let Some(Some(answer)) = self.answers.get(index) else {
+            return String::new();
+        };
         let bid = match answer {
             ContractAnswer::Bid { price, terms } if terms.is_empty() => format!("bids {price}"),
             ContractAnswer::Bid { price, terms } => format!("bids {price}: {terms}"),
@@ -296,7 +298,9 @@ impl ContractNet {
     }
 
     fn result_without_award(&self) -> RunResult {
-        let bids = (0..self.answers.len()).filter(|&index| self.price(index).is_some()).count();
+        let bids = (0..self.answers.len())
+            .filter(|&index| self.price(index).is_some())
+            .count();
         let offers = self.ranking.len();
         let (reason, summary) = if bids == 0 {
             ("no_bids", "no deal: no bids".to_owned())

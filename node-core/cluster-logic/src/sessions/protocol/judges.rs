@@ -259,10 +259,15 @@ impl Panel {
     /// Returns the sum and the number of the scores of an answer. If people have scored it, only
     /// their scores count, so that models cannot outvote them (invariant K8 in `sessions`).
     fn score_sum_and_count(&self, index: usize) -> (u64, u64) {
-        let mut scores: Vec<u64> =
-            self.people.iter().filter_map(|&person| self.score(person, index)).collect();
+        let mut scores: Vec<u64> = self
+            .people
+            .iter()
+            .filter_map(|&person| self.score(person, index))
+            .collect();
         if scores.is_empty() {
-            scores = (0..self.scores.len()).filter_map(|judge| self.score(judge, index)).collect();
+            scores = (0..self.scores.len())
+                .filter_map(|judge| self.score(judge, index))
+                .collect();
         }
 
         (scores.iter().sum(), scores.len() as u64)
@@ -282,7 +287,9 @@ impl Panel {
         for (index, _) in self.submitted_answers() {
             let (sum, count) = self.score_sum_and_count(index);
             // Thousandths are precise enough to tell apart the means of up to eight judges.
-            let Some(mean) = (sum * 1_000).checked_div(count) else { continue };
+            let Some(mean) = (sum * 1_000).checked_div(count) else {
+                continue;
+            };
 
             if winner.is_none() || mean > best_mean {
                 winner = Some(index);
@@ -297,7 +304,9 @@ impl Panel {
         let mut dissent = BTreeMap::new();
         for (judge, scores) in self.scores.iter().enumerate() {
             let Some(scores) = scores else { continue };
-            let Some(favourite) = scores.preferred_to(winner) else { continue };
+            let Some(favourite) = scores.preferred_to(winner) else {
+                continue;
+            };
 
             // The colon is dropped if the judge gave no reason.
             let text = format!("prefers {}: {}", self.name(favourite), scores.reason);
@@ -345,10 +354,16 @@ impl JudgeScores {
     /// answer of `winner`. Of several favourites, the first is returned.
     fn preferred_to(&self, winner: usize) -> Option<usize> {
         let winner_points = self.points.get(&winner)?;
-        let (favourite, best_points) =
-            self.points.iter().max_by_key(|&(author, points)| (*points, Reverse(*author)))?;
+        let (favourite, best_points) = self
+            .points
+            .iter()
+            .max_by_key(|&(author, points)| (*points, Reverse(*author)))?;
 
-        if best_points > winner_points { Some(*favourite) } else { None }
+        if best_points > winner_points {
+            Some(*favourite)
+        } else {
+            None
+        }
     }
 }
 

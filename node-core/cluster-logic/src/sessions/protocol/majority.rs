@@ -115,7 +115,11 @@ impl Protocol for Majority {
 
     fn next(&mut self, awaited: &[usize]) -> RunStep {
         let is_decided = awaited.is_empty() || (self.early && self.winner().is_some());
-        if is_decided { RunStep::End(self.finish()) } else { RunStep::Wait }
+        if is_decided {
+            RunStep::End(self.finish())
+        } else {
+            RunStep::Wait
+        }
     }
 
     fn tally(&self) -> RunTally {
@@ -169,7 +173,9 @@ impl Majority {
     fn groups(&self) -> Vec<AnswerGroup<'_>> {
         let mut by_answer = BTreeMap::new();
         for (index, ballot) in self.answers.iter().enumerate() {
-            let Some(MajorityBallot { answer, .. }) = ballot else { continue };
+            let Some(MajorityBallot { answer, .. }) = ballot else {
+                continue;
+            };
             if self.is_adviser(index) {
                 continue;
             }
@@ -186,7 +192,9 @@ impl Majority {
     }
 
     fn winner(&self) -> Option<AnswerGroup<'_>> {
-        self.groups().into_iter().find(|group| group.members.len() >= self.required_answers())
+        self.groups()
+            .into_iter()
+            .find(|group| group.members.len() >= self.required_answers())
     }
 
     /// Returns the answers that differ from the most frequent answer, by the voter's name.
@@ -194,7 +202,9 @@ impl Majority {
     fn dissent(&self, supporters: &[usize]) -> BTreeMap<String, String> {
         let mut dissent = BTreeMap::new();
         for (index, agent) in self.agents.iter().enumerate() {
-            let Some(Some(ballot)) = self.answers.get(index) else { continue };
+            let Some(Some(ballot)) = self.answers.get(index) else {
+                continue;
+            };
             if !supporters.contains(&index) && !self.is_adviser(index) {
                 dissent.insert(agent.to_string(), ballot.answer.clone());
             }

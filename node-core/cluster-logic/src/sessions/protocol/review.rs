@@ -104,7 +104,11 @@ impl Protocol for Review {
             verdicts: vec![None; table.agents.len()],
             is_reviewing: false,
             tokens: TokenMeter::new(options, table.agents, &[PROPOSER])?,
-            people: table.people().into_iter().filter(|index| *index != PROPOSER).collect(),
+            people: table
+                .people()
+                .into_iter()
+                .filter(|index| *index != PROPOSER)
+                .collect(),
         })
     }
 
@@ -119,7 +123,11 @@ impl Protocol for Review {
         }
 
         Question {
-            phase: if self.rejected.is_none() { "proposing" } else { "revising" },
+            phase: if self.rejected.is_none() {
+                "proposing"
+            } else {
+                "revising"
+            },
             method: "session.propose",
             recipients: vec![PROPOSER],
             body: json!({
@@ -160,7 +168,11 @@ impl Protocol for Review {
             return RunStep::Wait;
         }
 
-        if self.is_reviewing { self.after_review() } else { self.after_proposal() }
+        if self.is_reviewing {
+            self.after_review()
+        } else {
+            self.after_proposal()
+        }
     }
 
     fn tally(&self) -> RunTally {
@@ -182,7 +194,9 @@ impl Protocol for Review {
             };
         }
 
-        let Some(Some(verdict)) = self.verdicts.get(index) else { return String::new() };
+        let Some(Some(verdict)) = self.verdicts.get(index) else {
+            return String::new();
+        };
         if verdict.accepts && verdict.critique.is_empty() {
             return "accepts".to_owned();
         }
@@ -213,7 +227,8 @@ impl Review {
     /// Asks the proposer for a revision, if one is needed and still possible.
     fn after_review(&mut self) -> RunStep {
         // A reviewer that has not responded is not asked again.
-        self.reviewers.retain(|&index| matches!(self.verdicts.get(index), Some(Some(_))));
+        self.reviewers
+            .retain(|&index| matches!(self.verdicts.get(index), Some(Some(_))));
 
         // Revising is pointless if nobody objects. It is also pointless once a person has dropped
         // out, because no text can be accepted without that person.
@@ -234,7 +249,11 @@ impl Review {
     }
 
     fn count_accepting(&self) -> u64 {
-        self.verdicts.iter().flatten().filter(|verdict| verdict.accepts).count() as u64
+        self.verdicts
+            .iter()
+            .flatten()
+            .filter(|verdict| verdict.accepts)
+            .count() as u64
     }
 
     /// Returns the objections to the latest reviewed proposal.
@@ -260,7 +279,11 @@ impl Review {
 
         // If a revision was never reviewed, the result is the previous proposal, because that is
         // the text which the verdicts are about.
-        let reviewed_proposal = if self.is_reviewing { None } else { self.rejected.as_ref() };
+        let reviewed_proposal = if self.is_reviewing {
+            None
+        } else {
+            self.rejected.as_ref()
+        };
         let text = reviewed_proposal.or(self.proposal.as_ref());
 
         let reviewers = self.agents.len().saturating_sub(1);
@@ -271,12 +294,20 @@ impl Review {
         } else if settled {
             format!("accepted by {supporters}, as proposal {round}")
         } else {
-            let budget = if self.tokens.is_used_up() { ", and the budget is used up" } else { "" };
+            let budget = if self.tokens.is_used_up() {
+                ", and the budget is used up"
+            } else {
+                ""
+            };
             format!("not accepted: {supporters} accept proposal {round}{budget}")
         };
 
         let result = TextResult {
-            author: if text.is_some() { self.agents.get(PROPOSER).cloned() } else { None },
+            author: if text.is_some() {
+                self.agents.get(PROPOSER).cloned()
+            } else {
+                None
+            },
             text: text.cloned().unwrap_or_default(),
             dissent,
             tokens: self.tokens.used(),

@@ -153,13 +153,15 @@ impl TokenMeter {
     pub(super) fn start_round(&mut self, recipients: &[usize]) -> bool {
         let count = u64::try_from(recipients.len()).unwrap_or(u64::MAX);
         let charged = self.charged.iter().copied().fold(0, u64::saturating_add);
-        let share_by_tokens =
-            self.budget.map(|budget| budget.saturating_sub(charged) / count.max(1));
+        let share_by_tokens = self
+            .budget
+            .map(|budget| budget.saturating_sub(charged) / count.max(1));
 
         let cost = self.cost().unwrap_or(0);
         let price = self.price_of(recipients);
-        let share_by_credits =
-            self.credits.map(|credits| credits.saturating_sub(cost) / price.max(1));
+        let share_by_credits = self
+            .credits
+            .map(|credits| credits.saturating_sub(cost) / price.max(1));
 
         // If both budgets are set, the tighter one applies.
         self.share = match (share_by_tokens, share_by_credits) {

@@ -150,7 +150,11 @@ impl Protocol for Vote {
             ballots: vec![None; table.agents.len()],
             // In a unanimous vote, models and agents cannot outvote a person. So their ballots
             // count too, which lets them block a decision, but never make one.
-            advisers: if rule == VoteRule::Unanimous { Vec::new() } else { table.advisers() },
+            advisers: if rule == VoteRule::Unanimous {
+                Vec::new()
+            } else {
+                table.advisers()
+            },
         })
     }
 
@@ -180,7 +184,11 @@ impl Protocol for Vote {
 
     fn next(&mut self, awaited: &[usize]) -> RunStep {
         let decided = awaited.is_empty() || (self.early && self.is_decided(awaited.len()));
-        if decided { RunStep::End(self.finish()) } else { RunStep::Wait }
+        if decided {
+            RunStep::End(self.finish())
+        } else {
+            RunStep::Wait
+        }
     }
 
     fn tally(&self) -> RunTally {
@@ -200,7 +208,9 @@ impl Protocol for Vote {
     }
 
     fn participant_note(&self, index: usize) -> String {
-        let Some(Some(ballot)) = self.ballots.get(index) else { return String::new() };
+        let Some(Some(ballot)) = self.ballots.get(index) else {
+            return String::new();
+        };
         let choice = match ballot.option.and_then(|option| self.options.get(option)) {
             Some(option) => option.as_str(),
             None => "abstains",
@@ -279,7 +289,11 @@ impl Vote {
 
         let first_leader = counts.iter().position(|count| *count == top_count)?;
         let is_sole_leader = counts.iter().filter(|count| **count == top_count).count() == 1;
-        if is_sole_leader || self.first_wins { Some(first_leader) } else { None }
+        if is_sole_leader || self.first_wins {
+            Some(first_leader)
+        } else {
+            None
+        }
     }
 
     /// Returns `true` if `pending` further ballots cannot change the winner.
@@ -291,7 +305,9 @@ impl Vote {
             // There will be no winner if no option can reach the required number any more.
             return counts.iter().all(|count| count + pending < self.required_ballots());
         };
-        let Some(winner_count) = counts.get(winner).copied() else { return false };
+        let Some(winner_count) = counts.get(winner).copied() else {
+            return false;
+        };
 
         // The winner must stay ahead even if all pending ballots go to a single rival.
         for (rival, count) in counts.iter().enumerate() {

@@ -106,7 +106,11 @@ impl Protocol for Weighted {
         let mut voters = Vec::new();
         for (index, agent) in table.agents.iter().enumerate() {
             let is_adviser = advisers.contains(&index);
-            let weight = if is_adviser { 0 } else { weight_of(agent, options, table) };
+            let weight = if is_adviser {
+                0
+            } else {
+                weight_of(agent, options, table)
+            };
             voters.push(WeightedVoter { agent: agent.clone(), weight, ballot: None });
         }
         cap_greatest_weight(&mut voters);
@@ -142,7 +146,11 @@ impl Protocol for Weighted {
 
     fn next(&mut self, awaited: &[usize]) -> RunStep {
         let decided = awaited.is_empty() || (self.early && self.is_decided(awaited));
-        if decided { RunStep::End(self.finish()) } else { RunStep::Wait }
+        if decided {
+            RunStep::End(self.finish())
+        } else {
+            RunStep::Wait
+        }
     }
 
     fn tally(&self) -> RunTally {
@@ -169,7 +177,9 @@ impl Protocol for Weighted {
     }
 
     fn participant_note(&self, index: usize) -> String {
-        let Some(voter) = self.voters.get(index) else { return String::new() };
+        let Some(voter) = self.voters.get(index) else {
+            return String::new();
+        };
         let weight = if voter.weight == 0 {
             "only advises".to_owned()
         } else {
@@ -287,7 +297,9 @@ impl Weighted {
 
 impl WeightedVoter {
     fn support(&self) -> u64 {
-        self.ballot.as_ref().map_or(0, |ballot| self.weight * ballot.confidence * ballot.vote)
+        self.ballot
+            .as_ref()
+            .map_or(0, |ballot| self.weight * ballot.confidence * ballot.vote)
     }
 }
 
@@ -347,7 +359,9 @@ fn power_seven_tenths(x: u64) -> u64 {
 /// the total weight. A single participant keeps the full weight.
 fn cap_greatest_weight(voters: &mut [WeightedVoter]) {
     let total: u64 = voters.iter().map(|voter| voter.weight).sum();
-    let Some(greatest) = voters.iter_mut().max_by_key(|voter| voter.weight) else { return };
+    let Some(greatest) = voters.iter_mut().max_by_key(|voter| voter.weight) else {
+        return;
+    };
 
     let others = total - greatest.weight;
     if others > 0 && greatest.weight > others {

@@ -25,8 +25,9 @@ fn one_person_decides_a_vote_under_every_rule_and_advice() {
     let advice =
         [None, Some(ballot("approve")), Some(ballot("reject")), Some(json!({ "abstain": true }))];
     for rule in RULES {
-        for (advice, choice) in
-            advice.iter().flat_map(|advice| [(advice, "approve"), (advice, "reject")])
+        for (advice, choice) in advice
+            .iter()
+            .flat_map(|advice| [(advice, "approve"), (advice, "reject")])
         {
             let mut session = begin(with_people("vote", 1, rule));
             if let Some(advice) = advice {

@@ -22,8 +22,9 @@ fn shares_are_whole_and_max_min_fair_for_every_seed() {
         let capacity = 1 + random_below(60);
         let demands: Vec<u64> = (0..count).map(|_| random_below(30)).collect();
         let equal = random_below(2) == 0;
-        let weights: Vec<u64> =
-            (0..count).map(|_| if equal { 1 } else { 1 + random_below(9) }).collect();
+        let weights: Vec<u64> = (0..count)
+            .map(|_| if equal { 1 } else { 1 + random_below(9) })
+            .collect();
 
         let shares = allocate(capacity, &demands, &weights);
 
@@ -74,7 +75,10 @@ fn negative_and_unknown_demands_are_refused() {
 fn allocate(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<u64> {
     let mut log = Log::default();
     let resources = format!("r={capacity}");
-    let pairs = NAMES.iter().zip(weights).map(|(agent, weight)| format!("{agent}={weight}"));
+    let pairs = NAMES
+        .iter()
+        .zip(weights)
+        .map(|(agent, weight)| format!("{agent}={weight}"));
     let by_name = pairs.collect::<Vec<_>>().join(",");
     let options = [("resources", resources.as_str()), ("weights", by_name.as_str())];
     let session = log.start(plan("allocation", demands.len(), &options));

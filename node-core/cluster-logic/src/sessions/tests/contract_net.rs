@@ -8,8 +8,10 @@ use super::{Log, plan};
 fn cheapest_bid_wins_and_ties_go_to_the_first_listed() {
     let mut log = Log::default();
     let deal = log.start(plan("contract_net", 3, &[]));
-    log.submit_responses(deal, &[("c", bid(7)), ("b", bid(7)), ("a", bid(9))]).unwrap();
-    log.submit_responses(deal, &[("b", json!({ "accept": true }))]).unwrap();
+    log.submit_responses(deal, &[("c", bid(7)), ("b", bid(7)), ("a", bid(9))])
+        .unwrap();
+    log.submit_responses(deal, &[("b", json!({ "accept": true }))])
+        .unwrap();
 
     let (settled, result) = log.result(deal);
     assert!(settled && result["winner"] == "b" && result["price"] == 7, "{result}");
@@ -19,11 +21,14 @@ fn cheapest_bid_wins_and_ties_go_to_the_first_listed() {
 fn next_best_is_asked_after_a_refusal_and_after_silence() {
     let mut log = Log::default();
     let deal = log.start(plan("contract_net", 3, &[("award", "highest_price")]));
-    log.submit_responses(deal, &[("a", bid(9)), ("b", bid(7)), ("c", bid(5))]).unwrap();
-    log.submit_responses(deal, &[("a", json!({ "accept": false, "reason": "busy" }))]).unwrap();
+    log.submit_responses(deal, &[("a", bid(9)), ("b", bid(7)), ("c", bid(5))])
+        .unwrap();
+    log.submit_responses(deal, &[("a", json!({ "accept": false, "reason": "busy" }))])
+        .unwrap();
     log.clock = log.session(deal).round_deadline;
     log.expire_round(deal).unwrap();
-    log.submit_responses(deal, &[("c", json!({ "accept": true }))]).unwrap();
+    log.submit_responses(deal, &[("c", json!({ "accept": true }))])
+        .unwrap();
 
     let (settled, result) = log.result(deal);
     assert!(settled && result["winner"] == "c", "{result}");
@@ -35,12 +40,15 @@ fn failed_negotiation_reports_its_reason() {
     let decline = || json!({ "decline": "no time" });
     let mut log = Log::default();
     let without_bids = log.start(plan("contract_net", 2, &[]));
-    log.submit_responses(without_bids, &[("a", decline()), ("b", decline())]).unwrap();
+    log.submit_responses(without_bids, &[("a", decline()), ("b", decline())])
+        .unwrap();
     let over_limit = log.start(plan("contract_net", 2, &[("limit", "5")]));
-    log.submit_responses(over_limit, &[("a", bid(6)), ("b", decline())]).unwrap();
+    log.submit_responses(over_limit, &[("a", bid(6)), ("b", decline())])
+        .unwrap();
     let all_refused = log.start(plan("contract_net", 1, &[]));
     log.submit_responses(all_refused, &[("a", bid(6))]).unwrap();
-    log.submit_responses(all_refused, &[("a", json!({ "accept": false }))]).unwrap();
+    log.submit_responses(all_refused, &[("a", json!({ "accept": false }))])
+        .unwrap();
 
     let reasons = [without_bids, over_limit, all_refused]
         .map(|session| log.result(session).1["reason"].clone());

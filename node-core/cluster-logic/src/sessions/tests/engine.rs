@@ -26,7 +26,8 @@ fn lost_participant_is_skipped_or_replaced_or_ends_the_session() {
     }
     let responses = ["b", "c"].map(|agent| (agent, ballot("approve")));
     log.submit_responses(continued, &responses).unwrap();
-    log.submit_responses(replaced, &[("x", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(replaced, &[("x", ballot("approve")), ("b", ballot("approve"))])
+        .unwrap();
 
     assert!(log.result(continued).0 && log.result(replaced).0);
     let end = SessionEnd::Aborted { agent: name("a"), failure: ParticipantFailure::Gone };
@@ -72,7 +73,8 @@ fn too_few_answers_are_no_result() {
 fn message_budget_is_a_hard_stop_with_its_own_outcome() {
     let mut log = Log::default();
     let vote = log.start(SessionPlan { messages: Some(4), ..plan("vote", 3, &[("early", "no")]) });
-    log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))])
+        .unwrap();
     let unaffordable = log.start(SessionPlan { messages: Some(2), ..plan("vote", 3, &[]) });
 
     assert_eq!(log.session(vote).end, Some(SessionEnd::OverBudget { messages: 4 }));
@@ -131,11 +133,16 @@ fn sessions_round_trip() {
     let mut log = Log::default();
     for description in PROTOCOLS {
         let resources = [("resources", "cpu=8")];
-        let options = if description.name == "allocation" { &resources[..] } else { &[] };
+        let options = if description.name == "allocation" {
+            &resources[..]
+        } else {
+            &[]
+        };
         log.start(plan(description.name, 3, options));
     }
     let ended_session = log.start(plan("vote", 1, &[]));
-    log.submit_responses(ended_session, &[("a", ballot("approve"))]).unwrap();
+    log.submit_responses(ended_session, &[("a", ballot("approve"))])
+        .unwrap();
 
     let bytes = wire::to_bytes(&log.state).unwrap();
     assert_eq!(wire::from_bytes::<Sessions>(&bytes).unwrap(), log.state);

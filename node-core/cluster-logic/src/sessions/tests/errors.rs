@@ -63,7 +63,8 @@ fn ballot_of_an_older_instance_is_refused() {
 fn late_ballot_is_refused_before_and_after_the_steward_closes_the_round() {
     let mut log = Log::default();
     let vote = log.start(plan("vote", 3, &[("early", "no")]));
-    log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(vote, &[("a", ballot("approve")), ("b", ballot("approve"))])
+        .unwrap();
     assert_eq!(log.expire_round(vote), Err(SessionError::TooEarly));
 
     log.clock = log.session(vote).round_deadline;
@@ -121,8 +122,9 @@ fn participants_and_times_have_bounds() {
     let mut log = Log::default();
     let mut start_error =
         |plan: SessionPlan| log.apply(OTHER, SessionCommand::Start(Box::new(plan))).unwrap_err();
-    let too_many =
-        (0..=Session::MAX_PARTICIPANTS).map(|number| name(&format!("a{number}"))).collect();
+    let too_many = (0..=Session::MAX_PARTICIPANTS)
+        .map(|number| name(&format!("a{number}")))
+        .collect();
 
     assert_eq!(
         start_error(plan("vote", 0, &[])),

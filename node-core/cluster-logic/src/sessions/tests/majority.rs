@@ -58,8 +58,10 @@ fn model_responds_on_any_node_and_no_agent_responds_for_it() {
     let review = log.start(with_model(plan("review", 2, &[])));
     let refusal = log.respond(OTHER, review, "a", &json!({ "proposal": "forged" }));
     assert!(matches!(refusal, Err(SessionError::NotParticipant { .. })));
-    log.submit_responses(review, &[("a", json!({ "proposal": "one" }))]).unwrap();
-    log.submit_responses(review, &[("b", json!({ "accept": false, "critique": "no" }))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "one" }))])
+        .unwrap();
+    log.submit_responses(review, &[("b", json!({ "accept": false, "critique": "no" }))])
+        .unwrap();
 
     let response = json!({ "proposal": "two" }).to_string();
     let answer =

@@ -26,8 +26,11 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
         let (protocol, options) = SCENARIOS[random_below(SCENARIOS.len())];
         let on_failure = [FailurePolicy::Continue, FailurePolicy::Replace, FailurePolicy::Abort]
             [random_below(3)];
-        let spares =
-            if on_failure == FailurePolicy::Replace { vec![name("h")] } else { Vec::new() };
+        let spares = if on_failure == FailurePolicy::Replace {
+            vec![name("h")]
+        } else {
+            Vec::new()
+        };
         let mut log = Log::default();
         let session = log.start(SessionPlan { on_failure, spares, ..plan(protocol, 5, options) });
 
@@ -40,7 +43,10 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
                 0 => ParticipantAnswer::Failed(ParticipantFailure::Gone),
                 choice => response_of(agent, &response_for(&log, session, choice)).answer,
             };
-            let round = log.session(session).round.saturating_sub(u32::from(random_below(6) == 0));
+            let round = log
+                .session(session)
+                .round
+                .saturating_sub(u32::from(random_below(6) == 0));
             let responses = vec![ParticipantResponse { agent: name(agent), answer }];
             let hear = SessionCommand::RecordResponses { session, round, responses };
             // Two stewards submit the same responses. Many of these commands are rejected on
@@ -59,7 +65,9 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
             .journal
             .iter()
             .filter_map(|entry| {
-                let JournalEvent::Answered { agent, .. } = &entry.event else { return None };
+                let JournalEvent::Answered { agent, .. } = &entry.event else {
+                    return None;
+                };
                 Some((entry.round, agent.clone()))
             })
             .collect();
@@ -67,7 +75,8 @@ fn every_session_ends_once_and_counts_each_response_once_for_every_seed() {
         answers.sort();
         answers.dedup();
         assert_eq!(answers.len(), answer_count, "seed {seed}: {:?}", final_state.journal);
-        log.apply(STEWARD, SessionCommand::Cancel { session, reason: String::new() }).unwrap_err();
+        log.apply(STEWARD, SessionCommand::Cancel { session, reason: String::new() })
+            .unwrap_err();
         assert_eq!(
             log.session(session),
             &final_state,
@@ -146,7 +155,9 @@ fn response_for(log: &Log, session: u64, choice: usize) -> Value {
         "session.solve" => json!({ "answer": format!("answer {choice}") }),
         "session.judge" => {
             let answers = params["body"]["answers"].as_object().unwrap().keys();
-            let scores = answers.zip(1..).map(|(answer, factor)| (answer.clone(), choice * factor));
+            let scores = answers
+                .zip(1..)
+                .map(|(answer, factor)| (answer.clone(), choice * factor));
             json!({ "scores": scores.collect::<std::collections::BTreeMap<_, _>>() })
         }
         _ => json!({ "demands": { "cpu": choice } }),

@@ -11,14 +11,18 @@ use crate::sessions::FailurePolicy;
 fn proposer_revises_until_all_reviewers_accept() {
     let mut log = Log::default();
     let review = log.start(plan("review", 3, &[]));
-    log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 7 }))]).unwrap();
-    log.submit_responses(review, &[("b", acceptance()), ("c", objection("too long"))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 7 }))])
+        .unwrap();
+    log.submit_responses(review, &[("b", acceptance()), ("c", objection("too long"))])
+        .unwrap();
 
     let (method, question) = log.session(review).question();
     assert_eq!((method, &question["phase"]), ("session.propose", &json!("revising")));
     assert_eq!(question["body"]["critiques"], json!({ "c": "too long" }));
-    log.submit_responses(review, &[("a", json!({ "proposal": "final", "tokens": 5 }))]).unwrap();
-    log.submit_responses(review, &[("b", acceptance()), ("c", acceptance())]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "final", "tokens": 5 }))])
+        .unwrap();
+    log.submit_responses(review, &[("b", acceptance()), ("c", acceptance())])
+        .unwrap();
 
     let result = json!({ "text": "final", "author": "a", "dissent": {}, "tokens": 12 });
     assert_eq!(log.result(review), (true, result));
@@ -29,10 +33,12 @@ fn proposer_revises_until_all_reviewers_accept() {
 fn review_without_agreement_keeps_its_dissent() {
     let mut log = Log::default();
     let review = log.start(plan("review", 3, &[("rounds", "2")]));
-    log.submit_responses(review, &[("a", json!({ "proposal": "one" }))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "one" }))])
+        .unwrap();
     log.fail(review, "c", ParticipantFailure::Gone).unwrap();
     log.submit_responses(review, &[("b", objection("one"))]).unwrap();
-    log.submit_responses(review, &[("a", json!({ "proposal": "two" }))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "two" }))])
+        .unwrap();
     log.submit_responses(review, &[("b", objection("two"))]).unwrap();
 
     let dissent = json!({ "b": "two" });
@@ -78,7 +84,8 @@ fn separate_judges_see_all_answers_without_their_authors() {
         (method, &question["body"]["answers"]),
         ("session.judge", &json!({ "1": "x", "2": "y" }))
     );
-    log.submit_responses(panel, &[("d", json!({ "scores": { "1": 10, "2": 90 } }))]).unwrap();
+    log.submit_responses(panel, &[("d", json!({ "scores": { "1": 10, "2": 90 } }))])
+        .unwrap();
 
     assert_eq!(log.result(panel).1["author"], "b");
     let single_solver =
@@ -106,7 +113,8 @@ fn no_round_starts_once_the_tokens_are_used_up() {
     let mut log = Log::default();
     let review = log.start(plan("review", 2, &[("tokens", "100")]));
     assert_eq!(log.session(review).question().1["body"]["max_tokens"], 100);
-    log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 90 }))]).unwrap();
+    log.submit_responses(review, &[("a", json!({ "proposal": "draft", "tokens": 90 }))])
+        .unwrap();
     assert_eq!(log.session(review).question().1["body"]["max_tokens"], 10);
 
     log.submit_responses(
@@ -154,7 +162,9 @@ fn budget_that_cannot_be_kept_is_refused() {
         let on_failure = FailurePolicy::Replace;
         let plan = SessionPlan { spares, on_failure, ..plan("panel", 2, options) };
         let result = Log::default().apply(STEWARD, SessionCommand::Start(Box::new(plan)));
-        let Err(SessionError::Option { option, .. }) = result else { panic!("{result:?}") };
+        let Err(SessionError::Option { option, .. }) = result else {
+            panic!("{result:?}")
+        };
         option
     };
 

@@ -8,10 +8,13 @@ use super::{Log, ballot, plan};
 fn majority_is_counted_on_all_participants() {
     let mut log = Log::default();
     let decided = log.start(plan("vote", 5, &[]));
-    log.submit_responses(decided, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
-    log.submit_responses(decided, &[("c", ballot("approve")), ("d", ballot("approve"))]).unwrap();
+    log.submit_responses(decided, &[("a", ballot("approve")), ("b", ballot("reject"))])
+        .unwrap();
+    log.submit_responses(decided, &[("c", ballot("approve")), ("d", ballot("approve"))])
+        .unwrap();
     let undecided = log.start(plan("vote", 5, &[]));
-    log.submit_responses(undecided, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(undecided, &[("a", ballot("approve")), ("b", ballot("approve"))])
+        .unwrap();
     log.submit_responses(undecided, &[("c", ballot("reject")), ("d", json!({ "abstain": true }))])
         .unwrap();
     log.clock = log.session(undecided).round_deadline;
@@ -34,7 +37,8 @@ fn super_majority_takes_two_thirds() {
     let vote = log.start(plan("vote", 6, &[("rule", "super_majority"), ("early", "no")]));
     let responses = ["a", "b", "c", "d"].map(|agent| (agent, ballot("approve")));
     log.submit_responses(vote, &responses).unwrap();
-    log.submit_responses(vote, &[("e", ballot("reject")), ("f", ballot("reject"))]).unwrap();
+    log.submit_responses(vote, &[("e", ballot("reject")), ("f", ballot("reject"))])
+        .unwrap();
 
     let (settled, result) = log.result(vote);
     assert!(settled && result["needed"] == 4, "{result}");
@@ -44,9 +48,11 @@ fn super_majority_takes_two_thirds() {
 fn dissent_or_absence_blocks_a_unanimous_vote_and_is_reported() {
     let mut log = Log::default();
     let dissent = log.start(plan("vote", 3, &[("rule", "unanimous")]));
-    log.submit_responses(dissent, &[("a", ballot("approve")), ("b", ballot("reject"))]).unwrap();
+    log.submit_responses(dissent, &[("a", ballot("approve")), ("b", ballot("reject"))])
+        .unwrap();
     let absent = log.start(plan("vote", 3, &[("rule", "unanimous")]));
-    log.submit_responses(absent, &[("a", ballot("approve")), ("b", ballot("approve"))]).unwrap();
+    log.submit_responses(absent, &[("a", ballot("approve")), ("b", ballot("approve"))])
+        .unwrap();
     log.clock = log.session(absent).round_deadline;
     log.expire_round(absent).unwrap();
 
@@ -62,8 +68,10 @@ fn tie_has_no_winner_or_goes_to_the_first_option() {
         let mut log = Log::default();
         let options = [("options", "red, blue"), ("rule", "plurality"), ("ties", ties)];
         let vote = log.start(plan("vote", 4, &options));
-        log.submit_responses(vote, &[("a", ballot("blue")), ("b", ballot("red"))]).unwrap();
-        log.submit_responses(vote, &[("c", ballot("blue")), ("d", ballot("red"))]).unwrap();
+        log.submit_responses(vote, &[("a", ballot("blue")), ("b", ballot("red"))])
+            .unwrap();
+        log.submit_responses(vote, &[("c", ballot("blue")), ("d", ballot("red"))])
+            .unwrap();
 
         assert_eq!(log.result(vote).1["winner"], winner, "{ties}");
     }

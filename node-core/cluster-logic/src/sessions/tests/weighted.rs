@@ -32,8 +32,11 @@ fn expertise_is_made_of_accuracy_consistency_domain_and_performance() {
 
     // 0.3 · 1 + 0.2 · 1 + 0.3 · 0.5 + 0.2 · 0.5 = 0.75, times 1.5; c is unknown: 0.5 times 1.2.
     let view = log.session(vote).view(0);
-    let remarks: Vec<_> =
-        view.participants.iter().map(|participant| participant.remark.as_str()).collect();
+    let remarks: Vec<_> = view
+        .participants
+        .iter()
+        .map(|participant| participant.remark.as_str())
+        .collect();
     assert_eq!(remarks[0], "counts for 39.4 % of the result", "1.125 of 2.85");
     assert_eq!(remarks[2], "counts for 21 % of the result", "0.6 of 2.85");
 }
@@ -112,7 +115,8 @@ fn weighted_vote_ends_early_only_when_the_verdict_is_certain() {
 
 fn assess(log: &mut Log, agent: &str, percent: u8) {
     let session = log.start(plan("vote", 2, &[]));
-    log.apply(super::OTHER, SessionCommand::Cancel { session, reason: String::new() }).unwrap();
+    log.apply(super::OTHER, SessionCommand::Cancel { session, reason: String::new() })
+        .unwrap();
     let feedback = SessionFeedback { accuracy: percent, efficiency: percent };
     log.apply(
         super::OTHER,

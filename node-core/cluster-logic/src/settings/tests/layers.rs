@@ -19,7 +19,9 @@ fn higher_layer_wins_and_names_its_author() {
         |log: &Log, file: &BTreeMap<Name, String>, runtime: &BTreeMap<Name, StoredSetting>| {
             let sources = SettingSources { me: A, file, cluster: &log.settings, runtime };
             let Resolved { value, layer, .. } = sources.resolve(setting("log.level").unwrap());
-            let SettingValue::Level(level) = value else { panic!("{value:?}") };
+            let SettingValue::Level(level) = value else {
+                panic!("{value:?}")
+            };
             (layer, level)
         };
 
@@ -28,7 +30,8 @@ fn higher_layer_wins_and_names_its_author() {
     effective.push(level(&log, &file, &runtime));
     log.set("log.level", "warn").unwrap();
     effective.push(level(&log, &file, &runtime));
-    log.apply(changes(vec![change(SettingTarget::Node(A), "log.level", Some("debug"))])).unwrap();
+    log.apply(changes(vec![change(SettingTarget::Node(A), "log.level", Some("debug"))]))
+        .unwrap();
     effective.push(level(&log, &file, &runtime));
     let origin = ChangeOrigin { version: 0, by: A, at: Wall(7) };
     runtime.insert(key("log.level"), StoredSetting { value: "trace".to_owned(), origin });
@@ -61,7 +64,8 @@ fn higher_layer_wins_and_names_its_author() {
 #[test]
 fn override_for_another_node_is_shown_and_not_applied() {
     let mut log = Log::default();
-    log.apply(changes(vec![change(SettingTarget::Node(B), "logs.lines", Some("50"))])).unwrap();
+    log.apply(changes(vec![change(SettingTarget::Node(B), "logs.lines", Some("50"))]))
+        .unwrap();
     let file = BTreeMap::new();
     let runtime = BTreeMap::new();
     let sources = SettingSources { me: A, file: &file, cluster: &log.settings, runtime: &runtime };
@@ -86,7 +90,8 @@ fn local_layers_do_not_override_cluster_wide_settings() {
 #[test]
 fn key_of_a_newer_node_is_shown_and_has_no_effect() {
     let mut log = Log::default();
-    log.apply(changes(vec![change(SettingTarget::Cluster, "market.fee", Some("3"))])).unwrap();
+    log.apply(changes(vec![change(SettingTarget::Cluster, "market.fee", Some("3"))]))
+        .unwrap();
     let file = BTreeMap::new();
     let runtime = BTreeMap::new();
     let sources = SettingSources { me: A, file: &file, cluster: &log.settings, runtime: &runtime };

@@ -15,7 +15,10 @@ fn value_is_stored_normalized_with_its_author() {
     let response = log.set("locks.lease", " 120s").unwrap();
 
     assert_eq!(response, SettingsResponse { version: 1, changed: 1 });
-    let entry = log.settings.value(SettingTarget::Cluster, &key("locks.lease")).unwrap();
+    let entry = log
+        .settings
+        .value(SettingTarget::Cluster, &key("locks.lease"))
+        .unwrap();
     assert_eq!((entry.value.as_str(), entry.origin.by, entry.origin.at.0), ("2m", A, 1_000));
 }
 
@@ -109,7 +112,9 @@ fn rollback_is_one_version_and_can_be_undone() {
     log.set("locks.lease", "2m").unwrap();
     log.set("log.level", "debug").unwrap();
 
-    let response = log.apply(SettingsCommand::RollBack { to: 1, expected: None }).unwrap();
+    let response = log
+        .apply(SettingsCommand::RollBack { to: 1, expected: None })
+        .unwrap();
 
     assert_eq!(response, SettingsResponse { version: 4, changed: 2 });
     assert_eq!(log.text(SettingTarget::Cluster, "locks.lease"), Some("1m"));
@@ -118,7 +123,8 @@ fn rollback_is_one_version_and_can_be_undone() {
         log.settings.versions().last().unwrap().kind,
         SettingsChangeKind::RolledBack { to: 1 }
     );
-    log.apply(SettingsCommand::RollBack { to: 3, expected: None }).unwrap();
+    log.apply(SettingsCommand::RollBack { to: 3, expected: None })
+        .unwrap();
     assert_eq!(log.text(SettingTarget::Cluster, "locks.lease"), Some("2m"));
     assert_eq!(log.text(SettingTarget::Cluster, "log.level"), Some("debug"));
 }
@@ -134,7 +140,8 @@ fn reset_is_one_version_and_rolls_back_to_before_the_first() {
     assert_eq!(reset, SettingsResponse { version: 3, changed: 2 });
     assert_eq!(log.settings.values().count(), 0);
     assert_eq!(log.settings.diff(0, 3), Ok(Vec::new()));
-    log.apply(SettingsCommand::RollBack { to: 2, expected: None }).unwrap();
+    log.apply(SettingsCommand::RollBack { to: 2, expected: None })
+        .unwrap();
     assert_eq!(log.settings.diff(2, 4), Ok(Vec::new()));
 }
 
@@ -169,7 +176,8 @@ fn history_is_bounded_and_pruned_versions_cannot_be_restored() {
         log.apply(SettingsCommand::RollBack { to: 4, expected: None }),
         Err(SettingsError::UnknownVersion { version: 4 })
     );
-    log.apply(SettingsCommand::RollBack { to: 5, expected: None }).unwrap();
+    log.apply(SettingsCommand::RollBack { to: 5, expected: None })
+        .unwrap();
     assert_eq!(log.text(SettingTarget::Cluster, "logs.lines"), Some("15"));
 }
 
@@ -178,7 +186,10 @@ fn values_are_bounded_and_large_versions_shorten_the_history() {
     let mut log = Log::default();
     let batch = |from: usize, value: &str| {
         let keys = (from..from + Settings::MAX_CHANGES).map(|number| format!("new.k{number}"));
-        changes(keys.map(|key| change(SettingTarget::Cluster, &key, Some(value))).collect())
+        changes(
+            keys.map(|key| change(SettingTarget::Cluster, &key, Some(value)))
+                .collect(),
+        )
     };
     for from in (0..Settings::CAPACITY).step_by(Settings::MAX_CHANGES) {
         log.apply(batch(from, "1")).unwrap();
@@ -199,7 +210,8 @@ fn values_are_bounded_and_large_versions_shorten_the_history() {
 #[test]
 fn settings_and_commands_round_trip() {
     let mut log = Log::default();
-    log.apply(changes(vec![change(SettingTarget::Node(B), "log.level", Some("warn"))])).unwrap();
+    log.apply(changes(vec![change(SettingTarget::Node(B), "log.level", Some("warn"))]))
+        .unwrap();
     log.set("locks.lease", "1m").unwrap();
 
     let bytes = wire::to_bytes(&log.settings).unwrap();

@@ -83,7 +83,10 @@ impl World {
         let mut tasks = Tasks::default();
         let template = NewTask { timeout_ms: 10_000, ..new_task("a") };
         let ids = accept(&mut tasks, vec![template; BURST]);
-        let durations = ids.iter().map(|id| (*id, (100 + random.draw() % 7_900) * MS)).collect();
+        let durations = ids
+            .iter()
+            .map(|id| (*id, (100 + random.draw() % 7_900) * MS))
+            .collect();
         let program = || Program {
             queue: MessageQueue::new(1),
             current_task: None,
@@ -109,12 +112,19 @@ impl World {
             self.begin(number);
         }
         self.assign();
-        let event_times = self.agents.iter().flatten().map(|program| match program.current_task {
-            Some((_, ends_at)) => ends_at,
-            None => program.runs_from,
-        });
-        let next =
-            event_times.chain(self.next_poll).chain([at]).filter(|next| *next > self.clock).min();
+        let event_times = self
+            .agents
+            .iter()
+            .flatten()
+            .map(|program| match program.current_task {
+                Some((_, ends_at)) => ends_at,
+                None => program.runs_from,
+            });
+        let next = event_times
+            .chain(self.next_poll)
+            .chain([at])
+            .filter(|next| *next > self.clock)
+            .min();
         self.clock = next.unwrap_or(self.clock + 100 * MS);
         for number in 0..AGENTS {
             self.end(number);
@@ -140,7 +150,8 @@ impl World {
             let candidates = self.agents.iter().enumerate().filter_map(to_candidate).collect();
             let candidates = [(queue("a"), candidates)].into();
             let round =
-                self.dispatcher.round(&self.tasks, self.clock, &candidates, LoadLimits::default());
+                self.dispatcher
+                    .round(&self.tasks, self.clock, &candidates, LoadLimits::default());
             self.next_poll = round.next_round_at;
             for task_call in round.calls {
                 let number = (0..AGENTS).find(|number| agent(*number) == task_call.agent).unwrap();
@@ -158,7 +169,9 @@ impl World {
     }
 
     fn begin(&mut self, number: usize) {
-        let Some(program) = &mut self.agents[number] else { return };
+        let Some(program) = &mut self.agents[number] else {
+            return;
+        };
         if program.runs_from <= self.clock
             && let Some(task) = program.queue.begin()
         {
@@ -169,7 +182,9 @@ impl World {
 
     /// An agent completes its current task, or crashes on it.
     fn end(&mut self, number: usize) {
-        let Some(program) = &mut self.agents[number] else { return };
+        let Some(program) = &mut self.agents[number] else {
+            return;
+        };
         let Some((task, _)) = program.current_task.take_if(|(_, ends_at)| *ends_at <= self.clock)
         else {
             return;
@@ -182,7 +197,9 @@ impl World {
             let now = Wall(self.clock / MS);
             let consequence =
                 ExitConsequence::from_exit(&mut program.ends, now, &RestartRule::default(), &exit);
-            let ExitConsequence::Restart(backoff) = consequence else { panic!("{consequence:?}") };
+            let ExitConsequence::Restart(backoff) = consequence else {
+                panic!("{consequence:?}")
+            };
             let downtime = backoff + Duration::from_millis(100);
             program.runs_from = self.clock + u64::try_from(downtime.as_nanos()).unwrap();
             AttemptEnd::Lost { reason: "it ended".to_owned() }
@@ -212,7 +229,9 @@ impl World {
 
     fn check(&self, seed: u64) {
         for (id, task) in self.tasks.iter() {
-            let TaskState::Ended { ending, .. } = &task.state else { panic!("seed {seed}: {id}") };
+            let TaskState::Ended { ending, .. } = &task.state else {
+                panic!("seed {seed}: {id}")
+            };
             if self.crashing_tasks.contains(&id) {
                 let failure =
                     TaskFailure::OutOfAttempts { failures: 5, last: "it ended".to_owned() };
@@ -221,8 +240,10 @@ impl World {
             }
             let value = Some(TaskValue::Response(id.to_string()));
             assert_eq!(*ending, TaskEnd::Done { value }, "seed {seed}");
-            let surviving_starts =
-                self.starts.iter().filter(|(task, number)| *task == id && *number >= 2);
+            let surviving_starts = self
+                .starts
+                .iter()
+                .filter(|(task, number)| *task == id && *number >= 2);
             let surviving_count = surviving_starts.count();
             let total_count = self.starts.iter().filter(|start| start.0 == id).count();
             assert!(

@@ -269,7 +269,9 @@ impl Log {
 
     fn submit(&mut self, submission: NewTask) -> u64 {
         let response = self.apply(TaskCommand::Submit(vec![submission]).into());
-        let Ok(ApplyResponse::Tasks(response)) = response else { panic!("{response:?}") };
+        let Ok(ApplyResponse::Tasks(response)) = response else {
+            panic!("{response:?}")
+        };
         response.ids()[0]
     }
 

@@ -193,9 +193,11 @@ fn check(tasks: &Tasks, ended_states: &mut BTreeMap<u64, TaskState>, seed: u64) 
         }
     }
     let queue_totals: (usize, usize) =
-        tasks.open_queues().fold((0, 0), |(waiting_sum, running_sum), (_, open_tasks)| {
-            (waiting_sum + open_tasks.waiting().len(), running_sum + open_tasks.running().len())
-        });
+        tasks
+            .open_queues()
+            .fold((0, 0), |(waiting_sum, running_sum), (_, open_tasks)| {
+                (waiting_sum + open_tasks.waiting().len(), running_sum + open_tasks.running().len())
+            });
     assert_eq!(queue_totals, (waiting, running), "seed {seed}");
     assert_eq!(tasks.open_count(), waiting + running, "seed {seed}");
     assert_eq!(tasks.bytes, bytes, "seed {seed}");

@@ -147,7 +147,9 @@ impl World {
         let template = NewTask { attempts: 100, pay, ..new_task("a") };
         let count = 1 + self.random.below(4);
         let response = self.propose(TaskCommand::Submit(vec![template; count]).into());
-        let ApplyResponse::Tasks(response) = response else { panic!("{response:?}") };
+        let ApplyResponse::Tasks(response) = response else {
+            panic!("{response:?}")
+        };
         self.accepted.extend(response.ids());
     }
 
@@ -185,8 +187,12 @@ impl World {
         let own_queues = steward.is_active.then(|| (queue("a"), agents)).into_iter().collect();
         let limits = LoadLimits { in_flight: 3, ..LoadLimits::default() };
         let round =
-            steward.dispatcher.round(steward.state.tasks(), self.clock, &own_queues, limits);
-        steward.pending_calls.retain(|task_call| !round.dropped.contains(&task_call.task));
+            steward
+                .dispatcher
+                .round(steward.state.tasks(), self.clock, &own_queues, limits);
+        steward
+            .pending_calls
+            .retain(|task_call| !round.dropped.contains(&task_call.task));
         for task_call in round.calls {
             self.call(&task_call);
             self.stewards[number].pending_calls.push(task_call);
@@ -232,7 +238,9 @@ impl World {
                 None => AttemptEnd::Lost { reason: "it ended".to_owned() },
             };
             let TaskCall { task, attempt, agent, .. } = task_call;
-            self.stewards[number].ends.push(Settlement { task, attempt, agent, end });
+            self.stewards[number]
+                .ends
+                .push(Settlement { task, attempt, agent, end });
         }
     }
 
@@ -258,15 +266,22 @@ impl World {
 
     /// Stores the effect under the key unless one exists, as `docs/how-to/queue-tasks.md` advises.
     fn store_effect(&mut self, (name, key): &(Name, String)) -> String {
-        let effect = self.effects.entry(key.clone()).or_insert_with(|| format!("\"{name}\""));
+        let effect = self
+            .effects
+            .entry(key.clone())
+            .or_insert_with(|| format!("\"{name}\""));
         effect.clone()
     }
 
     fn step(&mut self) {
         self.clock += STEP;
         let is_over = |call: &Call| matches!(call, Call::Running { ends } if *ends <= self.clock);
-        let ended_calls: Vec<_> =
-            self.calls.iter().filter(|(_, call)| is_over(call)).map(|(id, _)| id.clone()).collect();
+        let ended_calls: Vec<_> = self
+            .calls
+            .iter()
+            .filter(|(_, call)| is_over(call))
+            .map(|(id, _)| id.clone())
+            .collect();
         for id in ended_calls {
             let effect = self.store_effect(&id);
             self.calls.insert(id, Call::Answered(effect));
@@ -302,7 +317,11 @@ impl World {
             let (times, sum) = payments.entry(posting.within.task.unwrap()).or_default();
             (*times, *sum) = (*times + 1, posting.amount);
             let is_paid_to_other_node = posting.credit != Account::Owner(NODE);
-            spent += if is_paid_to_other_node { posting.amount.signed() } else { 0 };
+            spent += if is_paid_to_other_node {
+                posting.amount.signed()
+            } else {
+                0
+            };
         }
         for id in &self.accepted {
             let task = self.committed.tasks().get(*id).unwrap();

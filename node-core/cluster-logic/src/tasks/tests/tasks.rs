@@ -233,7 +233,11 @@ fn results_are_bounded_and_none_is_lost_to_another_queue() {
     let batch = accept(&mut tasks, vec![new_task("a"); 300]);
     for (clock, id) in (1..).zip([first].iter().chain(&batch)) {
         assert!(assign(&mut tasks, clock, *id, 1));
-        let value = if *id == first { "42".to_owned() } else { "x".repeat(30_000) };
+        let value = if *id == first {
+            "42".to_owned()
+        } else {
+            "x".repeat(30_000)
+        };
         let end = AttemptEnd::Done { value: TaskValue::Response(value), took_us: 1 };
         assert_eq!(super::settle(&mut tasks, clock, *id, 1, end), 1);
     }

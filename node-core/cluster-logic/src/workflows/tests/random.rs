@@ -136,7 +136,9 @@ impl World {
         } else if has_effect {
             self.effects.insert(part.clone());
         }
-        let Some(code) = code else { return AttemptEnd::Lost { reason: "lost".to_owned() } };
+        let Some(code) = code else {
+            return AttemptEnd::Lost { reason: "lost".to_owned() };
+        };
         if code == 0 && !is_undo {
             assert!(self.successes.insert(part), "seed {}: {id} has its effect again", self.seed);
         }

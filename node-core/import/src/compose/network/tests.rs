@@ -73,7 +73,9 @@ fn copy_with_a_prefix_shares_no_name_with_its_original() {
 #[test]
 fn adopted_name_lasts_until_the_file_states_another() {
     let mut adopted = read("", "", &ImportOptions::default()).unwrap();
-    let Runtime::Project(project) = &mut adopted.runtime else { panic!() };
+    let Runtime::Project(project) = &mut adopted.runtime else {
+        panic!()
+    };
     let container = AdoptedContainer::new("/shop_a_1", &[].into());
     project.services.get_mut("a").unwrap().adopted = Some(container);
 
@@ -89,5 +91,6 @@ fn adopted_name_lasts_until_the_file_states_another() {
 fn read(service: &str, rest: &str, options: &ImportOptions) -> Result<AgentSpec, String> {
     let text = format!("name: shop\nservices:\n  a: {{ image: x, {service} }}\n{rest}");
     let plan = plan_text(Path::new("compose.yaml"), text, options);
-    plan.map(|mut plan| plan.agents.remove(0).spec).map_err(|error| error.message)
+    plan.map(|mut plan| plan.agents.remove(0).spec)
+        .map_err(|error| error.message)
 }

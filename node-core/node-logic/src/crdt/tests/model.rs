@@ -135,8 +135,11 @@ fn write_is_superseded_only_by_a_causally_later_one_for_every_seed() {
         converge(&mut nodes);
 
         let superseded: BTreeSet<_> = predecessors.values().flatten().cloned().collect();
-        let concurrent: Vec<_> =
-            predecessors.keys().filter(|write| !superseded.contains(*write)).cloned().collect();
+        let concurrent: Vec<_> = predecessors
+            .keys()
+            .filter(|write| !superseded.contains(*write))
+            .cloned()
+            .collect();
         for node in &nodes {
             assert_eq!(node.values(), concurrent, "seed {seed}");
         }
@@ -148,6 +151,8 @@ fn converge(nodes: &mut [TestNode]) {
     for _ in 0..4 {
         nodes.iter_mut().for_each(TestNode::sync);
         let published: Vec<_> = nodes.iter().flat_map(TestNode::published).collect();
-        nodes.iter_mut().for_each(|node| node.merge_entries(published.clone()));
+        nodes
+            .iter_mut()
+            .for_each(|node| node.merge_entries(published.clone()));
     }
 }

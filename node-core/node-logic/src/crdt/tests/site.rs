@@ -43,8 +43,12 @@ impl TestNode {
     /// Restores a node from its disk.
     pub(super) fn restore(number: u8, disk: Disk, wall: u64) -> Self {
         let me = NodeId([number; 32]);
-        let latest_wall =
-            disk.shared.values().map(|(stamp, _)| stamp.wall).max().unwrap_or_default();
+        let latest_wall = disk
+            .shared
+            .values()
+            .map(|(stamp, _)| stamp.wall)
+            .max()
+            .unwrap_or_default();
         let entries = disk
             .shared
             .iter()
@@ -69,14 +73,18 @@ impl TestNode {
         command: CrdtCommand,
     ) -> Result<CrdtOutcome, CoordinationError> {
         let now = self.now();
-        let result = self.crdt.on_command(now, self.me, command, &self.gossip, &mut self.out);
+        let result = self
+            .crdt
+            .on_command(now, self.me, command, &self.gossip, &mut self.out);
         self.finish();
         result
     }
 
     pub(super) fn add(&mut self, by: i64) -> Result<i128, CoordinationError> {
         let outcome = self.execute(CrdtCommand::Count { counter: name("hits"), by })?;
-        let CrdtOutcome::Counted { value } = outcome else { panic!("{outcome:?}") };
+        let CrdtOutcome::Counted { value } = outcome else {
+            panic!("{outcome:?}")
+        };
         Ok(value)
     }
 
@@ -91,7 +99,8 @@ impl TestNode {
 
     pub(super) fn register(&mut self, value: &str, strategy: MergeStrategy) -> u64 {
         let merge = MergeTerms { terms: VariableTerms::default(), strategy };
-        self.apply(VariableCommand::Register { value: value.to_owned(), merge }).unwrap()
+        self.apply(VariableCommand::Register { value: value.to_owned(), merge })
+            .unwrap()
     }
 
     pub(super) fn set(&mut self, value: &str) -> u64 {
@@ -139,14 +148,17 @@ impl TestNode {
     /// Returns the published values.
     pub(super) fn published(&self) -> Vec<(SharedKey, Stamp, SharedValue)> {
         let entries = self.gossip.shared().entries();
-        entries.map(|(key, stamp, value)| (key.clone(), stamp, value.clone())).collect()
+        entries
+            .map(|(key, stamp, value)| (key.clone(), stamp, value.clone()))
+            .collect()
     }
 
     pub(super) fn merge_entries(&mut self, entries: Vec<(SharedKey, Stamp, SharedValue)>) {
         let now = self.now();
         let from = NodeId([9; 32]);
-        let writes =
-            entries.into_iter().map(|(key, stamp, value)| SharedWrite::new(key, stamp, value));
+        let writes = entries
+            .into_iter()
+            .map(|(key, stamp, value)| SharedWrite::new(key, stamp, value));
         let delta = GossipDelta::Shared(writes.collect());
         self.gossip.on_delta(now, from, delta, &|_| true, &mut self.out);
         self.finish();
@@ -158,15 +170,22 @@ impl TestNode {
     }
 
     pub(super) fn counter(&self) -> i128 {
-        self.crdt.find_counter(&name("hits"), &self.gossip).unwrap_or_default().value
+        self.crdt
+            .find_counter(&name("hits"), &self.gossip)
+            .unwrap_or_default()
+            .value
     }
 
     pub(super) fn merged_value(&self) -> Option<MergedValue> {
-        self.crdt.variable(&name("mode"), &self.gossip).map(|(merged_value, _)| merged_value)
+        self.crdt
+            .variable(&name("mode"), &self.gossip)
+            .map(|(merged_value, _)| merged_value)
     }
 
     pub(super) fn version(&self) -> u64 {
-        self.crdt.variable(&name("mode"), &self.gossip).map_or(0, |(_, version)| version)
+        self.crdt
+            .variable(&name("mode"), &self.gossip)
+            .map_or(0, |(_, version)| version)
     }
 
     /// Returns the value of the variable.
@@ -176,7 +195,9 @@ impl TestNode {
 
     /// Returns the concurrent values, sorted.
     pub(super) fn values(&self) -> Vec<String> {
-        let writes = self.merged_value().map_or_else(Vec::new, |merged_value| merged_value.writes);
+        let writes = self
+            .merged_value()
+            .map_or_else(Vec::new, |merged_value| merged_value.writes);
         let mut values: Vec<_> = writes.into_iter().filter_map(|(_, write)| write.value).collect();
         values.sort();
         values

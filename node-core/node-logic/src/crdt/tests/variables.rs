@@ -118,7 +118,10 @@ fn superseded_write_is_withdrawn_by_its_writer() {
 
     let write_count = |node: &TestNode| {
         let is_written = |value: &SharedValue| matches!(value, SharedValue::Variable(entry) if matches!(**entry, VariableEntry::Write(_)));
-        node.published().iter().filter(|(_, _, value)| is_written(value)).count()
+        node.published()
+            .iter()
+            .filter(|(_, _, value)| is_written(value))
+            .count()
     };
 
     assert_eq!((write_count(&first), write_count(&second)), (1, 1));
@@ -167,7 +170,9 @@ fn terms_replicate_with_the_variable() {
     let terms =
         VariableTerms { rule: ValueRule::Integer { min: 1, max: 9 }, writers: [first.me].into() };
     let merge = MergeTerms { terms, strategy: MergeStrategy::Max };
-    first.apply(VariableCommand::Register { value: "5".to_owned(), merge }).unwrap();
+    first
+        .apply(VariableCommand::Register { value: "5".to_owned(), merge })
+        .unwrap();
     exchange(&mut first, &mut second);
 
     assert_eq!(
@@ -229,7 +234,9 @@ fn local_variable_is_not_replicated() {
     let mut first = TestNode::new(1);
     let mut second = TestNode::new(2);
     let result = first.local(write("mine", None));
-    let Ok(CrdtOutcome::Wrote { version }) = result else { panic!("{result:?}") };
+    let Ok(CrdtOutcome::Wrote { version }) = result else {
+        panic!("{result:?}")
+    };
     first.sync();
     second.merge_from(&first);
     first.lose_power();

@@ -27,9 +27,14 @@ impl Evaluation<'_> {
         // Note which writer produced each member's copy. A version vector drops old writers, but
         // keeps these, so that the copy is still recognized as an ancestor much later. For the same
         // reason, an offline node keeps its entry for as long as it is a member.
-        copies.writers.retain(|node, _| self.view.roster.role(*node).is_some());
+        copies
+            .writers
+            .retain(|node, _| self.view.roster.role(*node).is_some());
         for (node, record) in self.lineage.present().filter(|(node, _)| *node != self.me) {
-            let copy = record.tips.iter().find(|tip| head.version.descends_from(&tip.version));
+            let copy = record
+                .tips
+                .iter()
+                .find(|tip| head.version.descends_from(&tip.version));
             if let Some(copy) = copy {
                 copies.writers.insert(node, copy.change.writer);
             }
@@ -37,7 +42,11 @@ impl Evaluation<'_> {
 
         // After a restart, this node needs to hear from the standby that it had before, because
         // that is the node that may have taken over. No new standby is chosen until then.
-        if catalog.folder.as_ref().is_none_or(|folder| !folder.confirmation.is_pending()) {
+        if catalog
+            .folder
+            .as_ref()
+            .is_none_or(|folder| !folder.confirmation.is_pending())
+        {
             let desired = self.desired.as_ref()?;
             let keepers = keepers(head, desired, &self.lineage, self.candidates, self.view);
             let standby_with_copy = keepers
@@ -52,7 +61,11 @@ impl Evaluation<'_> {
             copies.standby = standby_with_copy.or(newcomer);
         }
 
-        if copies == catalog.copies { None } else { Some(DataOperation::RecordCopies(copies)) }
+        if copies == catalog.copies {
+            None
+        } else {
+            Some(DataOperation::RecordCopies(copies))
+        }
     }
 
     /// Fetches a *way back*, a snapshot from before an update, if this node lacks one.
@@ -89,7 +102,9 @@ impl Evaluation<'_> {
         // If another node has taken over or has newer data, the folder must not be confirmed. Its
         // snapshots, including the final one, then stay provisional and yield to the other node's.
         let is_latest = lineage.holder()?.node == self.me
-            && lineage.head().is_none_or(|head| folder.version.descends_from(&head.version));
+            && lineage
+                .head()
+                .is_none_or(|head| folder.version.descends_from(&head.version));
         if folder.confirmation == Confirmation::Confirmed || !is_latest {
             return None;
         }

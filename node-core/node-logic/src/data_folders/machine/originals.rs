@@ -28,7 +28,11 @@ impl Evaluation<'_> {
         }
 
         // A successor is known, but the catalog does not name it yet.
-        if self.lineage.holder().is_some_and(|holder| holder.term > folder.holder.term) {
+        if self
+            .lineage
+            .holder()
+            .is_some_and(|holder| holder.term > folder.holder.term)
+        {
             return true;
         }
 
@@ -54,8 +58,10 @@ impl Evaluation<'_> {
         }
 
         let version = &folder.version;
-        let is_adopted =
-            self.lineage.head().is_some_and(|head| head.version.descends_from(version));
+        let is_adopted = self
+            .lineage
+            .head()
+            .is_some_and(|head| head.version.descends_from(version));
         if is_adopted || self.lineage.is_discarded(version) || !self.lineage.is_current(version) {
             return Some(DataOperation::ReleaseEdits(version.clone()));
         }

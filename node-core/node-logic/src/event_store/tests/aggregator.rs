@@ -51,8 +51,9 @@ fn agents_with_the_same_outcome_share_one_event() {
     assert_eq!(events.len(), 21);
     let repeats = events[20].repeats().unwrap();
     assert_eq!((repeats.times, repeats.names.len()), (380, 380));
-    let single_names =
-        events[..20].iter().map(|kind| kind.subject().unwrap().agent().cloned().unwrap());
+    let single_names = events[..20]
+        .iter()
+        .map(|kind| kind.subject().unwrap().agent().cloned().unwrap());
     let recorded_names: BTreeSet<Name> = single_names.chain(repeats.names).collect();
     assert_eq!(recorded_names, names.iter().map(|text| name(text)).collect());
 }
@@ -79,7 +80,9 @@ fn requested_actions_are_never_aggregated() {
     let removal = EventKind::AgentRemoved { name: name("a") };
 
     for _ in 0..100 {
-        store.events.append(store.now, Some(ME), removal.clone(), &mut store.out);
+        store
+            .events
+            .append(store.now, Some(ME), removal.clone(), &mut store.out);
         store.report(vec![report()], EventClass::Local).unwrap();
     }
 

@@ -176,9 +176,17 @@ impl Store {
 
     fn take_reported_losses(&mut self) -> Vec<u64> {
         self.collect_effects();
-        let last =
-            |effect| if let Effect::OwnEventsLost { last } = effect { Some(last) } else { None };
-        std::mem::take(&mut self.effects).into_iter().filter_map(last).collect()
+        let last = |effect| {
+            if let Effect::OwnEventsLost { last } = effect {
+                Some(last)
+            } else {
+                None
+            }
+        };
+        std::mem::take(&mut self.effects)
+            .into_iter()
+            .filter_map(last)
+            .collect()
     }
 
     fn records(&mut self) -> Vec<StoreRecord> {

@@ -50,7 +50,9 @@ fn diverged_replicas_with_equal_versions_are_detected_and_repaired() {
     let mut a = Replica::new(A);
     let mut b = Replica::new(B);
     a.claim("one");
-    let GossipDelta::Shard(mut delta) = a.changes_after(0) else { panic!("a shard") };
+    let GossipDelta::Shard(mut delta) = a.changes_after(0) else {
+        panic!("a shard")
+    };
     delta.changes[0].1 = key("flipped");
     b.receive(A, GossipDelta::Shard(delta));
 
@@ -116,7 +118,11 @@ fn lagging_peer_gets_the_whole_shard_without_a_flap() {
     let messages = run_sync(&mut a, &mut b);
 
     let is_whole_shard = |message: &SyncMessage| matches!(message, SyncMessage::Changes(GossipDelta::Shard(delta)) if delta.whole);
-    assert!(messages.iter().any(|(from, message)| *from == A && is_whole_shard(message)));
+    assert!(
+        messages
+            .iter()
+            .any(|(from, message)| *from == A && is_whole_shard(message))
+    );
     assert_eq!(b.take_changed_keys(A), [key("goes"), key("comes")]);
     assert_eq!(a.digest(), b.digest());
 }
@@ -141,8 +147,14 @@ fn new_node_receives_nodes_then_agents_then_names() {
     let order: Vec<Option<RecordKind>> = messages
         .iter()
         .filter_map(|(from, message)| {
-            let SyncMessage::Changes(delta) = message else { return None };
-            let kind = if let GossipDelta::Shard(delta) = delta { Some(delta.kind) } else { None };
+            let SyncMessage::Changes(delta) = message else {
+                return None;
+            };
+            let kind = if let GossipDelta::Shard(delta) = delta {
+                Some(delta.kind)
+            } else {
+                None
+            };
             (*from == A).then_some(kind)
         })
         .collect();
@@ -169,7 +181,9 @@ fn digest_exchange_lists_only_differing_groups() {
     let messages = run_sync(&mut b, &mut a);
 
     let comparison = messages.iter().find_map(|(_, message)| {
-        let SyncMessage::Compare { digest, .. } = message else { return None };
+        let SyncMessage::Compare { digest, .. } = message else {
+            return None;
+        };
         Some((digest.groups.clone(), digest.nodes.len()))
     });
     assert_eq!(comparison, Some((vec![1], 1)));
@@ -187,7 +201,9 @@ fn new_node_receives_each_shard_once_from_many_peers() {
     let mut c = Replica::new(C);
     let no_events = BTreeMap::new();
     for replica in [&mut a, &mut b] {
-        replica.gossip.on_connected(replica.now, C, &no_events, &mut replica.out);
+        replica
+            .gossip
+            .on_connected(replica.now, C, &no_events, &mut replica.out);
     }
     for peer in [A, B] {
         c.gossip.on_connected(c.now, peer, &no_events, &mut c.out);
@@ -214,7 +230,10 @@ fn new_node_receives_each_shard_once_from_many_peers() {
         let request =
             SyncMessage::WantShard { origin: A, incarnation, kind: RecordKind::Names, from: 0 };
         a.on_sync_message(B, request);
-        a.take_messages().iter().map(|(_, message)| wire::encode(message).len()).sum()
+        a.take_messages()
+            .iter()
+            .map(|(_, message)| wire::encode(message).len())
+            .sum()
     };
     assert!(bytes < shard_bytes + shard_bytes / 10, "{bytes} bytes for {shard_bytes}");
 }
@@ -228,15 +247,24 @@ fn response_to_a_crossed_offer_leaves_the_other_sync_running() {
     b.gossip.on_connected(b.now, A, &no_events, &mut b.out);
     let offers = a.take_messages();
     let crossed_offers = b.take_messages();
-    crossed_offers.into_iter().for_each(|(_, message)| a.on_sync_message(B, message));
+    crossed_offers
+        .into_iter()
+        .for_each(|(_, message)| a.on_sync_message(B, message));
     let equal_response = a.take_messages();
     assert!(matches!(equal_response[..], [(B, SyncMessage::Equal)]));
 
     b.claim("between");
-    offers.into_iter().chain(equal_response).for_each(|(_, message)| b.on_sync_message(A, message));
+    offers
+        .into_iter()
+        .chain(equal_response)
+        .for_each(|(_, message)| b.on_sync_message(A, message));
     for _ in 0..4 {
-        b.take_messages().into_iter().for_each(|(_, message)| a.on_sync_message(B, message));
-        a.take_messages().into_iter().for_each(|(_, message)| b.on_sync_message(A, message));
+        b.take_messages()
+            .into_iter()
+            .for_each(|(_, message)| a.on_sync_message(B, message));
+        a.take_messages()
+            .into_iter()
+            .for_each(|(_, message)| b.on_sync_message(A, message));
     }
 
     assert_eq!(a.names(B), ["between"]);

@@ -73,7 +73,9 @@ fn run(seed: u64, mut deliver: impl FnMut(SimRng<'_>, &mut [Replica; 3], NodeId,
                 SharedValue::Deleted
             };
             let stamp = Stamp { wall: Wall(draw(50)), counter: 0, node: replica.me };
-            replica.gossip.adopt(replica.now, key.clone(), stamp, value.clone(), &mut replica.out);
+            replica
+                .gossip
+                .adopt(replica.now, key.clone(), stamp, value.clone(), &mut replica.out);
             let current = expected_values.entry(key).or_insert((stamp, value.clone()));
             if current.0 < stamp {
                 *current = (stamp, value);

@@ -55,7 +55,8 @@ impl Replica {
 
     pub(super) fn share(&mut self, n: u8) {
         let key = SharedKey::Revoked(NodeId([n; 32]));
-        self.gossip.share(self.now, key, SharedValue::Revoked(Arc::default()), &mut self.out);
+        self.gossip
+            .share(self.now, key, SharedValue::Revoked(Arc::default()), &mut self.out);
     }
 
     pub(super) fn receive(&mut self, from: NodeId, delta: GossipDelta) {
@@ -99,7 +100,9 @@ impl Replica {
         self.effects()
             .into_iter()
             .filter_map(|effect| {
-                let Effect::Publish(Publication::Delta(delta)) = effect else { return None };
+                let Effect::Publish(Publication::Delta(delta)) = effect else {
+                    return None;
+                };
                 Some(delta)
             })
             .collect()
@@ -113,7 +116,9 @@ impl Replica {
     pub(super) fn take_changed_keys(&mut self, origin: NodeId) -> Vec<NodeRecordKey> {
         std::iter::from_fn(|| self.out.poll_internal_event())
             .filter_map(|event| {
-                let InternalEvent::RecordChanged(node, key) = event else { return None };
+                let InternalEvent::RecordChanged(node, key) = event else {
+                    return None;
+                };
                 (node == origin).then_some(key)
             })
             .collect()
@@ -124,7 +129,8 @@ impl Replica {
             self.receive(from, delta);
         } else {
             let events = BTreeMap::new();
-            self.gossip.on_sync_message(self.now, from, sync_message, &events, &mut self.out);
+            self.gossip
+                .on_sync_message(self.now, from, sync_message, &events, &mut self.out);
         }
     }
 

@@ -17,7 +17,11 @@ fn later_stamp_wins_in_any_order_of_arrival() {
         SharedWrite::new(
             SharedKey::Revoked(A),
             stamp,
-            if wall == 2 { SharedValue::Revoked(Arc::default()) } else { SharedValue::Deleted },
+            if wall == 2 {
+                SharedValue::Revoked(Arc::default())
+            } else {
+                SharedValue::Deleted
+            },
         )
     };
     let mut x = Replica::new(A);

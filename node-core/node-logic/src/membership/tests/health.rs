@@ -64,5 +64,10 @@ fn stalled_node_waits_for_heartbeats_before_it_suspects_peers() {
     for number in 1..=3 {
         assert_eq!(watcher.state(number), PeerState::Alive);
     }
-    assert!(watcher.take_events().iter().any(|event| matches!(event, InternalEvent::Stalled)));
+    assert!(
+        watcher
+            .take_events()
+            .iter()
+            .any(|event| matches!(event, InternalEvent::Stalled))
+    );
 }

@@ -94,8 +94,11 @@ fn suspicion_is_sent_to_the_suspect_and_broadcast() {
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3, 4]);
 
     let accusation = DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) };
-    let accusations: Vec<_> =
-        watcher.take_messages().into_iter().filter(|(_, message)| *message == accusation).collect();
+    let accusations: Vec<_> = watcher
+        .take_messages()
+        .into_iter()
+        .filter(|(_, message)| *message == accusation)
+        .collect();
     for number in 1..=4 {
         assert!(accusations.contains(&(peer(number), accusation)), "{number}: {accusations:?}");
     }
@@ -214,7 +217,9 @@ fn first_dial_that_fails_after_a_closed_connection_is_repeated_at_once() {
     assert_eq!(watcher.take_dial_count(), 1);
     for expected_dials in [1, 0] {
         let failure = DialFailure::Unreachable;
-        watcher.node.on_dial_failed(watcher.now, peer(1), failure, &mut watcher.out);
+        watcher
+            .node
+            .on_dial_failed(watcher.now, peer(1), failure, &mut watcher.out);
         assert_eq!(watcher.take_dial_count(), expected_dials);
     }
 }
@@ -231,7 +236,9 @@ fn killed_peer_is_down_at_once_although_its_listener_accepted_a_dial() {
 
     for failure in [DialFailure::Unreachable, DialFailure::Refused] {
         assert_eq!((watcher.state(1), watcher.take_dial_count()), (PeerState::Alive, 1));
-        watcher.node.on_dial_failed(watcher.now, target, failure, &mut watcher.out);
+        watcher
+            .node
+            .on_dial_failed(watcher.now, target, failure, &mut watcher.out);
     }
 
     assert_eq!(watcher.state(1), PeerState::Down);

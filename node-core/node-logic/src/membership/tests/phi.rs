@@ -10,8 +10,10 @@ use crate::membership::PhiEstimator;
 fn suspicion_grows_with_silence() {
     let (phi, _) = with_regular_heartbeats(20);
 
-    let values: Vec<f64> =
-        [0, 500, 1_000, 2_000].iter().map(|ms| phi.value(Duration::from_millis(*ms))).collect();
+    let values: Vec<f64> = [0, 500, 1_000, 2_000]
+        .iter()
+        .map(|ms| phi.value(Duration::from_millis(*ms)))
+        .collect();
 
     assert!(values.is_sorted());
     assert!(values[1] < 1.0);

@@ -13,8 +13,9 @@ use crate::{
 
 #[test]
 fn timeout_shrinks_with_confirmations_to_its_minimum() {
-    let timeouts: Vec<_> =
-        (0..=CONFIRMATIONS).map(|confirmations| timeout(confirmations, 9)).collect();
+    let timeouts: Vec<_> = (0..=CONFIRMATIONS)
+        .map(|confirmations| timeout(confirmations, 9))
+        .collect();
 
     assert_eq!(timeouts.first(), Some(&UNCONFIRMED_SILENCE_TIMEOUT));
     assert_eq!(timeouts.last(), Some(&SILENCE_TIMEOUT));

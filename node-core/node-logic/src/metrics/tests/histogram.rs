@@ -137,6 +137,8 @@ fn merged(a: &Histogram, b: &Histogram) -> Histogram {
 }
 
 fn nearest_rank(sorted: &[u64], parts: u32) -> u64 {
-    let rank = (sorted.len() * usize::try_from(parts).unwrap()).div_ceil(10_000).max(1);
+    let rank = (sorted.len() * usize::try_from(parts).unwrap())
+        .div_ceil(10_000)
+        .max(1);
     sorted[rank - 1]
 }

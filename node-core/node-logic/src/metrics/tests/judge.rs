@@ -157,7 +157,9 @@ fn custom_rule_raises_beyond_its_limit_and_clears_with_a_margin() {
         let reading = |rule: &str| (AlertRule::Own(rule.parse().unwrap()), adder(), Some(queue));
         let vitals = node_vitals(|v| v.readings = vec![reading("late"), reading("idle")]);
         let breaches = judge.judge(at(second), &vitals, &values).into_iter();
-        breaches.map(|breach| (breach.rule.name().to_owned(), breach.value)).collect()
+        breaches
+            .map(|breach| (breach.rule.name().to_owned(), breach.value))
+            .collect()
     };
 
     assert!(

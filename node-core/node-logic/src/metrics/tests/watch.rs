@@ -85,8 +85,9 @@ fn disabled_rules_have_no_band() {
         ..Values::default()
     };
 
-    let enabled_rules =
-        AlertRule::ALL.into_iter().filter(|rule| AlertThresholds::of(*rule, &values).is_some());
+    let enabled_rules = AlertRule::ALL
+        .into_iter()
+        .filter(|rule| AlertThresholds::of(*rule, &values).is_some());
 
     assert_eq!(enabled_rules.collect::<Vec<_>>(), [AlertRule::ClockSkew]);
 }

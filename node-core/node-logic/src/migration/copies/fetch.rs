@@ -56,8 +56,10 @@ impl SnapshotCopies {
                 && copy.node != self.me
                 && !failed.contains(&copy.node)
         });
-        let newest_live =
-            remote_copies.iter().filter(|copy| view.membership.is_present(copy.node)).max();
+        let newest_live = remote_copies
+            .iter()
+            .filter(|copy| view.membership.is_present(copy.node))
+            .max();
 
         if let Some(local) = self.snapshots.get(name)
             && Some(local.version.generation) == generation
@@ -98,7 +100,11 @@ impl SnapshotCopies {
 
     /// Stops waiting for the state of an instance that ended.
     pub(in crate::migration) fn on_instance_end(&mut self, name: &Name, epoch: Epoch) {
-        if self.fetching.get(name).is_some_and(|fetching| fetching.epoch == epoch) {
+        if self
+            .fetching
+            .get(name)
+            .is_some_and(|fetching| fetching.epoch == epoch)
+        {
             self.fetching.remove(name);
         }
     }

@@ -47,7 +47,9 @@ impl SnapshotCopies {
     /// Forgets an upload without progress since the last sweep, so that it starts again. Such a
     /// transfer was lost or rejected.
     fn drop_stalled_upload(&mut self, name: &Name) {
-        let Some(upload) = self.uploads.get_mut(name) else { return };
+        let Some(upload) = self.uploads.get_mut(name) else {
+            return;
+        };
 
         let confirmed = upload.sending.confirmed();
         if upload.last_confirmed == Some(confirmed) {

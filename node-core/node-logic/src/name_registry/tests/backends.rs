@@ -95,7 +95,11 @@ fn every_change_is_watched_and_searched() {
         let mut world = world_with_backend(backend);
         let term = NameTerm::Equals { field: "room".to_owned(), value: "3".to_owned() };
         let count_matches = |world: &World| {
-            let page = world.registry.index().search(&NameQuery::all(vec![term.clone()])).unwrap();
+            let page = world
+                .registry
+                .index()
+                .search(&NameQuery::all(vec![term.clone()]))
+                .unwrap();
             page.names.len()
         };
 

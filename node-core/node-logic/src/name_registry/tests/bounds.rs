@@ -35,7 +35,9 @@ fn released_names_use_no_memory() {
     let mut world = World::new();
     for n in 0..5_000 {
         let name = named(&format!("name-{n}"));
-        world.register_name(None, &name, metadata(&[("n", &n.to_string())])).unwrap();
+        world
+            .register_name(None, &name, metadata(&[("n", &n.to_string())]))
+            .unwrap();
         world.deregister_name(&name).unwrap();
     }
 

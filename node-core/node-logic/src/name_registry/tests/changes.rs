@@ -144,5 +144,9 @@ fn changes_after(world: &World, after: u64) -> Vec<String> {
             "something else".to_owned()
         }
     };
-    world.changes(after).into_iter().map(|change| describe(change.change)).collect()
+    world
+        .changes(after)
+        .into_iter()
+        .map(|change| describe(change.change))
+        .collect()
 }

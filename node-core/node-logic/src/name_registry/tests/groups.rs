@@ -46,7 +46,10 @@ fn holders_of_a_key_are_found_with_their_metadata() {
     let agent = named("printer");
     world.start_agent(&agent, 7);
     let own_metadata = metadata(&[("room", "3")]);
-    world.registry.join(world.now, &group(), Some(&agent), own_metadata, &mut world.out).unwrap();
+    world
+        .registry
+        .join(world.now, &group(), Some(&agent), own_metadata, &mut world.out)
+        .unwrap();
     let membership = GroupMembership { group: group(), agent: None };
     let claim = NameClaimRecord {
         metadata: metadata(&[("room", "7")]),
@@ -56,7 +59,9 @@ fn holders_of_a_key_are_found_with_their_metadata() {
 
     let members_of = |key: &Name| -> Vec<_> {
         let members = world.registry.members(key).into_iter();
-        members.map(|member| (member.node, member.agent, member.epoch, member.metadata)).collect()
+        members
+            .map(|member| (member.node, member.agent, member.epoch, member.metadata))
+            .collect()
     };
 
     let remote_member = (SMALL, None, Epoch(0), metadata(&[("room", "7")]));
@@ -108,14 +113,19 @@ fn later_instance_of_an_agent_is_in_no_group() {
 }
 
 fn join(world: &mut World, agent: Option<&Name>) -> Result<(), crate::CommandError> {
-    let outcome = world.registry.join(world.now, &group(), agent, metadata(&[]), &mut world.out);
+    let outcome = world
+        .registry
+        .join(world.now, &group(), agent, metadata(&[]), &mut world.out);
     world.settle();
     outcome
 }
 
 fn members(world: &World) -> Vec<(NodeId, Option<Name>)> {
     let members = world.registry.members(&group());
-    members.into_iter().map(|member| (member.node, member.agent)).collect()
+    members
+        .into_iter()
+        .map(|member| (member.node, member.agent))
+        .collect()
 }
 
 fn group() -> Name {

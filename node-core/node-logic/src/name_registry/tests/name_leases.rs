@@ -222,7 +222,11 @@ fn backend_switch_waits_for_the_majority() {
     world.settle();
 
     assert_eq!(owner_without_majority, Some(NameOwner { node: ME, epoch: Epoch(0), token: None }));
-    assert!(world.owner().is_some_and(|owner| owner.node == ME && owner.token.is_some()));
+    assert!(
+        world
+            .owner()
+            .is_some_and(|owner| owner.node == ME && owner.token.is_some())
+    );
 }
 
 #[test]
@@ -299,7 +303,14 @@ fn empty_lease_is_released() {
     world.renew();
     world.renew();
 
-    assert!(world.group.state.coordination().lock_state(&LockKey::names(ME)).is_none());
+    assert!(
+        world
+            .group
+            .state
+            .coordination()
+            .lock_state(&LockKey::names(ME))
+            .is_none()
+    );
     world.register().unwrap();
     assert_eq!(world.owner().map(|owner| owner.node), Some(ME));
 }
@@ -356,8 +367,9 @@ impl Group {
                 None
             }
             Effect::ProposeNameLease { ticket, command } => {
-                let result =
-                    self.apply_name_command(ME, command).map_err(NameCommandError::Refused);
+                let result = self
+                    .apply_name_command(ME, command)
+                    .map_err(NameCommandError::Refused);
                 Some(Input::NameLeaseResponse { ticket, result })
             }
             _ => None,
@@ -385,7 +397,9 @@ impl Group {
         let name_leases = self.state.name_leases();
         let index = name_leases.last_change();
         let names = name_leases.changed_after(self.delivered)?;
-        let names = names.map(|name| (name.clone(), name_leases.get(name).cloned())).collect();
+        let names = names
+            .map(|name| (name.clone(), name_leases.get(name).cloned()))
+            .collect();
         let has_updates = index > self.delivered;
         self.delivered = index;
         has_updates.then_some(Input::NamesHeld { index, whole: false, names })

@@ -122,7 +122,9 @@ fn release_by_pattern_affects_only_local_names() {
 fn search_without_an_index_stops_at_its_bound() {
     let mut world = World::new();
     let name_count = usize::try_from(NameQuery::MAX_SCANNED).unwrap() + 5;
-    let names = (0..name_count).map(|n| (named(&format!("name-{n:06}")), metadata(&[]))).collect();
+    let names = (0..name_count)
+        .map(|n| (named(&format!("name-{n:06}")), metadata(&[])))
+        .collect();
     drop(world.register_all(None, names));
     let term = NameTerm::Not { not: Box::new(NameTerm::Prefix { prefix: "name-0".to_owned() }) };
 

@@ -115,7 +115,8 @@ impl World {
     }
 
     pub(super) fn set_liveness(&mut self, node: NodeId, liveness: Liveness) {
-        self.out.internal_event(InternalEvent::LivenessChanged(node, liveness));
+        self.out
+            .internal_event(InternalEvent::LivenessChanged(node, liveness));
         self.settle();
     }
 
@@ -142,7 +143,9 @@ impl World {
         name: &Name,
         metadata: Metadata,
     ) -> Result<(), CommandError> {
-        self.register_all(holder, vec![(name.clone(), metadata)]).pop().unwrap()
+        self.register_all(holder, vec![(name.clone(), metadata)])
+            .pop()
+            .unwrap()
     }
 
     pub(super) fn register_all(
@@ -164,7 +167,9 @@ impl World {
 
     pub(super) fn deregister_name(&mut self, name: &Name) -> Result<(), CommandError> {
         let (now, ticket) = self.next_request();
-        let outcome = self.registry.deregister(now, ticket, vec![name.clone()], &mut self.out);
+        let outcome = self
+            .registry
+            .deregister(now, ticket, vec![name.clone()], &mut self.out);
         match self.outcome(ticket, outcome) {
             Ok(CommandOutcome::Names(mut outcomes)) => outcomes.pop().unwrap(),
             other => panic!("{other:?}"),
@@ -248,12 +253,14 @@ impl World {
     }
 
     pub(super) fn start_agent_with(&mut self, spec: AgentSpec, epoch: u64) {
-        self.out.internal_event(InternalEvent::AgentRunning(Arc::new(spec), Epoch(epoch)));
+        self.out
+            .internal_event(InternalEvent::AgentRunning(Arc::new(spec), Epoch(epoch)));
         self.settle();
     }
 
     pub(super) fn end_agent(&mut self, agent: &Name, epoch: u64) {
-        self.out.internal_event(InternalEvent::AgentGone(agent.clone(), Epoch(epoch)));
+        self.out
+            .internal_event(InternalEvent::AgentGone(agent.clone(), Epoch(epoch)));
         self.settle();
     }
 
@@ -263,7 +270,9 @@ impl World {
         ticket: u64,
         timeout: Duration,
     ) -> Option<CommandOutcome> {
-        self.registry.wait_for(self.now, Ticket(ticket), name.clone(), timeout).unwrap()
+        self.registry
+            .wait_for(self.now, Ticket(ticket), name.clone(), timeout)
+            .unwrap()
     }
 
     /// Processes internal events and effects until none are left.
@@ -310,7 +319,8 @@ impl World {
             } else if let InternalEvent::Event(_, kind) = event {
                 self.events.push(kind);
             } else {
-                self.registry.on_internal_event(self.now, &event, &self.gossip, &mut self.out);
+                self.registry
+                    .on_internal_event(self.now, &event, &self.gossip, &mut self.out);
                 self.internal_events.push(event);
             }
         }
@@ -329,7 +339,11 @@ impl World {
 pub(super) fn metadata(fields: &[(&str, &str)]) -> Metadata {
     let mut metadata = Metadata::new();
     for (field, value) in fields {
-        metadata.entry((*field).to_owned()).or_default().0.push((*value).to_owned());
+        metadata
+            .entry((*field).to_owned())
+            .or_default()
+            .0
+            .push((*value).to_owned());
     }
     metadata
 }

@@ -44,7 +44,10 @@ impl Node {
         let standby_for = self.standby_projects();
         let mut watched = Vec::new();
         for spec in self.projects() {
-            if !spec.instances().any(|name| self.needs_images(spec, &name, &standby_for)) {
+            if !spec
+                .instances()
+                .any(|name| self.needs_images(spec, &name, &standby_for))
+            {
                 continue;
             }
 
@@ -61,11 +64,16 @@ impl Node {
 
     /// Returns `true` if this node needs the images of `spec` for its instance `name`.
     fn needs_images(&self, spec: &AgentSpec, name: &Name, standby_for: &BTreeSet<Name>) -> bool {
-        let Some(desired) = desired_state(&self.gossip, name) else { return false };
+        let Some(desired) = desired_state(&self.gossip, name) else {
+            return false;
+        };
 
         let is_standby = standby_for.contains(name);
         let is_pinned_here = desired.intent.pin == Some(self.me);
-        let is_host = self.gossip.record_of(self.me, &NodeRecordKey::Agent(name.clone())).is_some();
+        let is_host = self
+            .gossip
+            .record_of(self.me, &NodeRecordKey::Agent(name.clone()))
+            .is_some();
         let is_candidate =
             is_standby || is_pinned_here || is_host || self.needs_images_from_members(spec);
 
@@ -76,7 +84,9 @@ impl Node {
     /// Returns the images of all agents, including those of earlier versions that are still stored.
     #[must_use]
     pub fn kept_images(&self) -> BTreeSet<PinnedImage> {
-        self.projects().flat_map(|spec| self.images_of_versions(&spec.name)).collect()
+        self.projects()
+            .flat_map(|spec| self.images_of_versions(&spec.name))
+            .collect()
     }
 
     /// Returns the members from which this node may load images.
@@ -85,7 +95,9 @@ impl Node {
     /// make this node run its code. Only members that may run programs here anyway are accepted.
     #[must_use]
     pub fn image_sources(&self) -> Vec<NodeId> {
-        let Some(own) = summary_of(&self.gossip, self.me) else { return Vec::new() };
+        let Some(own) = summary_of(&self.gossip, self.me) else {
+            return Vec::new();
+        };
         if own.programs != ProgramPolicy::Cluster {
             return Vec::new();
         }
@@ -107,8 +119,12 @@ impl Node {
     #[must_use]
     pub fn may_send_image(&self, agent: &Name, image: &PinnedImage, receiver: NodeId) -> bool {
         let Some(spec) = self.spec(agent) else { return false };
-        let Some(instance) = spec.instances().next() else { return false };
-        let Some(desired) = desired_state(&self.gossip, &instance) else { return false };
+        let Some(instance) = spec.instances().next() else {
+            return false;
+        };
+        let Some(desired) = desired_state(&self.gossip, &instance) else {
+            return false;
+        };
 
         self.may_check(&desired)
             && may_have_state(&desired, receiver, self.local_view())
@@ -144,7 +160,9 @@ impl Node {
     /// Returns `true` if `image` comes from a registry whose login this node has as a secret.
     fn has_registry_login(&self, image: &PinnedImage) -> bool {
         let registry = ImageName::parse(&image.name).registry;
-        let Some(secret) = login_secret(registry) else { return false };
+        let Some(secret) = login_secret(registry) else {
+            return false;
+        };
         image.remote_reference().is_some() && self.secret_values(&secret).is_some()
     }
 
@@ -152,11 +170,15 @@ impl Node {
     pub(in crate::node) fn on_images(&mut self, name: Name, finding: ImageFinding) {
         let report = match finding {
             ImageFinding::Presence(images, presence) => {
-                let Some(report) = self.own_image_report(&name, &images) else { return };
+                let Some(report) = self.own_image_report(&name, &images) else {
+                    return;
+                };
                 Some(ImageReport { presence, ..report })
             }
             ImageFinding::Check(images, check) => {
-                let Some(report) = self.own_image_report(&name, &images) else { return };
+                let Some(report) = self.own_image_report(&name, &images) else {
+                    return;
+                };
                 Some(ImageReport { check: Some(check), ..report })
             }
             ImageFinding::Unwatched => None,
@@ -213,15 +235,20 @@ impl Node {
 
     /// Returns the image report of `node`, unless it is about other images than `spec` now uses.
     pub(super) fn image_report(&self, spec: &AgentSpec, node: NodeId) -> Option<&ImageReport> {
-        let record = self.gossip.record_of(node, &NodeRecordKey::Images(spec.name.clone()))?;
-        let NodeRecord::Images(report) = record else { return None };
+        let record = self
+            .gossip
+            .record_of(node, &NodeRecordKey::Images(spec.name.clone()))?;
+        let NodeRecord::Images(report) = record else {
+            return None;
+        };
 
         let is_current = report.fingerprint == ImageReport::fingerprint_of(&spec.runtime.images());
         if is_current { Some(report.as_ref()) } else { None }
     }
 
     pub(super) fn projects(&self) -> impl Iterator<Item = &Arc<AgentSpec>> {
-        self.specs().filter(|spec| spec.runtime.kind() == RuntimeKind::Project)
+        self.specs()
+            .filter(|spec| spec.runtime.kind() == RuntimeKind::Project)
     }
 
     fn images_of_versions(&self, name: &Name) -> Vec<PinnedImage> {
@@ -265,12 +292,16 @@ impl Node {
     /// Placement skips a node that lacks an image, so this node would never become a standby. It
     /// has to fetch the images from another member first.
     fn needs_images_from_members(&self, spec: &AgentSpec) -> bool {
-        let Some(unmet) = unmet_of(&self.gossip, self.me) else { return false };
+        let Some(unmet) = unmet_of(&self.gossip, self.me) else {
+            return false;
+        };
         let mut lacking = spec.requirements();
         lacking.retain(|requirement| unmet.contains_key(requirement));
 
         !spec.is_pinned()
             && !lacking.is_empty()
-            && lacking.iter().all(|requirement| matches!(requirement, Requirement::Image(_)))
+            && lacking
+                .iter()
+                .all(|requirement| matches!(requirement, Requirement::Image(_)))
     }
 }

@@ -68,7 +68,10 @@ impl Node {
         }
 
         let mut updates = BTreeMap::new();
-        for spec in self.projects().filter(|spec| spec.update_mode() == UpdateMode::Automatic) {
+        for spec in self
+            .projects()
+            .filter(|spec| spec.update_mode() == UpdateMode::Automatic)
+        {
             let services = self.outdated_services(spec);
             if !services.is_empty() && self.may_update_automatically(spec, &services) {
                 updates.insert(spec.name.clone(), services);
@@ -84,7 +87,9 @@ impl Node {
         }
 
         self.running_instance(spec).is_some()
-            || spec.instances().any(|name| self.has_health(&name, AgentHealth::Starting))
+            || spec
+                .instances()
+                .any(|name| self.has_health(&name, AgentHealth::Starting))
     }
 
     /// Returns `true` if this node may update `services` now, without asking a person.
@@ -102,7 +107,9 @@ impl Node {
         }
 
         self.updater(spec) == Some(self.me)
-            && spec.instances().all(|name| self.has_health(&name, AgentHealth::Healthy))
+            && spec
+                .instances()
+                .all(|name| self.has_health(&name, AgentHealth::Healthy))
     }
 
     fn has_health(&self, name: &Name, health: AgentHealth) -> bool {
@@ -130,7 +137,9 @@ impl Node {
         for spec in self.projects() {
             problems.extend(self.update_notice(spec));
 
-            let Some(notice) = self.standby_notice(spec) else { continue };
+            let Some(notice) = self.standby_notice(spec) else {
+                continue;
+            };
             let is_listed = problems
                 .iter()
                 .any(|other| other.kind == notice.kind && other.subject == notice.subject);
@@ -199,7 +208,9 @@ impl Node {
         let check = self.image_check(spec);
         // During a trial, the fallback is the previous version, which returns if the trial fails.
         let fallback = self.update_on_trial(spec).and_then(|update| update.fallback());
-        let on_trial = fallback.map(|old| changed_services(old.spec, spec)).unwrap_or_default();
+        let on_trial = fallback
+            .map(|old| changed_services(old.spec, spec))
+            .unwrap_or_default();
 
         let mut views = Vec::new();
         for (service, image) in spec.runtime.images() {
@@ -247,17 +258,25 @@ impl Node {
     /// gains no rights from it, and already runs on its `home`, the computer that its mounts refer
     /// to.
     fn updater(&self, spec: &AgentSpec) -> Option<NodeId> {
-        let Runtime::Project(project) = &spec.runtime else { return None };
+        let Runtime::Project(project) = &spec.runtime else {
+            return None;
+        };
         let owner = owner_of(&self.gossip, &spec.name)?;
         if self.membership.is_present(owner) {
             return Some(owner);
         }
-        let Some((_, host)) = self.running_instance(spec) else { return Some(owner) };
+        let Some((_, host)) = self.running_instance(spec) else {
+            return Some(owner);
+        };
 
         let gains_no_rights = self.roster.role(owner) == Some(Role::Admin);
         let host_may_update = self.roster.role(host) >= Some(Role::Operator);
         let is_at_home = project.home.is_none_or(|home| home == host);
-        if gains_no_rights && host_may_update && is_at_home { Some(host) } else { Some(owner) }
+        if gains_no_rights && host_may_update && is_at_home {
+            Some(host)
+        } else {
+            Some(owner)
+        }
     }
 
     /// Returns the rollback to the version before the latest change of images, unless that change
@@ -339,7 +358,9 @@ fn changed_services(before: &AgentSpec, after: &AgentSpec) -> Vec<String> {
 
 /// Returns the hash of the image that automatic updates of `service` must not install.
 fn skipped_image<'s>(spec: &'s AgentSpec, service: &str) -> Option<&'s str> {
-    let Runtime::Project(project) = &spec.runtime else { return None };
+    let Runtime::Project(project) = &spec.runtime else {
+        return None;
+    };
     project.services.get(service)?.skipped_image.as_deref()
 }
 

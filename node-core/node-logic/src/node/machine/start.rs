@@ -132,7 +132,8 @@ impl Node {
             self.share_own_certificate(now);
         }
 
-        self.out.event(EventKind::NodeStarted { version: self.machine.version.clone() });
+        self.out
+            .event(EventKind::NodeStarted { version: self.machine.version.clone() });
         self.data.begin(local_view!(self), &mut self.out);
         self.supervision.schedule_all_evaluations(&self.gossip);
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
@@ -155,6 +156,7 @@ impl Node {
     pub(in crate::node) fn share_own_certificate(&mut self, now: Now) {
         let certificate = SharedValue::Member(Arc::new(self.profile.certificate.clone()));
         let stamp = Stamp::oldest(self.me);
-        self.gossip.adopt(now, SharedKey::Member(self.me), stamp, certificate, &mut self.out);
+        self.gossip
+            .adopt(now, SharedKey::Member(self.me), stamp, certificate, &mut self.out);
     }
 }

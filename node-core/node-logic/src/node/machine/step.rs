@@ -133,7 +133,8 @@ impl Node {
                 if self.read_only.is_none() =>
             {
                 let view = local_view!(self);
-                self.supervision.provide_data_folder(self.me, *host, name, view, &mut self.out);
+                self.supervision
+                    .provide_data_folder(self.me, *host, name, view, &mut self.out);
             }
             InternalEvent::IncarnationSeen(node, incarnation) => {
                 self.gossip.fence_incarnation(*node, *incarnation, &mut self.out);
@@ -146,7 +147,8 @@ impl Node {
                 self.on_leave_synced(now, *node);
             }
             InternalEvent::Outdated(peer) => {
-                self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
+                self.gossip
+                    .schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
             }
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.stop_awaiting(now, *node, *liveness);
@@ -162,7 +164,8 @@ impl Node {
             _ => {}
         }
 
-        self.registry.on_internal_event(now, &event, &self.gossip, &mut self.out);
+        self.registry
+            .on_internal_event(now, &event, &self.gossip, &mut self.out);
         let view = local_view!(self);
         self.supervision.on_internal_event(now, &event, view, &mut self.out);
         self.data.on_internal_event(&event, view, &mut self.out);
@@ -188,7 +191,8 @@ impl Node {
     /// Compares digests with every connected peer after a resume from sleep.
     fn compare_digests(&mut self, now: Now) {
         for peer in self.membership.connected() {
-            self.gossip.on_connected(now, peer, self.events.ranges(), &mut self.out);
+            self.gossip
+                .on_connected(now, peer, self.events.ranges(), &mut self.out);
         }
     }
 
@@ -204,7 +208,10 @@ impl Node {
 fn store_context(me: NodeId, roster: &Roster, membership: &Membership) -> StoreContext {
     if roster.iter().all(|(node, _)| node == me) {
         StoreContext::Single
-    } else if roster.iter().any(|(node, _)| node != me && membership.state(node).is_present()) {
+    } else if roster
+        .iter()
+        .any(|(node, _)| node != me && membership.state(node).is_present())
+    {
         StoreContext::PeerUp
     } else {
         StoreContext::PeersDown

@@ -83,8 +83,10 @@ mod tests {
             ..AgentSpec::new(Name::new(name).unwrap(), Runtime::Program(Program::default()))
         });
 
-        let texts: Vec<_> =
-            problems(specs.iter().collect()).into_iter().map(|problem| problem.text).collect();
+        let texts: Vec<_> = problems(specs.iter().collect())
+            .into_iter()
+            .map(|problem| problem.text)
+            .collect();
 
         assert_eq!(texts, ["a and b both use shop.lan", "c and d both use port 8080"]);
     }

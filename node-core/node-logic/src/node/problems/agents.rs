@@ -29,7 +29,9 @@ impl Node {
 
         let mut problems = Vec::new();
         for name in self.specs().flat_map(|spec| spec.instances()) {
-            let Some(desired) = desired_state(&self.gossip, &name) else { continue };
+            let Some(desired) = desired_state(&self.gossip, &name) else {
+                continue;
+            };
             if !desired.intent.run {
                 continue;
             }
@@ -112,7 +114,11 @@ impl Node {
         // If the error mentions a secret, its value is probably wrong. This happens when a hosted
         // API rejects its key.
         let detail = exit.reason.to_string();
-        let secret = desired.spec.secrets.iter().find(|secret| detail.contains(secret.as_str()));
+        let secret = desired
+            .spec
+            .secrets
+            .iter()
+            .find(|secret| detail.contains(secret.as_str()));
         match secret {
             Some(secret) => problem.detail(detail).remedy(Remedy::set_secret(secret)),
             None => problem.detail(detail),
@@ -165,9 +171,13 @@ fn placement_problem(name: &Name, text: String) -> ProblemView {
 
 /// Returns `true` if an instance was stopped or has finished.
 fn is_stopped_or_finished(instance: &Name, inputs: DecisionInputs<'_>) -> bool {
-    let is_stopped = inputs.desired_state(instance).is_some_and(|desired| !desired.intent.run);
+    let is_stopped = inputs
+        .desired_state(instance)
+        .is_some_and(|desired| !desired.intent.run);
     is_stopped
-        || inputs.holder(instance).is_some_and(|(_, status)| status.phase == AgentPhase::Finished)
+        || inputs
+            .holder(instance)
+            .is_some_and(|(_, status)| status.phase == AgentPhase::Finished)
 }
 
 /// Returns the problem of an agent that failed, or has not recovered from its exits.
@@ -178,12 +188,20 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
         CrashState::Looping => ProblemKind::AgentRestarting,
     };
 
-    let fault = if has_failed_check(status) { "fails its health check" } else { "keeps crashing" };
+    let fault = if has_failed_check(status) {
+        "fails its health check"
+    } else {
+        "keeps crashing"
+    };
     let text = format!("{name} {fault}");
     let exit = status.last_exit.as_ref();
     let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
         .detail(exit.map(AgentExit::cause).unwrap_or_default());
-    Some(problem.remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
+    Some(
+        problem
+            .remedy(Remedy::view_logs(name))
+            .remedy(Remedy::restart_agent(name)),
+    )
 }
 
 /// Adds the move to another node as a remedy, because the cause of crashes may lie with `host`.
@@ -218,7 +236,12 @@ fn service_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
     let detail = service_fault(status)?.to_owned();
     let text = format!("{name} has a failing service");
     let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text);
-    Some(problem.detail(detail).remedy(Remedy::view_logs(name)).remedy(Remedy::restart_agent(name)))
+    Some(
+        problem
+            .detail(detail)
+            .remedy(Remedy::view_logs(name))
+            .remedy(Remedy::restart_agent(name)),
+    )
 }
 
 /// Returns `true` for a reason to wait that only a person can remove.

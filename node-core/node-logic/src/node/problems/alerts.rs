@@ -78,7 +78,8 @@ impl Node {
             .filter(|(_, problem)| !self.is_consequence(problem))
             .map(|(key, _)| key)
             .collect();
-        self.problem_watch.observe(now, is_steward, causes.into_iter(), endings.keys().copied());
+        self.problem_watch
+            .observe(now, is_steward, causes.into_iter(), endings.keys().copied());
 
         for (key, problem) in &open {
             self.on_open_problem(key, problem, &problems);
@@ -135,7 +136,9 @@ impl Node {
             }
         }
 
-        let Some((_, best_nodes)) = by_rank.pop_last() else { return false };
+        let Some((_, best_nodes)) = by_rank.pop_last() else {
+            return false;
+        };
         placement::steward("alerts", best_nodes) == Some(self.me)
     }
 
@@ -146,7 +149,9 @@ impl Node {
         nodes: &[NodeView],
     ) {
         for (key, alert) in alerts(&self.gossip) {
-            let Some(reporter) = alert.reporter.filter(|node| *node != self.me) else { continue };
+            let Some(reporter) = alert.reporter.filter(|node| *node != self.me) else {
+                continue;
+            };
             // If this node can reach the reporter, its report of being cut off is outdated.
             if !self.is_still_reported(alert) || alert.kind == ProblemKind::CutOff {
                 continue;
@@ -260,19 +265,31 @@ impl Node {
         if key.rule == AlertRule::NodeLost {
             let delay = self.settings.alert_node_lost;
             let is_failing_over = self.is_failing_over(key.subject.node()?, all);
-            return Some(if is_failing_over { delay.max(FAILOVER_TIME) } else { delay });
+            return Some(if is_failing_over {
+                delay.max(FAILOVER_TIME)
+            } else {
+                delay
+            });
         }
 
         if key.rule == AlertRule::Restarts {
             let is_enabled = self.settings.alert_restarts > 0;
-            return if is_enabled { Some(self.settings.alert_after) } else { None };
+            return if is_enabled {
+                Some(self.settings.alert_after)
+            } else {
+                None
+            };
         }
 
         // Two kinds need no delay. A threshold is reported only after it has been exceeded for a
         // while, and the auction for a contested reservation could close during the delay.
         let is_due =
             matches!(problem.kind, ProblemKind::Threshold | ProblemKind::ReservationContested);
-        Some(if is_due { Duration::ZERO } else { self.settings.alert_after })
+        Some(if is_due {
+            Duration::ZERO
+        } else {
+            self.settings.alert_after
+        })
     }
 
     /// Returns `true` if a problem has been gone for long enough, and this node would have noticed
@@ -291,7 +308,9 @@ impl Node {
         // there is no need to wait a second time.
         let is_breach = alert.kind == ProblemKind::Threshold && !key.rule.is_agent_outage();
         let has_lasted = is_breach
-            || self.problem_watch.is_ended_for(key, self.settings.alert_clear_after, self.now.at);
+            || self
+                .problem_watch
+                .is_ended_for(key, self.settings.alert_clear_after, self.now.at);
         has_lasted && self.problem_watch.would_see(key, detection_time, self.now.at)
     }
 
@@ -313,11 +332,18 @@ impl Node {
     /// Returns `true` if only this node can see a problem, and therefore has to report it.
     fn is_seen_only_here(&self, key: &ProblemKey, problem: &ProblemView) -> bool {
         matches!(problem.kind, ProblemKind::Threshold | ProblemKind::CutOff)
-            || self.local_problems().iter().any(|local| local.key().as_ref() == Some(key))
+            || self
+                .local_problems()
+                .iter()
+                .any(|local| local.key().as_ref() == Some(key))
     }
 
     fn alert_for(&self, key: &ProblemKey, problem: &ProblemView, episode: u64) -> Alert {
-        let reporter = if self.is_seen_only_here(key, problem) { Some(self.me) } else { None };
+        let reporter = if self.is_seen_only_here(key, problem) {
+            Some(self.me)
+        } else {
+            None
+        };
         let problem = self.for_other_screens(problem);
 
         Alert {

@@ -48,7 +48,9 @@ impl Node {
         if let Some(problem) = self.originals_problem(name, nodes) {
             problems.push(problem);
             let reported = Lineage::of(name, self.local_view()).undecided_originals();
-            status.conflicts.retain(|conflict| Some(&conflict.snapshot) != reported);
+            status
+                .conflicts
+                .retain(|conflict| Some(&conflict.snapshot) != reported);
         }
 
         problems.extend(unconfirmed_problem(name, &status, nodes));
@@ -261,8 +263,9 @@ impl Node {
         let is_in_use_elsewhere = lineage
             .holder()
             .is_some_and(|holder| holder.node != self.me && holder.state == HolderState::Open);
-        let lacks_head =
-            lineage.head().is_some_and(|head| !lineage.sources(&head.version).contains(&self.me));
+        let lacks_head = lineage
+            .head()
+            .is_some_and(|head| !lineage.sources(&head.version).contains(&self.me));
         if !is_in_use_elsewhere && !lacks_head {
             return None;
         }

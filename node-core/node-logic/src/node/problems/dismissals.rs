@@ -56,7 +56,8 @@ impl Node {
                 }))
             }
         };
-        self.out.write_shared(SharedKey::Dismissal(key.rule, key.subject.clone()), value);
+        self.out
+            .write_shared(SharedKey::Dismissal(key.rule, key.subject.clone()), value);
 
         let subject = key.subject.clone();
         let text = Excerpt::new(&self.for_other_screens(worst).text);

@@ -87,7 +87,11 @@ impl Node {
         let Some(agent) = self.agent(name) else {
             // A specification with replicas has no agent under its own name.
             let is_removed = self.spec(name).is_none();
-            return Some(if is_removed { format!("{name} was removed") } else { generic });
+            return Some(if is_removed {
+                format!("{name} was removed")
+            } else {
+                generic
+            });
         };
 
         // An outage or an exceeded threshold also disappears when the agent is merely stopped. For
@@ -113,7 +117,9 @@ impl Node {
 
     /// Returns `true` if the measured value behind a problem is still beyond its threshold.
     fn is_breached(&self, key: &ProblemKey) -> bool {
-        self.breaches.iter().any(|breach| breach.rule == key.rule && breach.subject == key.subject)
+        self.breaches
+            .iter()
+            .any(|breach| breach.rule == key.rule && breach.subject == key.subject)
     }
 
     fn cluster_ending(&self, rule: AlertRule) -> Option<String> {

@@ -112,7 +112,12 @@ impl Node {
         let detail = format!("This computer keeps trying {first_label}: {}.", first.reason);
         let subject = Subject::Cluster(self.cluster());
         let problem = ProblemView::new(ProblemKind::NotificationsFailing, subject, text);
-        Some(problem.detail(detail).since(first.since).remedy(Remedy::check_notifications()))
+        Some(
+            problem
+                .detail(detail)
+                .since(first.since)
+                .remedy(Remedy::check_notifications()),
+        )
     }
 
     /// Builds the message for an alert; `None` if the current list of problems contradicts the

@@ -98,5 +98,8 @@ fn edited_problem(name: &Name, conflict: &DataSnapshot, computer: &str) -> Probl
          discard them."
     );
     let discard = Remedy::discard_edits(name, conflict.id(), computer);
-    problem.detail(detail).remedy(Remedy::view_conflicts(name)).remedy(discard)
+    problem
+        .detail(detail)
+        .remedy(Remedy::view_conflicts(name))
+        .remedy(discard)
 }

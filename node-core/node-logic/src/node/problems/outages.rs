@@ -102,7 +102,10 @@ impl Node {
         }
 
         problem.kind == ProblemKind::AgentUnplaced
-            && self.gossip.agents_of(lost).any(|(name, _)| problem.subject.agent() == Some(name))
+            && self
+                .gossip
+                .agents_of(lost)
+                .any(|(name, _)| problem.subject.agent() == Some(name))
     }
 
     /// Returns `true` while agents of a lost member are on their way to other nodes.
@@ -154,7 +157,9 @@ impl Node {
 
         let mut fates = Fates::default();
         for name in self.agents_affected_by(lost, problems) {
-            let Some(desired) = desired_state(&self.gossip, name) else { continue };
+            let Some(desired) = desired_state(&self.gossip, name) else {
+                continue;
+            };
             if !desired.intent.run {
                 continue;
             }

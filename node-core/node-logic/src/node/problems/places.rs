@@ -24,7 +24,8 @@ impl Node {
     /// Returns a notice for each agent, even a stopped one, with places that have no snapshots.
     pub(super) fn unprotected_notices(&self) -> impl Iterator<Item = ProblemView> {
         self.specs().filter_map(|spec| {
-            spec.instances().find_map(|instance| self.unprotected_notice(spec, &instance))
+            spec.instances()
+                .find_map(|instance| self.unprotected_notice(spec, &instance))
         })
     }
 
@@ -68,7 +69,9 @@ impl Node {
             }
 
             problems.retain(|problem| {
-                let Some(agent) = problem.subject.agent() else { return true };
+                let Some(agent) = problem.subject.agent() else {
+                    return true;
+                };
                 let is_symptom =
                     SYMPTOMS.contains(&problem.kind) && names.contains(&agent.as_str());
                 !is_symptom
@@ -143,7 +146,9 @@ impl Node {
     ) -> Vec<DataAtStake> {
         let mut stakes = Vec::new();
         for agent in self.specs().flat_map(|spec| spec.instances()) {
-            let Some(desired) = desired_state(&self.gossip, &agent) else { continue };
+            let Some(desired) = desired_state(&self.gossip, &agent) else {
+                continue;
+            };
             let Some(home) = desired.intent.pin else { continue };
             if !is_affected(&agent, home) {
                 continue;

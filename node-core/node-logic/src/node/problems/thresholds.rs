@@ -52,7 +52,9 @@ impl Node {
             problem.detail = format!("Your rule is “{own_rule}”.");
         }
 
-        let Some(agent) = subject.agent() else { return Some(problem.remedy(Remedy::view_load())) };
+        let Some(agent) = subject.agent() else {
+            return Some(problem.remedy(Remedy::view_load()));
+        };
 
         // The breach of an agent counts only while the agent should run and has a host.
         if !desired_state(&self.gossip, agent)?.intent.run {

@@ -45,7 +45,9 @@ impl TestNode {
     fn admit(&mut self, member: NodeId) {
         let now = now(self.at_ms);
         let Node { profile, key, gossip, out, .. } = &mut self.node;
-        let certificate = profile.certificate.issue(key, member, Role::Worker, 2, now.wall, None);
+        let certificate = profile
+            .certificate
+            .issue(key, member, Role::Worker, 2, now.wall, None);
         let value = SharedValue::Member(Arc::new(certificate));
         gossip.share(now, SharedKey::Member(member), value, out);
         self.input(Input::Measured(Vec::new()));

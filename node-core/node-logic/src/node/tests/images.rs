@@ -142,7 +142,9 @@ fn report_start(node: &mut TestNode, health: ProjectHealth) {
 
 fn choose_automatic(node: &mut TestNode, accepted: &[&str]) {
     let mut spec = AgentSpec::clone(node.node.spec(&shop()).unwrap());
-    let Runtime::Project(project) = &mut spec.runtime else { panic!("no project") };
+    let Runtime::Project(project) = &mut spec.runtime else {
+        panic!("no project")
+    };
     let without_rollback = accepted.iter().map(ToString::to_string).collect();
     project.updates = Some(UpdatePolicy { mode: UpdateMode::Automatic, without_rollback });
     node.command(Command::UpdateAgent { spec: Box::new(spec) });

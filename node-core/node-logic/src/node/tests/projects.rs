@@ -19,12 +19,19 @@ fn failing_service_is_a_problem_until_it_has_recovered() {
 
     report(&mut node, ProjectHealth::Failing(FAULT.to_owned()));
     let problems = node.node.problems();
-    let problem = problems.iter().find(|problem| problem.kind == ProblemKind::AgentUnhealthy);
+    let problem = problems
+        .iter()
+        .find(|problem| problem.kind == ProblemKind::AgentUnhealthy);
     assert_eq!(problem.unwrap().detail, FAULT);
     assert_eq!(node.node.agents()[0].health, AgentHealth::Unhealthy);
 
     report(&mut node, ProjectHealth::Ready);
-    assert!(node.node.problems().iter().all(|problem| problem.kind != ProblemKind::AgentUnhealthy));
+    assert!(
+        node.node
+            .problems()
+            .iter()
+            .all(|problem| problem.kind != ProblemKind::AgentUnhealthy)
+    );
     assert_eq!(node.node.agents()[0].health, AgentHealth::Healthy);
 }
 
@@ -153,7 +160,12 @@ fn spec(image: &str) -> AgentSpec {
 fn with_mount(image: &str) -> Box<AgentSpec> {
     let mut spec = spec(image);
     if let Runtime::Project(project) = &mut spec.runtime {
-        project.services.get_mut("web").unwrap().volumes.push("/srv/db:/db".to_owned());
+        project
+            .services
+            .get_mut("web")
+            .unwrap()
+            .volumes
+            .push("/srv/db:/db".to_owned());
     }
     Box::new(spec)
 }

@@ -25,7 +25,13 @@ fn events_of_a_flapping_breaker_are_limited_per_minute() {
     let first_minute_events = node.stored_events();
     node.run_for_ms(61_000);
 
-    assert_eq!(first_minute_events.iter().filter(|kind| **kind == breaker_opened).count(), 60);
+    assert_eq!(
+        first_minute_events
+            .iter()
+            .filter(|kind| **kind == breaker_opened)
+            .count(),
+        60
+    );
     let omitted = |count| EventKind::EventsOmitted { name: Some(name("adder")), count };
     assert_eq!(first_minute_events.last(), Some(&omitted(None)));
     assert_eq!(node.stored_events().last(), Some(&omitted(Some(5))));
@@ -74,7 +80,11 @@ impl TestNode {
     fn stored_events(&mut self) -> Vec<EventKind> {
         self.sync();
         let kind = |record: &StoreRecord| {
-            if let StoreRecord::Event(event) = record { Some(event.payload.clone()) } else { None }
+            if let StoreRecord::Event(event) = record {
+                Some(event.payload.clone())
+            } else {
+                None
+            }
         };
         self.disk.iter().filter_map(kind).collect()
     }

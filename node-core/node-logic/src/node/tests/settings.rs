@@ -30,7 +30,9 @@ fn invite_lasts_no_longer_than_the_setting() {
     node.command(invite);
     node.sync();
 
-    let [(_, before), (_, after)] = &node.replies[..] else { panic!("{:?}", node.replies) };
+    let [(_, before), (_, after)] = &node.replies[..] else {
+        panic!("{:?}", node.replies)
+    };
     assert!(matches!(before, Ok(CommandOutcome::Invite { .. })), "{before:?}");
     let value = "7200 s".to_owned();
     assert_eq!(*after, Err(CommandError::Invalid { field: "ttl", value }));
@@ -123,6 +125,8 @@ impl TestNode {
     }
 
     fn summary(&self) -> NodeSummary {
-        crate::supervision::summary_of(&self.node.gossip, self.node.id()).unwrap().clone()
+        crate::supervision::summary_of(&self.node.gossip, self.node.id())
+            .unwrap()
+            .clone()
     }
 }

@@ -19,7 +19,9 @@ fn tcp_port_keeps_its_chosen_number_and_no_other_agent_gets_it() {
     let mut node = TestNode::start();
     let number = |node: &TestNode| {
         let agents = node.node.agents();
-        agents.iter().find(|agent| agent.id.as_str() == "db").unwrap().ports[0].number.unwrap()
+        agents.iter().find(|agent| agent.id.as_str() == "db").unwrap().ports[0]
+            .number
+            .unwrap()
     };
     node.command(start(server("db", None), false));
     let chosen_port = number(&node);

@@ -87,7 +87,10 @@ fn certificate_of_another_cluster_is_refused() {
 fn revoked_member_and_the_nodes_it_admitted_are_refused() {
     let mut world = two_members(5);
     let admitted_by_revoked =
-        world.nodes[1].identity.certificate.issue(&key(1), id(7), Role::Worker, 9, Wall(1), None);
+        world.nodes[1]
+            .identity
+            .certificate
+            .issue(&key(1), id(7), Role::Worker, 9, Wall(1), None);
     world.nodes[0].identity.revoked.insert(id(1), Arc::default());
     world.update_identity(0);
 
@@ -150,7 +153,9 @@ fn only_an_admin_below_the_chain_limit_admits() {
 fn two_members(seed: u64) -> World {
     let mut world = World::new(seed, 2, &PairingSettings::default());
     let host = world.nodes[0].identity.clone();
-    let certificate = host.certificate.issue(&host.key, id(1), Role::Admin, 2, Wall(1), None);
+    let certificate = host
+        .certificate
+        .issue(&host.key, id(1), Role::Admin, 2, Wall(1), None);
     world.nodes[1].identity.certificate = certificate;
     for node in 0..2 {
         world.nodes[node].identity.members = [id(0), id(1)].into();

@@ -29,10 +29,16 @@ fn ten_thousand_strangers_leave_sixteen_requests() {
     assert_eq!(view.requests.len(), 16);
     assert_eq!(view.nearby.len(), 256);
     assert!(
-        view.nearby.iter().any(|neighbour| neighbour.node == world.nodes[1].id),
+        view.nearby
+            .iter()
+            .any(|neighbour| neighbour.node == world.nodes[1].id),
         "a discovered node is not evicted"
     );
-    assert!(view.nearby.iter().all(|neighbour| neighbour.name.chars().count() <= 40));
+    assert!(
+        view.nearby
+            .iter()
+            .all(|neighbour| neighbour.name.chars().count() <= 40)
+    );
     assert!(world.nodes[0].events.len() <= 16);
 }
 

@@ -172,6 +172,8 @@ fn open_request(world: &mut World, stranger: u8, nonce: Nonce) -> Result<Nonce, 
     if let LobbyAnswer::Refused(reason) = answer {
         return Err(reason);
     }
-    let LobbyAnswer::Asked { nonce, .. } = answer else { panic!("{answer:?}") };
+    let LobbyAnswer::Asked { nonce, .. } = answer else {
+        panic!("{answer:?}")
+    };
     Ok(nonce)
 }

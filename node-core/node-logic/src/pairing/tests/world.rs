@@ -181,7 +181,8 @@ impl World {
         let ticket = self.ticket();
         let admins = self.other_admins(to);
         let node = &mut self.nodes[to];
-        node.pairing.on_lobby_request(self.now, from, source, ticket, request, admins);
+        node.pairing
+            .on_lobby_request(self.now, from, source, ticket, request, admins);
         let mut answers = Vec::new();
         let mut other_outputs = Vec::new();
         while let Some(output) = node.pairing.take_output() {
@@ -236,7 +237,11 @@ impl World {
             return;
         }
         for node in 0..self.nodes.len() {
-            if self.nodes[node].pairing.next_timeout().is_some_and(|at| at <= self.now.at) {
+            if self.nodes[node]
+                .pairing
+                .next_timeout()
+                .is_some_and(|at| at <= self.now.at)
+            {
                 self.with_pairing(node, Pairing::on_timeout);
             }
         }
@@ -343,7 +348,10 @@ impl World {
 
     fn update_invites(&mut self, node: usize) {
         let own_cluster = self.nodes[node].identity.cluster();
-        let invites = self.invites.iter().filter(|(_, (cluster, _))| *cluster == own_cluster);
+        let invites = self
+            .invites
+            .iter()
+            .filter(|(_, (cluster, _))| *cluster == own_cluster);
         let invites = invites.map(|(id, (_, invite))| (*id, *invite)).collect();
         self.nodes[node].pairing.set_invites(self.now, invites);
     }
@@ -376,8 +384,11 @@ impl World {
 
     /// Returns the distinct clusters.
     pub(super) fn clusters(&self) -> Vec<ClusterId> {
-        let mut clusters: Vec<ClusterId> =
-            self.nodes.iter().map(|node| node.identity.certificate.cluster).collect();
+        let mut clusters: Vec<ClusterId> = self
+            .nodes
+            .iter()
+            .map(|node| node.identity.certificate.cluster)
+            .collect();
         clusters.sort();
         clusters.dedup();
         clusters
@@ -429,7 +440,9 @@ impl World {
 
     fn created_key(&mut self, host: usize) -> InviteKey {
         let outcome = self.nodes[host].replies.pop().unwrap().unwrap();
-        let CommandOutcome::Invite { key, .. } = outcome else { panic!("{outcome:?}") };
+        let CommandOutcome::Invite { key, .. } = outcome else {
+            panic!("{outcome:?}")
+        };
         key
     }
 
@@ -447,7 +460,11 @@ impl World {
 
     /// Returns the phase of the node's own join request.
     pub(super) fn phase(&self, node: usize) -> Option<crate::pairing::OwnRequestPhase> {
-        self.nodes[node].pairing.view().own_request.map(|request| request.phase)
+        self.nodes[node]
+            .pairing
+            .view()
+            .own_request
+            .map(|request| request.phase)
     }
 
     /// Returns the role in the certificate of a node.

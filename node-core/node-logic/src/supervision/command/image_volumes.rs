@@ -36,8 +36,12 @@ impl Supervision {
             return;
         }
 
-        let Some(desired) = desired_state(gossip, name) else { return };
-        let Ok(target) = resolve_target(&desired.spec.name, gossip) else { return };
+        let Some(desired) = desired_state(gossip, name) else {
+            return;
+        };
+        let Ok(target) = resolve_target(&desired.spec.name, gossip) else {
+            return;
+        };
         let is_own_project =
             desired.intent.owner == me && target.spec.runtime.kind() == RuntimeKind::Project;
         if !is_own_project || target.spec.data.is_some() {

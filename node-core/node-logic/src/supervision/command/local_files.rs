@@ -125,7 +125,9 @@ pub(super) fn check_at_home(
     previous: &AgentSpec,
     view: LocalView<'_>,
 ) -> Result<(), SpecError> {
-    let Some((home, mount)) = spec.needed_home(Some(previous)) else { return Ok(()) };
+    let Some((home, mount)) = spec.needed_home(Some(previous)) else {
+        return Ok(());
+    };
     if view.roster.role(home).is_none() {
         return Err(ContinuityError::HomeGone { name: spec.name.clone(), mount }.into());
     }
@@ -149,7 +151,10 @@ fn check_data_is_at_home(
     mount: String,
     view: LocalView<'_>,
 ) -> Result<(), SpecError> {
-    if Lineage::of(&spec.name, view).holder().is_none_or(|holder| holder.node == home) {
+    if Lineage::of(&spec.name, view)
+        .holder()
+        .is_none_or(|holder| holder.node == home)
+    {
         return Ok(());
     }
 

@@ -111,7 +111,11 @@ impl Supervision {
         if changes_intent {
             // Removing a pin leaves the agent where it is, so that needs no restart.
             let only_unpins = keeps_instances && pin.is_none();
-            let intent = if only_unpins { Intent { pin, ..previous.intent } } else { restart };
+            let intent = if only_unpins {
+                Intent { pin, ..previous.intent }
+            } else {
+                restart
+            };
             delete_replica_intents(&previous.replicas_with_intent, out);
             write_intent(name, intent, out);
         }
@@ -130,7 +134,8 @@ impl Supervision {
         let actor = restart.owner;
         let update = Update::of(view.gossip, &spec.name);
         let has_active_instance = previous.spec.instances().any(|instance| {
-            self.holder(&instance, view).is_some_and(|(_, status)| status.phase.is_active())
+            self.holder(&instance, view)
+                .is_some_and(|(_, status)| status.phase.is_active())
         });
         let is_up = restart.run && previous.intent.run && has_active_instance;
         let keeps_pin = restart.pin == previous.intent.pin;
@@ -293,7 +298,9 @@ pub(super) fn check_continuity(
     // Changing between one and several replicas renames the instances, which would strand their
     // data. But concurrent edits may have stranded it already, and this edit may lead back to it.
     let has_stranded_data = spec.instances().next().is_some_and(|first| {
-        Lineage::of(&first, view).earlier().any(|tip| tip.version.set == previous.intent.data_set)
+        Lineage::of(&first, view)
+            .earlier()
+            .any(|tip| tip.version.set == previous.intent.data_set)
     });
     let restores_folder = restores_data && spec.data.is_some();
 

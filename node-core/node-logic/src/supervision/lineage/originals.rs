@@ -41,7 +41,9 @@ impl<'a> Lineage<'a> {
             return true;
         }
 
-        let Some(folder) = self.folder_on(home) else { return false };
+        let Some(folder) = self.folder_on(home) else {
+            return false;
+        };
         let Some(head) = self.head else { return false };
         !folder.is_open() && !folder.version.descends_from(&head.version)
     }
@@ -63,7 +65,11 @@ impl<'a> Lineage<'a> {
         let may_have_edits = was_away && !is_crash_only;
         let has_edits = conflict.precedence.edits.is_some();
 
-        if has_edits || may_have_edits { Some(conflict) } else { None }
+        if has_edits || may_have_edits {
+            Some(conflict)
+        } else {
+            None
+        }
     }
 
     /// Excludes a node on which a start would find empty folders, or overwrite a person's changes.
@@ -76,7 +82,11 @@ impl<'a> Lineage<'a> {
         // Any node but the home needs a snapshot to start from.
         let home = self.original_node?;
         if node != home {
-            return if self.needs_originals() { Some(Exclusion::NoCopyOfOriginals) } else { None };
+            return if self.needs_originals() {
+                Some(Exclusion::NoCopyOfOriginals)
+            } else {
+                None
+            };
         }
 
         // An open folder has had no final snapshot. If another node has taken over since, we can't
@@ -84,10 +94,18 @@ impl<'a> Lineage<'a> {
         let folder = folder?;
         if folder.is_open() {
             let was_taken_over = self.holder?.term > folder.holder.term;
-            return if was_taken_over { Some(Exclusion::OriginalsUnchecked) } else { None };
+            return if was_taken_over {
+                Some(Exclusion::OriginalsUnchecked)
+            } else {
+                None
+            };
         }
 
-        if self.undecided_originals().is_some() { Some(Exclusion::OriginalsEdited) } else { None }
+        if self.undecided_originals().is_some() {
+            Some(Exclusion::OriginalsEdited)
+        } else {
+            None
+        }
     }
 
     /// Returns `true` if a person has removed the agent to which a version belonged.
@@ -98,6 +116,9 @@ impl<'a> Lineage<'a> {
 
     /// Returns the folder on `node`, if it belongs to the agent's data set.
     fn folder_on(&self, node: NodeId) -> Option<&'a FolderState> {
-        self.record(node)?.folder.as_ref().filter(|folder| self.is_current(&folder.version))
+        self.record(node)?
+            .folder
+            .as_ref()
+            .filter(|folder| self.is_current(&folder.version))
     }
 }

@@ -68,7 +68,11 @@ impl Supervision {
 
         // A member's agents don't count until we have also received its heartbeats. If we settled
         // before that, we would start those agents a second time.
-        if self.synced.iter().all(|node| view.membership.state(*node) != PeerState::Unseen) {
+        if self
+            .synced
+            .iter()
+            .all(|node| view.membership.state(*node) != PeerState::Unseen)
+        {
             self.settle(view.gossip);
         }
     }
@@ -177,7 +181,10 @@ impl Supervision {
             return;
         }
 
-        let is_newest = self.ended_agents.get(name).is_none_or(|known| known.epoch <= status.epoch);
+        let is_newest = self
+            .ended_agents
+            .get(name)
+            .is_none_or(|known| known.epoch <= status.epoch);
         if is_newest {
             self.ended_agents.insert(name.clone(), Arc::clone(status));
         }
@@ -205,7 +212,12 @@ impl Supervision {
         };
 
         // A success can cancel a recorded failure, which puts the new version back into effect.
-        if view.gossip.shared().get(&SharedKey::UpdateFailure(name.clone())).is_some() {
+        if view
+            .gossip
+            .shared()
+            .get(&SharedKey::UpdateFailure(name.clone()))
+            .is_some()
+        {
             self.on_spec(&name, view, out);
         } else {
             self.schedule_evaluation(&name, view.gossip);
@@ -287,7 +299,8 @@ impl Supervision {
     pub(super) fn record_majority(&mut self, now: Now, view: LocalView<'_>, is_spec_change: bool) {
         if self.relations.any_requires_majority() {
             let members = view.roster.iter().map(|(node, _)| (node, reachability(view, node)));
-            self.partition.record_majority(now, PartitionSide::of(members, view), is_spec_change);
+            self.partition
+                .record_majority(now, PartitionSide::of(members, view), is_spec_change);
         }
     }
 
@@ -300,6 +313,8 @@ impl Supervision {
 
 /// Whether an agent needs `secret`, for its program or to pull its images.
 fn uses_secret(agent: &Name, secret: &SecretName, gossip: &GossipState) -> bool {
-    let Some(desired) = desired_state(gossip, agent) else { return false };
+    let Some(desired) = desired_state(gossip, agent) else {
+        return false;
+    };
     desired.spec.secrets.contains(secret) || desired.spec.runtime.pulls_with(secret)
 }

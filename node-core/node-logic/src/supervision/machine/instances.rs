@@ -46,7 +46,10 @@ impl Supervision {
         report: HostReport,
         out: &mut Outbox,
     ) {
-        let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
+        let hosted = self
+            .hosted
+            .get_mut(name)
+            .filter(|hosted| hosted.status.epoch == epoch);
         let Some(hosted) = hosted else {
             // The report is not about the current instance, but about one that runs beside it.
             self.on_spare_report(name, epoch, &report, out);
@@ -86,7 +89,9 @@ impl Supervision {
         health: ProjectHealth,
         out: &mut Outbox,
     ) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
         if hosted.status.epoch != epoch || !hosted.status.phase.is_active() {
             return;
         }
@@ -118,12 +123,16 @@ impl Supervision {
         // A retry that fails in the same way as the attempt before it gets no event of its own.
         let mut is_repetition = false;
         if let ExitReason::CannotRun { error } = &exit.reason {
-            is_repetition =
-                self.start_failures.get(name).is_some_and(|last| last.is_retry_of(error));
+            is_repetition = self
+                .start_failures
+                .get(name)
+                .is_some_and(|last| last.is_retry_of(error));
             self.publish_start_failure(now, name, error.clone(), out);
         }
 
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
         let epoch = hosted.status.epoch;
         if hosted.migration == MigrationStage::Arriving {
             let reason = format!("it did not start there: {}", exit.reason);
@@ -169,7 +178,9 @@ impl Supervision {
 
     /// Restarts, finishes or parks an agent that has exited on its own.
     fn apply_restart_rule(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
         let mut rule = hosted.spec.restart;
 
         // A hand-off stops a stack before it moves the data. If the hand-off then fails, the stack
@@ -197,7 +208,8 @@ impl Supervision {
         // After a manual restart, the timer of an earlier exit may remain.
         self.restart_timers.retain(|(_, agent)| agent != name);
         if let Some(delay) = delay {
-            self.restart_timers.insert((now.at + with_jitter(delay, out), name.clone()));
+            self.restart_timers
+                .insert((now.at + with_jitter(delay, out), name.clone()));
         }
 
         record_exit(name, exit.reason.clone(), next_phase, out);
@@ -216,7 +228,9 @@ impl Supervision {
 
     /// Handles the end of the delay after an exit.
     pub(super) fn on_restart_due(&mut self, now: Now, name: &Name, out: &mut Outbox) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
 
         if hosted.status.phase == AgentPhase::BackingOff {
             self.start_instance(now, name, PlacementReason::Restart, out);
@@ -252,7 +266,11 @@ impl Supervision {
     /// Returns the longest stop timeout of the agents on this node.
     #[must_use]
     pub fn longest_stop_grace(&self) -> Duration {
-        self.hosted.values().map(|hosted| hosted.spec.stop_grace()).max().unwrap_or_default()
+        self.hosted
+            .values()
+            .map(|hosted| hosted.spec.stop_grace())
+            .max()
+            .unwrap_or_default()
     }
 
     /// Ends an instance that has lost the agent's name, or whose move to this node was cancelled.
@@ -301,7 +319,9 @@ impl Supervision {
     /// requests.
     fn stop_after_move(&mut self, now: Now, name: &Name, out: &mut Outbox) {
         if self.hosted.get(name).is_some_and(|hosted| hosted.spec.may_overlap()) {
-            self.finishing.entry(name.clone()).or_insert(now.at + Self::FINISH_TIME);
+            self.finishing
+                .entry(name.clone())
+                .or_insert(now.at + Self::FINISH_TIME);
         } else {
             let replacement = None;
             self.stop(now, name, replacement, out);
@@ -324,15 +344,19 @@ impl Supervision {
 
         // Going down with its node counts as a crash, which may restart other agents in the same
         // supervision group. Epoch zero means that there was no crash.
-        let crash_epoch =
-            if reason == PlacementReason::NodeDown { out.epoch(now) } else { Epoch(0) };
+        let crash_epoch = if reason == PlacementReason::NodeDown {
+            out.epoch(now)
+        } else {
+            Epoch(0)
+        };
         let name = spec.name.clone();
         let status = AgentStatus {
             crash_epoch,
             ..self.initial_status(now, &name, &generations, AgentPhase::Starting)
         };
 
-        self.hosted.insert(name.clone(), HostedAgent::new(spec, status, MigrationStage::None));
+        self.hosted
+            .insert(name.clone(), HostedAgent::new(spec, status, MigrationStage::None));
         self.start_instance(now, &name, reason, out);
     }
 
@@ -384,7 +408,9 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let token = self.agent_leases.token(name, now.at);
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
 
         // An exclusive agent runs only under a lease, and without a token we don't have one.
         if hosted.spec.class == PartitionClass::Exclusive && token.is_none() {
@@ -420,7 +446,9 @@ impl Supervision {
         replacement: Option<(Arc<AgentSpec>, u64)>,
         out: &mut Outbox,
     ) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
 
         // The old instance stops by its own specification, which may be replaced below.
         let grace = hosted.spec.stop_grace();
@@ -452,7 +480,9 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         self.cancel_successor(name, out);
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
         hosted.restart_reason = restart_reason;
 
         let epoch = hosted.status.epoch;
@@ -530,7 +560,11 @@ impl Supervision {
             AgentPhase::Migrating,
             AgentPhase::BackingOff,
         ];
-        if self.hosted.get(name).is_some_and(|hosted| live_phases.contains(&hosted.status.phase)) {
+        if self
+            .hosted
+            .get(name)
+            .is_some_and(|hosted| live_phases.contains(&hosted.status.phase))
+        {
             let replacement = None;
             self.stop(now, name, replacement, out);
         }
@@ -568,7 +602,9 @@ impl Supervision {
         step: HandOffStep,
         out: &mut Outbox,
     ) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
         if hosted.status.epoch != epoch {
             return;
         }
@@ -631,7 +667,9 @@ impl Supervision {
         epoch: Epoch,
         out: &mut Outbox,
     ) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
         if hosted.status.epoch != epoch || hosted.status.phase != AgentPhase::Arriving {
             return;
         }

@@ -71,7 +71,10 @@ impl FailedStart {
         // If a secret is missing or an API has rejected its key, retrying won't help, and may get
         // us locked out by the provider. The failure is cleared as soon as the secret changes.
         let awaits_secret = matches!(spec.runtime, Runtime::Endpoint { .. })
-            || spec.secrets.iter().any(|secret| self.record.error.contains(secret.as_str()));
+            || spec
+                .secrets
+                .iter()
+                .any(|secret| self.record.error.contains(secret.as_str()));
         if awaits_secret {
             return None;
         }
@@ -100,7 +103,11 @@ impl FailedStart {
         };
         let needs_transfer = fallback != Some(me) && better_node.is_some_and(|node| node != me);
 
-        Some(if needs_transfer { delay.max(Self::TRANSFER_DELAY) } else { delay })
+        Some(if needs_transfer {
+            delay.max(Self::TRANSFER_DELAY)
+        } else {
+            delay
+        })
     }
 
     fn publish(&self, name: &Name, out: &mut Outbox) {
@@ -135,7 +142,10 @@ impl Supervision {
         let Some(hosted) = self.hosted.get(name) else { return };
 
         let refusals = if error.contains(StartFailure::REFUSED_PULL) {
-            self.start_failures.get(name).map_or(0, |last| last.refusals).saturating_add(1)
+            self.start_failures
+                .get(name)
+                .map_or(0, |last| last.refusals)
+                .saturating_add(1)
         } else {
             0
         };
@@ -170,8 +180,12 @@ impl Supervision {
                 continue;
             }
 
-            let Some(desired) = desired_state(view.gossip, name) else { continue };
-            let Some(delay) = failure.delay(self.me, &desired, view) else { continue };
+            let Some(desired) = desired_state(view.gossip, name) else {
+                continue;
+            };
+            let Some(delay) = failure.delay(self.me, &desired, view) else {
+                continue;
+            };
             if now.since(failure.at) >= delay {
                 failure.is_announced = true;
                 failure.record.is_due = true;
@@ -186,7 +200,10 @@ impl Supervision {
         mut select: impl FnMut(&Name, Instant) -> bool,
         out: &mut Outbox,
     ) {
-        for (agent, _) in self.start_failures.extract_if(.., |agent, last| select(agent, last.at)) {
+        for (agent, _) in self
+            .start_failures
+            .extract_if(.., |agent, last| select(agent, last.at))
+        {
             out.publish_record(NodeRecordKey::StartFailure(agent), None);
         }
     }

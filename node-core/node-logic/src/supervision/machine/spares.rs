@@ -91,7 +91,9 @@ impl Supervision {
             }
         }
 
-        self.spares.considered.retain(|node| view.membership.state(*node) == PeerState::Suspect);
+        self.spares
+            .considered
+            .retain(|node| view.membership.state(*node) == PeerState::Suspect);
         for node in view.membership.overdue(now) {
             let is_newly_lost = !self.spares.considered.contains(&node)
                 && view.membership.is_presumed_lost(now, node);
@@ -120,8 +122,12 @@ impl Supervision {
                 continue;
             }
 
-            let Some(desired) = desired_state(view.gossip, name) else { continue };
-            if self.decision_inputs(view, &candidates).should_start_spare(&desired, suspect, status)
+            let Some(desired) = desired_state(view.gossip, name) else {
+                continue;
+            };
+            if self
+                .decision_inputs(view, &candidates)
+                .should_start_spare(&desired, suspect, status)
             {
                 self.start_spare(view.now, desired.instance_spec(), suspect, status, out);
             }
@@ -161,7 +167,9 @@ impl Supervision {
         }
 
         let name = &spare.spec.name;
-        let Some(desired) = desired_state(view.gossip, name) else { return false };
+        let Some(desired) = desired_state(view.gossip, name) else {
+            return false;
+        };
         let is_up_to_date =
             desired.intent.generation == spare.generation && *desired.spec == spare.spec;
         if !desired.intent.run || !is_up_to_date {
@@ -197,7 +205,9 @@ impl Supervision {
         report: &HostReport,
         out: &mut Outbox,
     ) {
-        let Some(spare) = self.spares.local.get_mut(name) else { return };
+        let Some(spare) = self.spares.local.get_mut(name) else {
+            return;
+        };
         if spare.epoch != epoch {
             return;
         }
@@ -227,7 +237,9 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let name = &spec.name;
-        let Some(spare) = self.spares.local.get_mut(name) else { return };
+        let Some(spare) = self.spares.local.get_mut(name) else {
+            return;
+        };
         let is_outdated = spare.generation != *generations.end() || spare.spec != *spec;
         if !spare.is_active() || is_outdated {
             spare.stop(out);
@@ -288,8 +300,11 @@ impl DecisionInputs<'_> {
             return false;
         }
 
-        let has_dependencies =
-            desired.spec.depends_on.iter().all(|dependency| self.runs_on_present_node(dependency));
+        let has_dependencies = desired
+            .spec
+            .depends_on
+            .iter()
+            .all(|dependency| self.runs_on_present_node(dependency));
         if !has_dependencies || !self.hold_reasons(desired).is_empty() {
             return false;
         }
@@ -389,7 +404,11 @@ impl Spare {
         self.stage = stage;
 
         if is_serving != was_serving {
-            let record = if is_serving { Some(NodeRecord::Spare(self.epoch)) } else { None };
+            let record = if is_serving {
+                Some(NodeRecord::Spare(self.epoch))
+            } else {
+                None
+            };
             out.publish_record(NodeRecordKey::Spare(self.spec.name.clone()), record);
         }
     }

@@ -58,7 +58,9 @@ impl Supervision {
     /// placement, because the members have waited for them.
     pub(crate) fn attach(&mut self, names: &[Name], view: LocalView<'_>, out: &mut Outbox) {
         for name in names {
-            let Some(desired) = desired_state(view.gossip, name) else { continue };
+            let Some(desired) = desired_state(view.gossip, name) else {
+                continue;
+            };
             if !desired.intent.run || !desired.spec.outlives_node() {
                 continue;
             }
@@ -145,7 +147,11 @@ impl Supervision {
         for name in names {
             let can_fail_over = self.is_data_available_elsewhere(&name, view)
                 && self.can_run_elsewhere(&name, view);
-            let lease = if can_fail_over { StackLease::Limited } else { StackLease::Unlimited };
+            let lease = if can_fail_over {
+                StackLease::Limited
+            } else {
+                StackLease::Unlimited
+            };
             self.set_lease(&name, lease, out);
         }
     }
@@ -164,7 +170,9 @@ impl Supervision {
 
     /// Whether another online node may run a stack.
     fn can_run_elsewhere(&self, name: &Name, view: LocalView<'_>) -> bool {
-        let Some(desired) = desired_state(view.gossip, name) else { return false };
+        let Some(desired) = desired_state(view.gossip, name) else {
+            return false;
+        };
 
         // A stack with data that is pinned to this laptop stays with it, unless a user intervenes.
         if desired.intent.pin == Some(self.me) && desired.travels(view) {
@@ -176,7 +184,10 @@ impl Supervision {
 
         // Some agents are placed by a single member, the steward. Predict what it would choose.
         let as_steward = true;
-        match self.decision_inputs(view, &others).choose_capable(&desired, as_steward) {
+        match self
+            .decision_inputs(view, &others)
+            .choose_capable(&desired, as_steward)
+        {
             TargetChoice::Node(node) => node != self.me,
             TargetChoice::Assign(_) => true,
             TargetChoice::Nowhere(_) => false,

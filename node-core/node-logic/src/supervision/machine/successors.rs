@@ -46,7 +46,9 @@ impl Supervision {
             }
             UpdateStep::Replace(spec) => self.replace_instance(now, name, spec, out),
             UpdateStep::StartSuccessor(spec) => {
-                let Some(hosted) = self.hosted.get_mut(name) else { return };
+                let Some(hosted) = self.hosted.get_mut(name) else {
+                    return;
+                };
                 let epoch = out.epoch(now);
                 out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
                 hosted.successor = Some(Successor { spec, epoch, stage: SuccessorStage::Starting });
@@ -68,7 +70,9 @@ impl Supervision {
 
     /// Stops the instance of an agent, and starts an instance of `spec` afterwards.
     fn replace_instance(&mut self, now: Now, name: &Name, spec: Arc<AgentSpec>, out: &mut Outbox) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
         let grace = hosted.spec.stop_grace();
 
         // The old version's crashes don't count against the new one.
@@ -81,8 +85,12 @@ impl Supervision {
 
     /// Makes the successor the instance of its agent. The former instance finishes its requests.
     fn switch_to_successor(&mut self, now: Now, name: &Name, out: &mut Outbox) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
-        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
+        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else {
+            return;
+        };
         let SuccessorStage::Running(since) = stage else { return };
 
         let stops_at = Some(now.at + Self::FINISH_TIME);
@@ -111,14 +119,19 @@ impl Supervision {
     /// This must happen whenever the current instance ends. Its restart gets a higher epoch than
     /// the successor has, and since epochs must only grow, the successor could never replace it.
     pub(super) fn cancel_successor(&mut self, name: &Name, out: &mut Outbox) {
-        let Some(hosted) = self.hosted.get_mut(name) else { return };
-        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
+        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else {
+            return;
+        };
         if matches!(stage, SuccessorStage::Ended(_)) {
             return;
         }
 
         let grace = spec.stop_grace();
-        self.retired.insert((name.clone(), epoch), RetiredInstance { stops_at: None, grace });
+        self.retired
+            .insert((name.clone(), epoch), RetiredInstance { stops_at: None, grace });
         out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
     }
 

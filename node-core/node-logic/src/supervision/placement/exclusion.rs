@@ -186,8 +186,10 @@ pub fn exclusions(
         violations.push(Exclusion::NoKeeper);
     }
     let rights = candidate.secrets;
-    if let Some(secret) =
-        spec.secrets.iter().find(|name| rights.denies_reading(name, candidate.node))
+    if let Some(secret) = spec
+        .secrets
+        .iter()
+        .find(|name| rights.denies_reading(name, candidate.node))
     {
         violations.push(Exclusion::Secret(secret.clone()));
     }

@@ -36,7 +36,9 @@ pub fn score(name: &str, node: NodeId, weight: u8) -> u32 {
 /// of agents per node, not the number of decisions.
 #[must_use]
 pub fn steward(key: &str, eligible: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
-    eligible.into_iter().max_by_key(|&node| (score(key, node, NodeSummary::DEFAULT_WEIGHT), node))
+    eligible
+        .into_iter()
+        .max_by_key(|&node| (score(key, node, NodeSummary::DEFAULT_WEIGHT), node))
 }
 
 /// Returns -log2((`hash` + 1) / 2^32) with [`FRACTION_BITS`] fractional bits, computed bit by bit

@@ -23,7 +23,11 @@ impl<'a> SecretRights<'a> {
     #[must_use]
     pub fn secret(self, name: &SecretName) -> Option<&'a SealedSecret> {
         let value = self.shared.get(&SharedKey::Secret(name.clone()))?;
-        if let SharedValue::Secret(secret) = value { Some(secret) } else { None }
+        if let SharedValue::Secret(secret) = value {
+            Some(secret)
+        } else {
+            None
+        }
     }
 
     /// Returns the owner and the audience of a secret; `None` until both have arrived.
@@ -31,7 +35,9 @@ impl<'a> SecretRights<'a> {
     pub fn audience(self, name: &SecretName) -> Option<(NodeId, &'a Audience)> {
         let owner = self.secret(name)?.owner;
         let value = self.shared.get(&SharedKey::SecretReaders(name.clone(), owner))?;
-        let SharedValue::SecretReaders(audience) = value else { return None };
+        let SharedValue::SecretReaders(audience) = value else {
+            return None;
+        };
         Some((owner, &**audience))
     }
 

@@ -47,12 +47,16 @@ pub fn system_limit(spec: &AgentSpec, os: &str) -> Option<SystemLimit> {
 /// Returns `true` if the command is an absolute Unix path, or names a `#!` script or an ELF binary
 /// among the agent's files.
 fn is_for_unix(program: &Program) -> bool {
-    let Some(command) = program.command.first() else { return false };
+    let Some(command) = program.command.first() else {
+        return false;
+    };
     if command.starts_with('/') {
         return true;
     }
 
     let path = relative_program(command).unwrap_or(command);
-    let Some(file) = program.files.iter().find(|file| file.path == path) else { return false };
+    let Some(file) = program.files.iter().find(|file| file.path == path) else {
+        return false;
+    };
     file.contents.starts_with(b"#!") || file.contents.starts_with(b"\x7fELF")
 }

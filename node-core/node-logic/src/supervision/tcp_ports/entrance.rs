@@ -77,7 +77,9 @@ impl TcpPorts {
         // The two sides of a partition may have used a name or a number twice. Later inserts
         // overwrite earlier ones, so going in reverse lets the first agent win everywhere.
         for name in self.specs.iter().rev() {
-            let Some((spec, _)) = stored_agent(view.gossip, name) else { continue };
+            let Some((spec, _)) = stored_agent(view.gossip, name) else {
+                continue;
+            };
 
             for host in spec.ports.iter().flat_map(|port| &port.hosts) {
                 entrance.hosts.insert(host.clone(), spec.name.clone());
@@ -129,7 +131,12 @@ impl TcpPorts {
         // We announce one port in multicast DNS: the HTTP port, or else the first TCP port that
         // devices may reach. The loop runs in reverse, so that the first port is assigned last.
         let mut service_port = None;
-        for port in spec.ports.iter().rev().filter(|port| is_open_to_lan(spec, port, gossip)) {
+        for port in spec
+            .ports
+            .iter()
+            .rev()
+            .filter(|port| is_open_to_lan(spec, port, gossip))
+        {
             let Some(number) = port.tcp_number() else { continue };
             service_port = Some(number);
 

@@ -53,7 +53,11 @@ impl<'a> MakeWriter<'a> for FoldingLogWriter {
 
     fn make_writer_for(&'a self, event: &Metadata<'_>) -> LogEventWriter<'a> {
         // `tracing` orders levels by verbosity, so this selects warnings and errors.
-        let repeats = if *event.level() <= Level::WARN { Some(&self.repeats) } else { None };
+        let repeats = if *event.level() <= Level::WARN {
+            Some(&self.repeats)
+        } else {
+            None
+        };
         LogEventWriter { repeats }
     }
 }
@@ -110,8 +114,12 @@ fn without_controls(event: &str) -> String {
 
 /// Whether `text` begins with one of the colour or style codes that the log itself uses.
 fn starts_with_colour(text: &str) -> bool {
-    let Some(sequence) = text.strip_prefix("\x1b[") else { return false };
-    let Some((code, _)) = sequence.split_once('m') else { return false };
+    let Some(sequence) = text.strip_prefix("\x1b[") else {
+        return false;
+    };
+    let Some((code, _)) = sequence.split_once('m') else {
+        return false;
+    };
 
     matches!(code, "0" | "1" | "2" | "3" | "31" | "32" | "33" | "34" | "35")
 }
@@ -124,7 +132,8 @@ impl Repeats {
     /// Counts an event. Returns the count of its repeats so far if the event should be written, and
     /// `None` if it is suppressed.
     fn record(&mut self, event: &[u8], now: Instant) -> Option<u32> {
-        self.by_text.retain(|_, seen| now.duration_since(seen.first_seen) < Self::WINDOW);
+        self.by_text
+            .retain(|_, seen| now.duration_since(seen.first_seen) < Self::WINDOW);
 
         let key: Vec<u8> = event.iter().copied().filter(|byte| !byte.is_ascii_digit()).collect();
         if self.by_text.len() >= Self::CAPACITY && !self.by_text.contains_key(&key) {
@@ -132,7 +141,10 @@ impl Repeats {
             return Some(1);
         }
 
-        let seen = self.by_text.entry(key).or_insert(Occurrences { first_seen: now, count: 0 });
+        let seen = self
+            .by_text
+            .entry(key)
+            .or_insert(Occurrences { first_seen: now, count: 0 });
         seen.count = seen.count.saturating_add(1);
 
         let is_power_of_ten = 10_u32.pow(seen.count.ilog10()) == seen.count;

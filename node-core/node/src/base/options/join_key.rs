@@ -51,7 +51,10 @@ fn remove_from_settings(path: &Path, key: InviteKey) -> io::Result<()> {
     // If the file is a symbolic link, replace its target and keep the link.
     let path = path.canonicalize()?;
     let text = fs::read_to_string(&path)?;
-    let rest: String = text.split_inclusive('\n').filter(|line| !sets_key(line, key)).collect();
+    let rest: String = text
+        .split_inclusive('\n')
+        .filter(|line| !sets_key(line, key))
+        .collect();
     if rest == text {
         return Ok(());
     }
@@ -71,8 +74,12 @@ fn remove_from_settings(path: &Path, key: InviteKey) -> io::Result<()> {
 
 /// Returns `true` if `line` sets `join_key` to a link with `key`.
 fn sets_key(line: &str, key: InviteKey) -> bool {
-    let Ok(table) = line.parse::<toml::Table>() else { return false };
-    let Some(toml::Value::String(text)) = table.get("join_key") else { return false };
+    let Ok(table) = line.parse::<toml::Table>() else {
+        return false;
+    };
+    let Some(toml::Value::String(text)) = table.get("join_key") else {
+        return false;
+    };
 
     text.parse::<InviteLink>().is_ok_and(|link| link.key == key)
 }

@@ -48,8 +48,10 @@ fn cluster_settings_are_specified_by_key() {
 
     let defaults = StartOptions::in_folder(dir.0.clone()).unwrap().cluster_defaults();
 
-    let defaults: Vec<_> =
-        defaults.iter().map(|(key, text)| (key.as_str(), text.as_str())).collect();
+    let defaults: Vec<_> = defaults
+        .iter()
+        .map(|(key, text)| (key.as_str(), text.as_str()))
+        .collect();
     let expected = [
         ("events.age", "7d"),
         ("events.size", "64"),

@@ -13,7 +13,11 @@ impl Faults {
     /// Returns the names of the tasks that are running.
     pub(crate) fn running(&self) -> Vec<&'static str> {
         let triggers = self.0.lock();
-        triggers.iter().filter(|(_, trigger)| !trigger.is_closed()).map(|(name, _)| *name).collect()
+        triggers
+            .iter()
+            .filter(|(_, trigger)| !trigger.is_closed())
+            .map(|(name, _)| *name)
+            .collect()
     }
 
     /// Makes a running task panic. It counts as running again after its restart.

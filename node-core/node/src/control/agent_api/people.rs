@@ -152,7 +152,9 @@ impl QuestionWithdrawal<'_> {
 
 impl Drop for QuestionWithdrawal<'_> {
     fn drop(&mut self) {
-        let Some((cluster, question)) = self.question else { return };
+        let Some((cluster, question)) = self.question else {
+            return;
+        };
         let Ok(runtime) = Handle::try_current() else { return };
 
         // `drop` cannot await, so a task does the work.

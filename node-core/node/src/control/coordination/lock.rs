@@ -103,7 +103,9 @@ pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult
         lock: request.lock,
         session: session(caller.holder_name(request.session)?, request.key.as_ref())?,
         permits: request.permits.unwrap_or(1),
-        lease: request.lease_ms.map_or(caller.settings.values().lock_lease, Duration::from_millis),
+        lease: request
+            .lease_ms
+            .map_or(caller.settings.values().lock_lease, Duration::from_millis),
         wait: check_wait(request.wait_ms)?,
         key: key(request.key)?,
     };
@@ -135,7 +137,11 @@ pub(crate) async fn watch_lease(caller: &Caller, request: WatchLease) -> ApiResu
     let WatchLease { lock, known: known_token, wait_ms } = request;
     let wait = check_wait(wait_ms)?;
 
-    let (state, index) = caller.primitives.consensus.watch_lock(&lock, known_token, wait).await?;
+    let (state, index) = caller
+        .primitives
+        .consensus
+        .watch_lock(&lock, known_token, wait)
+        .await?;
     let found = state.map(|state| LockView::new(&lock, &state));
     Ok(LockRead { found, index })
 }

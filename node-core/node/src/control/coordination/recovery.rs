@@ -33,7 +33,9 @@ pub(crate) async fn recovery(control: &Control, _: GetRecovery) -> ApiResult<Rec
 
 pub(crate) async fn recover(control: &Control, _: RecoverGroup) -> ApiResult<Recovered> {
     let (generation, revision) = control.node.parts.consensus.recover().await?;
-    control.execute(Command::BeginGeneration { generation, revision }).await?;
+    control
+        .execute(Command::BeginGeneration { generation, revision })
+        .await?;
     Ok(Recovered { revision })
 }
 
@@ -45,6 +47,8 @@ pub(crate) async fn quarantine(
     let NewGeneration { quarantined, generation } = consensus.quarantine_store().await?;
 
     // The new store is empty, so its generation begins without any changes.
-    control.execute(Command::BeginGeneration { generation, revision: 0 }).await?;
+    control
+        .execute(Command::BeginGeneration { generation, revision: 0 })
+        .await?;
     Ok(GroupQuarantined { path: quarantined.display().to_string() })
 }

@@ -262,7 +262,9 @@ async fn write_crdt(
     let change = CrdtCommand::Variable { variable, reach: scope, command };
     let outcome = caller.primitives.change(change).await?;
 
-    let CrdtOutcome::Wrote { version } = outcome else { return Err(unexpected(&outcome)) };
+    let CrdtOutcome::Wrote { version } = outcome else {
+        return Err(unexpected(&outcome));
+    };
     Ok(VariableSet { version })
 }
 

@@ -498,7 +498,9 @@ fn role_name(role: Role) -> &'static str {
 fn sentence(text: &impl ToString) -> String {
     let text = text.to_string();
     let mut chars = text.chars();
-    let Some(first) = chars.next() else { return ".".to_owned() };
+    let Some(first) = chars.next() else {
+        return ".".to_owned();
+    };
 
     format!("{}{}.", first.to_uppercase(), chars.as_str())
 }

@@ -77,7 +77,9 @@ pub(super) async fn resolve_position(store: &Store, text: &str) -> ApiResult<Fol
     match text {
         FollowEvents::NEWEST => Ok(store.event_position(Edge::Newest).await?),
         FollowEvents::OLDEST => Ok(store.event_position(Edge::Oldest).await?),
-        _ => text.parse().map_err(|_| ErrorCode::bad_value("position", text).into()),
+        _ => text
+            .parse()
+            .map_err(|_| ErrorCode::bad_value("position", text).into()),
     }
 }
 
@@ -93,7 +95,10 @@ pub(crate) async fn statistics(
     _: GetEventStatistics,
 ) -> ApiResult<EventStatistics> {
     let statistics = control.caller.store.event_statistics().await?;
-    let (lags, retention) = control.node.read(|node| (node.event_lags(), node.retention())).await?;
+    let (lags, retention) = control
+        .node
+        .read(|node| (node.event_lags(), node.retention()))
+        .await?;
 
     // `first` and `last` are inclusive sequence numbers.
     let events = statistics

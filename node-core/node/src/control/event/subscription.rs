@@ -59,7 +59,10 @@ pub(crate) async fn subscribe(
     let position = resolve_position(&store, start).await?;
 
     let reply = EventsSubscribed { position: position.to_string() };
-    caller.messages().event_feeds().start(EventFeed { store, host, agent, kinds }, position);
+    caller
+        .messages()
+        .event_feeds()
+        .start(EventFeed { store, host, agent, kinds }, position);
     Ok(reply)
 }
 

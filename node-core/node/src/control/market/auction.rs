@@ -233,8 +233,10 @@ pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<Bid
     }
 
     let key = key(request.key)?;
-    let outcome =
-        caller.market.commit(&caller.party, auction, bid_commitment, opening, key).await?;
+    let outcome = caller
+        .market
+        .commit(&caller.party, auction, bid_commitment, opening, key)
+        .await?;
     Ok(BidTaken { outcome })
 }
 

@@ -218,14 +218,22 @@ pub(crate) async fn holds(control: &Control, _: ListHolds) -> ApiResult<Vec<Cred
     let market = &control.caller.market;
     let holds = market
         .read(Freshness::Linearizable, |market_state, clock| {
-            market_state.ledger().holds().map(|(number, hold)| hold.view(number, clock)).collect()
+            market_state
+                .ledger()
+                .holds()
+                .map(|(number, hold)| hold.view(number, clock))
+                .collect()
         })
         .await?;
     Ok(holds)
 }
 
 pub(crate) async fn audit(control: &Control, _: AuditLedger) -> ApiResult<LedgerAudit> {
-    Ok(control.caller.market.read_all(Freshness::Linearizable, |state, _| state.audit()).await?)
+    Ok(control
+        .caller
+        .market
+        .read_all(Freshness::Linearizable, |state, _| state.audit())
+        .await?)
 }
 
 pub(crate) async fn export(
@@ -297,7 +305,10 @@ pub(crate) async fn close_account(control: &Control, agent: &Name, owner: NodeId
 async fn has_stake(control: &Control, account: &Account) -> ApiResult<bool> {
     let market = &control.caller.market;
     for freshness in [Freshness::Linearizable, Freshness::Stale] {
-        match market.read(freshness, |market_state, _| market_state.has_stake(account)).await {
+        match market
+            .read(freshness, |market_state, _| market_state.has_stake(account))
+            .await
+        {
             Ok(has_stake) => return Ok(has_stake),
             Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) => {}
             Err(error) => return Err(error.into()),

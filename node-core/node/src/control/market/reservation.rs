@@ -227,8 +227,14 @@ pub(crate) async fn check_unreserved(
 /// Whether `node` matches `pin`, and has the labels and capabilities that `placement` asks for.
 fn is_target(node: &NodeView, pin: Option<NodeId>, placement: &Placement) -> bool {
     pin.is_none_or(|pin| pin == node.id)
-        && placement.labels.iter().all(|(name, value)| node.labels.get(name) == Some(value))
-        && placement.capabilities.iter().all(|name| node.labels.contains_key(name))
+        && placement
+            .labels
+            .iter()
+            .all(|(name, value)| node.labels.get(name) == Some(value))
+        && placement
+            .capabilities
+            .iter()
+            .all(|name| node.labels.contains_key(name))
 }
 
 pub(crate) async fn reservations(
@@ -324,7 +330,9 @@ fn parse_start(text: &str, now: Wall, zone: Tz) -> Option<Wall> {
 /// Returns the first moment after `now`, today or tomorrow, at which it is `time` in `zone`.
 fn next_occurrence(time: NaiveTime, now: Wall, zone: Tz) -> Option<Wall> {
     let now_ms = i64::try_from(now.0).ok()?;
-    let today = DateTime::from_timestamp_millis(now_ms)?.with_timezone(&zone).date_naive();
+    let today = DateTime::from_timestamp_millis(now_ms)?
+        .with_timezone(&zone)
+        .date_naive();
 
     today
         .iter_days()

@@ -90,7 +90,10 @@ pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Publ
     .await?;
 
     let total = outcomes.len();
-    let failed: Vec<_> = outcomes.into_iter().filter(|outcome| outcome.error.is_some()).collect();
+    let failed: Vec<_> = outcomes
+        .into_iter()
+        .filter(|outcome| outcome.error.is_some())
+        .collect();
     let delivered = u32::try_from(total - failed.len()).unwrap_or(u32::MAX);
     Ok(Published { delivered, failed })
 }
@@ -100,7 +103,10 @@ pub(crate) async fn subscribe(caller: &Caller, request: Subscribe) -> ApiResult<
     let group = topic_group(&request.topic)?;
     let metadata = Default::default();
 
-    caller.messages().change_group(NameCommand::Join { group, agent, metadata }).await?;
+    caller
+        .messages()
+        .change_group(NameCommand::Join { group, agent, metadata })
+        .await?;
     Ok(())
 }
 
@@ -108,7 +114,10 @@ pub(crate) async fn unsubscribe(caller: &Caller, request: Unsubscribe) -> ApiRes
     let agent = Some(subscriber(caller, request.agent)?);
     let group = topic_group(&request.topic)?;
 
-    caller.messages().change_group(NameCommand::Quit { group, agent }).await?;
+    caller
+        .messages()
+        .change_group(NameCommand::Quit { group, agent })
+        .await?;
     Ok(())
 }
 

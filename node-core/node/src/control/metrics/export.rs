@@ -75,8 +75,11 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
     let ExportMetrics { format, subject_kind, metrics, span_s, step_s } = request;
     let window = window::until_now(clock::wall(), span_s, step_s)?;
     let kind = subject_kind.unwrap_or(MetricSubject::Node);
-    let sources =
-        if kind == MetricSubject::Node { SeriesSources::Node } else { SeriesSources::Agents };
+    let sources = if kind == MetricSubject::Node {
+        SeriesSources::Node
+    } else {
+        SeriesSources::Agents
+    };
 
     // Unless the client has chosen metrics, include the agents' own, self-reported ones.
     let own = metrics.is_none();

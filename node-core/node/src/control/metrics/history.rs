@@ -54,7 +54,11 @@ impl MemberHistory {
 
 /// Returns the members whose history could not be read.
 pub(super) fn missing(histories: &[MemberHistory]) -> Vec<NodeId> {
-    histories.iter().filter(|history| history.steps.is_none()).map(|history| history.node).collect()
+    histories
+        .iter()
+        .filter(|history| history.steps.is_none())
+        .map(|history| history.node)
+        .collect()
 }
 
 impl HistoryRequest {
@@ -70,8 +74,11 @@ impl HistoryRequest {
         only: Option<NodeId>,
     ) -> ApiResult<Vec<MemberHistory>> {
         let views = control.view_now().await?;
-        let mut members: Vec<_> =
-            views.nodes.iter().filter(|view| only.is_none_or(|node| node == view.id)).collect();
+        let mut members: Vec<_> = views
+            .nodes
+            .iter()
+            .filter(|view| only.is_none_or(|node| node == view.id))
+            .collect();
         if let Some(node) = only
             && members.is_empty()
         {
@@ -80,8 +87,10 @@ impl HistoryRequest {
         members.sort_by_key(|view| (&view.name, view.id));
 
         let rpc = &control.node.parts.rpc;
-        let reads: Vec<_> =
-            members.into_iter().map(|member| self.read_member(rpc, member, &views.nodes)).collect();
+        let reads: Vec<_> = members
+            .into_iter()
+            .map(|member| self.read_member(rpc, member, &views.nodes))
+            .collect();
         try_join_all(reads).await
     }
 
@@ -105,7 +114,9 @@ impl HistoryRequest {
             return Ok(history);
         }
 
-        let Some(copy) = newest_copy(rpc, node, all).await else { return Ok(history) };
+        let Some(copy) = newest_copy(rpc, node, all).await else {
+            return Ok(history);
+        };
         history.steps = self.read_pages(rpc, copy.keeper, node).await?;
         if history.steps.is_some() {
             history.copy_until = Some(Wall(copy.end_s.saturating_mul(1_000)));
@@ -126,7 +137,10 @@ impl HistoryRequest {
         let mut page_from = 0;
 
         for _ in 0..MAX_PAGES {
-            match rpc.query(read_from, &MetricQuery::Series(self.query(node, page_from))).await {
+            match rpc
+                .query(read_from, &MetricQuery::Series(self.query(node, page_from)))
+                .await
+            {
                 Some(MetricResponse::Series { records, next }) => {
                     steps.extend(records);
                     let Some(next) = next else { return Ok(Some(steps)) };

@@ -115,7 +115,10 @@ pub(crate) async fn compare(control: &Control, request: GetLoad) -> ApiResult<Lo
     let window = window::ending(now, until.unwrap_or(now), span_s)?;
 
     let histories = load_request(window).read(control, node).await?;
-    let computers = histories.into_iter().map(|history| computer_load(window, history)).collect();
+    let computers = histories
+        .into_iter()
+        .map(|history| computer_load(window, history))
+        .collect();
     Ok(LoadView { from: window.start_time(), step_s: window.step, steps: window.count, computers })
 }
 
@@ -185,7 +188,10 @@ pub(super) fn workloads(window: MetricsWindow, records: &[MetricRecord]) -> Vec<
             cpu_percent: cpu_share(&whole, source),
             memory_bytes: whole.point(source, Metric::AgentMemory).map(|point| point.max),
             cpu: window.steps().map(|at| cpu_share(steps.get(&at)?, source)).collect(),
-            memory: window.steps().map(|at| memory_share(steps.get(&at)?, source)).collect(),
+            memory: window
+                .steps()
+                .map(|at| memory_share(steps.get(&at)?, source))
+                .collect(),
         });
     }
 

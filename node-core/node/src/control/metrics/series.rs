@@ -94,7 +94,10 @@ impl SeriesSum {
                 // A record covers exactly one step, so it begins where its step begins.
                 let offset_in_step = 0;
                 let offset_in_window = record.at - window.from;
-                sum.steps.entry(record.at).or_default().add(replica, summary, offset_in_step);
+                sum.steps
+                    .entry(record.at)
+                    .or_default()
+                    .add(replica, summary, offset_in_step);
                 sum.whole.add(replica, summary, offset_in_window);
             }
         }
@@ -113,7 +116,11 @@ impl SeriesSum {
 
     /// Returns the measured metrics, except for percentiles.
     pub(super) fn metrics(&self) -> BTreeSet<Metric> {
-        self.whole.by_replica.values().flat_map(|summary| summary.points.keys().copied()).collect()
+        self.whole
+            .by_replica
+            .values()
+            .flat_map(|summary| summary.points.keys().copied())
+            .collect()
     }
 
     /// Returns the series of `metric`, with one entry for each step of the window.
@@ -155,7 +162,11 @@ impl SeriesSum {
             mean: point.mean(),
             seconds: point.seconds,
             total: if metric.is_rate() { Some(point.sum) } else { None },
-            peak: if metric.kind() == MetricKind::Value { Some(peak) } else { None },
+            peak: if metric.kind() == MetricKind::Value {
+                Some(peak)
+            } else {
+                None
+            },
         })
     }
 }
@@ -170,7 +181,9 @@ impl ReplicaSummaries {
     fn point(&self, metric: Metric) -> Option<Point> {
         let summaries = self.by_replica.values();
         if metric.kind() == MetricKind::Value {
-            return summaries.filter_map(|summary| summary.point(metric)).reduce(merge_concurrent);
+            return summaries
+                .filter_map(|summary| summary.point(metric))
+                .reduce(merge_concurrent);
         }
 
         // Percentiles cannot be added up, so they are computed from the merged histograms.

@@ -46,8 +46,11 @@ fn month_with_gaps_moves_and_restarts_has_the_same_figures_in_every_range() {
 
     for window in windows {
         let window = window.unwrap();
-        let inside: Vec<_> =
-            raw.iter().copied().filter(|raw| window.span().contains(&raw.at)).collect();
+        let inside: Vec<_> = raw
+            .iter()
+            .copied()
+            .filter(|raw| window.span().contains(&raw.at))
+            .collect();
         check_figures(&read_shop(&nodes, window), &inside, window);
     }
 }
@@ -56,9 +59,13 @@ fn month_with_gaps_moves_and_restarts_has_the_same_figures_in_every_range() {
 fn replicas_add_up_and_share_one_percentile() {
     let nodes = [1, 2].map(MeasuringNode::new);
     for at in NOW - 40..NOW {
-        nodes[0].store.record(at, vec![sample("shop.1", [3, 0, 10, 1]), sample("shop.db", [9; 4])]);
+        nodes[0]
+            .store
+            .record(at, vec![sample("shop.1", [3, 0, 10, 1]), sample("shop.db", [9; 4])]);
     }
-    nodes[1].store.record(NOW - 5, vec![sample("shop.2", [5, 5, 40, 900])]);
+    nodes[1]
+        .store
+        .record(NOW - 5, vec![sample("shop.2", [5, 5, 40, 900])]);
 
     for span in [900, 30 * DAY] {
         let sum =
@@ -88,8 +95,10 @@ fn workloads_have_the_same_shares_in_every_range() {
 
         let workloads = load::workloads(window, &node.read(&load::load_request(window)));
 
-        let shares: Vec<_> =
-            workloads.iter().map(|entry| (entry.kind, entry.cpu_percent)).collect();
+        let shares: Vec<_> = workloads
+            .iter()
+            .map(|entry| (entry.kind, entry.cpu_percent))
+            .collect();
         assert_eq!(shares, [(WorkloadKind::Job, Some(10.0)), (WorkloadKind::Agent, Some(3.0))]);
     }
 }
@@ -138,7 +147,10 @@ fn check_figures(sum: &SeriesSum, raw: &[RawSecond], window: MetricsWindow) {
     let seconds = f64::from(u32::try_from(raw.len()).unwrap());
     for (column, metric) in METRICS.into_iter().enumerate().take(3) {
         let total: f64 = raw.iter().map(|raw| f64::from(raw.values[column])).sum();
-        let highest = raw.iter().max_by_key(|raw| (raw.values[column], Reverse(raw.at))).unwrap();
+        let highest = raw
+            .iter()
+            .max_by_key(|raw| (raw.values[column], Reverse(raw.at)))
+            .unwrap();
         let peak = (f32::from(highest.values[column]), Wall(highest.at * 1_000));
 
         let summary = sum.view(metric).summary.unwrap();

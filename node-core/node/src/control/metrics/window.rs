@@ -22,10 +22,16 @@ pub(super) fn until_now(
     span_s: Option<u32>,
     step_s: Option<u32>,
 ) -> ApiResult<MetricsWindow> {
-    let Some(step) = step_s.map(u64::from) else { return ending(now, now, span_s) };
+    let Some(step) = step_s.map(u64::from) else {
+        return ending(now, now, span_s);
+    };
 
     let span = checked_span(span_s)?;
-    let resolution = if span <= Recorder::LIVE_SECONDS { 1 } else { resolution_s(span) };
+    let resolution = if span <= Recorder::LIVE_SECONDS {
+        1
+    } else {
+        resolution_s(span)
+    };
     if step == 0 || step > span || !step.is_multiple_of(resolution) {
         return Err(ErrorCode::bad_value("step_s", step.to_string()).into());
     }
@@ -41,7 +47,9 @@ pub(super) fn ending(now: Wall, until: Wall, span_s: Option<u32>) -> ApiResult<M
 
     // The oldest records of the range are the coarsest, so they limit how short a step can be.
     let oldest_age = now_s - until_s + span;
-    let step = span.div_ceil(DEFAULT_STEPS).next_multiple_of(resolution_s(oldest_age));
+    let step = span
+        .div_ceil(DEFAULT_STEPS)
+        .next_multiple_of(resolution_s(oldest_age));
     Ok(covering(until_s, span, step))
 }
 

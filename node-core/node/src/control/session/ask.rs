@@ -61,7 +61,11 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
     let AskModels { question, stored_question, models, answers, all, timeout_ms, wait_ms } =
         request;
 
-    let default_answers = if models.len() > 1 { models.len() } else { DEFAULT_ANSWERS };
+    let default_answers = if models.len() > 1 {
+        models.len()
+    } else {
+        DEFAULT_ANSWERS
+    };
     let answers = answers.map_or(default_answers, usize::from);
     if answers < models.len() {
         let reason = format!("{answers} answers are too few for {} models", models.len());
@@ -79,7 +83,11 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
     }
 
     // If there are more answers than models, the models take turns.
-    let participants = models.iter().cycle().take(answers).map(|model| format!("{MODEL}{model}"));
+    let participants = models
+        .iter()
+        .cycle()
+        .take(answers)
+        .map(|model| format!("{MODEL}{model}"));
     // The protocol's option `early` ends the session as soon as the majority is certain.
     let early = if all == Some(true) { "no" } else { "yes" };
     let session = StartSession {
@@ -101,8 +109,12 @@ fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
     let mut candidates = Vec::new();
     for (model, (_created, agents)) in sessions.models.list() {
         for agent in &agents {
-            let Some(instance) = sessions.agent_instance(agent) else { continue };
-            let Some(standing) = sessions.models.standing(agent, &model) else { continue };
+            let Some(instance) = sessions.agent_instance(agent) else {
+                continue;
+            };
+            let Some(standing) = sessions.models.standing(agent, &model) else {
+                continue;
+            };
 
             let node = instance.node;
             candidates.push(ModelCandidate {

@@ -27,7 +27,9 @@ impl NamedParticipant {
     /// Returns `true` if the person at `node` could also answer as this participant. `None` stands
     /// for anyone.
     fn overlaps_person(&self, node: Option<NodeId>) -> bool {
-        let Some(ParticipantKind::Person { node: own_node }) = &self.kind else { return false };
+        let Some(ParticipantKind::Person { node: own_node }) = &self.kind else {
+            return false;
+        };
         own_node.is_none() || node.is_none() || *own_node == node
     }
 }
@@ -72,7 +74,11 @@ pub(super) fn resolve(
 /// Returns the first of the names `stem`, `stem.2`, `stem.3` and so on that is not yet taken.
 fn free_name(stem: &str, max_number: usize, taken: &[NamedParticipant]) -> Option<Name> {
     for number in 1..=max_number {
-        let candidate = if number == 1 { stem.to_owned() } else { format!("{stem}.{number}") };
+        let candidate = if number == 1 {
+            stem.to_owned()
+        } else {
+            format!("{stem}.{number}")
+        };
         if let Ok(name) = Name::new(&candidate)
             && taken.iter().all(|participant| participant.name != name)
         {
@@ -143,6 +149,10 @@ mod tests {
     fn names_of(texts: &[&str]) -> Result<String, String> {
         let texts: Vec<String> = texts.iter().map(|text| (*text).to_owned()).collect();
         let participants = resolve(&texts, &[(NodeId([1; 32]), "Attic".to_owned())])?;
-        Ok(participants.iter().map(|named| named.name.as_str()).collect::<Vec<_>>().join(" "))
+        Ok(participants
+            .iter()
+            .map(|named| named.name.as_str())
+            .collect::<Vec<_>>()
+            .join(" "))
     }
 }

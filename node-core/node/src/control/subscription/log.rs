@@ -147,7 +147,8 @@ impl LogTail {
                 Some(_) => continue, // The subscriber has this line already.
             };
 
-            self.positions.insert(line.node, NodePosition { last_sent: line.clone(), latest_time });
+            self.positions
+                .insert(line.node, NodePosition { last_sent: line.clone(), latest_time });
             new_rows.push(rows::row(line));
         }
 

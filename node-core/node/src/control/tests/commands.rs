@@ -52,14 +52,22 @@ async fn submitter_learns_of_a_cancelled_map_and_continues_after_cancelled_jobs(
     let job = JobSpec { command: vec!["true".to_owned()], needs, ..JobSpec::default() };
     let jobs = PreparedJobs { jobs: vec![job; 9], max_open: Some(3), keep_going: true };
     host.node.primitives().wait_for_group().await.unwrap();
-    let id = host.node.parts.maps.add(MapPlan::from_jobs(None, jobs)).await.unwrap();
+    let id = host
+        .node
+        .parts
+        .maps
+        .add(MapPlan::from_jobs(None, jobs))
+        .await
+        .unwrap();
     let submitted_jobs = async |count: usize| {
         let items = operator.call("map.items", json!({ "map": id })).await.ok()?;
         (items.as_array()?.len() == count).then_some(items)
     };
     let items = eventually(&operator, async || submitted_jobs(3).await).await;
 
-    host.call("task.cancel", json!({ "tasks": [items[0]["job"], items[1]["job"]] })).await.unwrap();
+    host.call("task.cancel", json!({ "tasks": [items[0]["job"], items[1]["job"]] }))
+        .await
+        .unwrap();
     eventually(&operator, async || submitted_jobs(5).await).await;
 
     operator.call("map.cancel", json!({ "map": id })).await.unwrap();
@@ -81,8 +89,13 @@ async fn worker_may_cancel_its_work_and_not_revoke_leases() {
     let workflow = json!({ "name": "garden", "steps": { "dig": { "task": task } } });
     worker.call("workflow.start", workflow).await.unwrap();
 
-    let cancellation = worker.call("task.cancel", json!({ "tasks": submission["tasks"] })).await;
-    worker.call("workflow.cancel", json!({ "name": "garden" })).await.unwrap();
+    let cancellation = worker
+        .call("task.cancel", json!({ "tasks": submission["tasks"] }))
+        .await;
+    worker
+        .call("workflow.cancel", json!({ "name": "garden" }))
+        .await
+        .unwrap();
     let revoke = json!({ "lock": door_lock(), "token": 1 });
     let refusal = expect_error(&worker, "lease.revoke", revoke).await;
 
@@ -96,7 +109,9 @@ async fn unknown_argument_is_refused_and_not_ignored() {
     for entry in COMMANDS {
         let refusal = expect_error(&control, entry.name, json!({ "no_such": 1 })).await;
 
-        let ErrorCode::BadArguments { reason } = refusal else { panic!("{refusal:?}") };
+        let ErrorCode::BadArguments { reason } = refusal else {
+            panic!("{refusal:?}")
+        };
         assert!(reason.starts_with("unknown field `no_such`"), "{}: {reason}", entry.name);
     }
 }
@@ -109,7 +124,9 @@ fn commands_have_unique_names_and_descriptions() {
 
     assert_eq!(names.len(), COMMANDS.len());
     assert!(
-        COMMANDS.iter().all(|entry| entry.description.ends_with('.') && !entry.title.is_empty())
+        COMMANDS
+            .iter()
+            .all(|entry| entry.description.ends_with('.') && !entry.title.is_empty())
     );
 }
 
@@ -184,7 +201,10 @@ async fn join_waits_until_the_host_of_the_invite_is_nearby() {
     let invite = host.call("invite.create", json!({ "ttl_ms": 60_000 })).await.unwrap();
     assert!(joiner.view_now().await.unwrap().pairing.nearby.is_empty());
 
-    joiner.call("cluster.join", json!({ "link": invite["link"] })).await.unwrap();
+    joiner
+        .call("cluster.join", json!({ "link": invite["link"] }))
+        .await
+        .unwrap();
 
     until(&joiner, |views| views.status.nodes_alive == 2).await;
     let link: InviteLink = invite["link"].as_str().unwrap().parse().unwrap();
@@ -256,7 +276,10 @@ async fn name_can_be_registered_with_an_agent_as_holder() {
 #[tokio::test]
 async fn release_by_pattern_requires_a_search_term() {
     let (_site, control) = lone_node().await;
-    control.call("name.register", json!({ "names": [{ "name": "a" }] })).await.unwrap();
+    control
+        .call("name.register", json!({ "names": [{ "name": "a" }] }))
+        .await
+        .unwrap();
 
     let refusal = expect_error(&control, "name.deregister_matching", json!({ "terms": [] })).await;
 
@@ -293,7 +316,11 @@ async fn omitted_scope_defaults_to_that_of_the_existing_name() {
     let counter = name("split");
     let crdt_add = CrdtCommand::Count { counter: counter.clone(), by: 1 };
     primitives.change(crdt_add).await.unwrap();
-    primitives.consensus.propose(CoordinationCommand::Add { counter, by: 1 }, None).await.unwrap();
+    primitives
+        .consensus
+        .propose(CoordinationCommand::Add { counter, by: 1 }, None)
+        .await
+        .unwrap();
 
     let visits_reply = call("counter.get", json!({ "counter": "visits" })).await;
     let note = call("variable.set", json!({ "variable": "note", "value": "a" })).await;
@@ -420,8 +447,12 @@ async fn rate_limit_spares_only_settings_and_guard_commands() {
 
     let refusal = expect_error(&control, "lease.acquire", lock_request("window")).await;
 
-    let ErrorCode::GuardRejected { reason } = refusal else { panic!("{refusal:?}") };
-    let GuardError::Rate { actor, operation, shortage, .. } = *reason else { panic!("{reason:?}") };
+    let ErrorCode::GuardRejected { reason } = refusal else {
+        panic!("{refusal:?}")
+    };
+    let GuardError::Rate { actor, operation, shortage, .. } = *reason else {
+        panic!("{reason:?}")
+    };
     assert_eq!((&*actor, &*operation, shortage), ("eager", "lease.acquire", Shortage::Rate));
     let response = control.call("coordination.get", json!({})).await.unwrap();
     assert_eq!(response["locks"].as_array().unwrap().len(), 1);
@@ -434,13 +465,23 @@ async fn rate_limit_spares_only_settings_and_guard_commands() {
 async fn agent_that_is_removed_leaves_its_credits_to_its_owner() {
     let (_site, control) = lone_node().await;
     start(&control, "adder", "counter").await;
-    control.call("ledger.issue", json!({ "to": "agent/adder", "amount": 500 })).await.unwrap();
+    control
+        .call("ledger.issue", json!({ "to": "agent/adder", "amount": 500 }))
+        .await
+        .unwrap();
 
-    control.call("agent.remove", json!({ "name": "adder" })).await.unwrap();
+    control
+        .call("agent.remove", json!({ "name": "adder" }))
+        .await
+        .unwrap();
 
     let accounts = control.call("ledger.accounts", json!({})).await.unwrap();
     let balance = |account: &str| {
-        let row = accounts.as_array().unwrap().iter().find(|row| row["account"] == account);
+        let row = accounts
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|row| row["account"] == account);
         row.map_or(json!(0), |row| row["balance"].clone())
     };
     let owner = balance(&format!("owner/{}", control.node.id()));
@@ -484,7 +525,9 @@ fn long_key() -> String {
 fn agent_caller(control: &Control, name: &str) -> Caller {
     let name = Name::new(name).unwrap();
     let capabilities = Arc::default();
-    control.caller.for_agent(AgentIdentity { name, epoch: covey_types::Epoch(1), capabilities })
+    control
+        .caller
+        .for_agent(AgentIdentity { name, epoch: covey_types::Epoch(1), capabilities })
 }
 
 /// Creates the global counter `visits` and the local variable `note`.

@@ -13,7 +13,11 @@ async fn worker_neither_finds_a_data_folder_nor_makes_a_member_fetch_files() {
     let [of_admin, of_worker] = [&admin, &worker].map(|member| &member.node.parts.content);
     let _guard = of_admin.store().guard();
     let files = of_admin.store().put_bytes("letter", b"Dear Ann").unwrap();
-    let data = of_admin.store().put_as_data(&Name::new("notes").unwrap(), files).unwrap().content;
+    let data = of_admin
+        .store()
+        .put_as_data(&Name::new("notes").unwrap(), files)
+        .unwrap()
+        .content;
     let unwanted = of_worker.store().put_bytes("flyer", b"Buy now").unwrap();
     let to = admin.node.id();
 

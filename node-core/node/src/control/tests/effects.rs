@@ -123,9 +123,17 @@ impl Person<'_> {
     /// Waits until a list has a row whose field has the value, and returns the row.
     async fn await_row(&self, command: &str, field: &str, value: &str) -> Value {
         let row = |reply: &Value| {
-            reply.as_array().unwrap().iter().find(|row| row[field] == value).cloned()
+            reply
+                .as_array()
+                .unwrap()
+                .iter()
+                .find(|row| row[field] == value)
+                .cloned()
         };
-        row(&self.await_reply((command, json!({})), |reply| row(reply).is_some()).await).unwrap()
+        row(&self
+            .await_reply((command, json!({})), |reply| row(reply).is_some())
+            .await)
+        .unwrap()
     }
 
     /// Waits until a list has no row whose field has the value.

@@ -124,7 +124,9 @@ async fn hidden_rows_are_deferred_over_http_and_in_process() {
     views.change(|views| views.agents.iter_mut().for_each(|agent| agent.restarts += 1));
 
     for patch in [local_frames.recv().await.unwrap(), next_frame(&mut http_socket).await] {
-        let Frame::Patch(FrameRows { rows, .. }) = patch else { panic!("{patch:?}") };
+        let Frame::Patch(FrameRows { rows, .. }) = patch else {
+            panic!("{patch:?}")
+        };
         assert!(rows.len() < 9 && rows.iter().any(|row| row["id"] == "agent-4"), "{rows:?}");
     }
 }
@@ -161,7 +163,11 @@ async fn request_without_the_token_of_this_launch_is_refused() {
         assert_eq!(status, 401, "{header}");
         assert_eq!(parse_body(&body)["code"], "unauthorized");
     }
-    assert!(timeout(Duration::from_millis(1), control.stop_requested()).await.is_err());
+    assert!(
+        timeout(Duration::from_millis(1), control.stop_requested())
+            .await
+            .is_err()
+    );
 }
 
 #[tokio::test]
@@ -217,7 +223,10 @@ async fn token_for_metrics_reads_only_the_documented_metrics() {
 
     assert!(status == 200 && page.contains("\ncovey_raft_term{node="), "{page}");
     let guide = include_str!("../../../../../docs/reference/metrics.md");
-    for name in page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()) {
+    for name in page
+        .lines()
+        .filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next())
+    {
         assert!(guide.contains(&format!("`{name}`")), "{name}");
     }
     for line in ["POST /api/command/status.get", "POST /api/login/x", "GET /api/content/tree/x"] {
@@ -297,9 +306,12 @@ async fn socket_without_the_token_is_refused() {
     let wrong_token = Token::new([0; 32]).reveal();
 
     for protocols in [format!("covey, {wrong_token}"), "covey".to_owned(), wrong_token.clone()] {
-        let mut request =
-            format!("ws://{}/api/subscribe", endpoint.address()).into_client_request().unwrap();
-        request.headers_mut().insert("sec-websocket-protocol", protocols.parse().unwrap());
+        let mut request = format!("ws://{}/api/subscribe", endpoint.address())
+            .into_client_request()
+            .unwrap();
+        request
+            .headers_mut()
+            .insert("sec-websocket-protocol", protocols.parse().unwrap());
 
         let result = tokio_tungstenite::connect_async(request).await;
 
@@ -326,7 +338,11 @@ async fn panel_is_served_with_a_same_origin_content_policy() {
     let (status, page) = exchange(&endpoint, &head, "").await;
 
     assert_eq!(status, 200);
-    assert!(page.to_lowercase().contains("content-security-policy: default-src 'self'"), "{page}");
+    assert!(
+        page.to_lowercase()
+            .contains("content-security-policy: default-src 'self'"),
+        "{page}"
+    );
     assert!(page.contains("<html"), "{page}");
 }
 
@@ -380,7 +396,10 @@ async fn login_link_opens_the_panel_only_once() {
     if rustix::process::geteuid().is_root() {
         let mut stream = TcpStream::connect(host).await.unwrap();
         std::os::unix::fs::fchown(&stream, Some(65_534), None).unwrap();
-        stream.write_all(format!("{use_link}Connection: close\r\n\r\n").as_bytes()).await.unwrap();
+        stream
+            .write_all(format!("{use_link}Connection: close\r\n\r\n").as_bytes())
+            .await
+            .unwrap();
         let mut response = String::new();
         stream.read_to_string(&mut response).await.unwrap();
         assert!(response.starts_with("HTTP/1.1 403"), "{response}");
@@ -390,7 +409,9 @@ async fn login_link_opens_the_panel_only_once() {
 
     assert_eq!(status, 303);
     assert!(
-        response.to_lowercase().contains(&format!("location: /#token={token}\r\n")),
+        response
+            .to_lowercase()
+            .contains(&format!("location: /#token={token}\r\n")),
         "{response}"
     );
     assert_eq!(exchange(&endpoint, &use_link, "").await.0, 410);
@@ -416,7 +437,9 @@ async fn subscription_ends_on_request_and_errors_are_frames() {
     send_json(&mut socket, &json!({ "unsubscribe": 1 })).await;
     send_json(&mut socket, &json!({ "subscribe": { "id": 2, "topic": "weather" } })).await;
 
-    let Frame::Error { id: 2, error } = next_frame(&mut socket).await else { panic!("no error") };
+    let Frame::Error { id: 2, error } = next_frame(&mut socket).await else {
+        panic!("no error")
+    };
     assert!(error.to_string().contains("weather"), "{error}");
     views.change(|views| views.agents.clear());
     assert!(timeout(Duration::from_millis(200), socket.next()).await.is_err());
@@ -467,10 +490,14 @@ async fn panel_keeps_its_port_and_token_over_a_restart() {
     let other_folder = tempfile::tempdir().unwrap();
     // Stores a free port, so that this test does not compete with others for the default port.
     let (_site, control, probe) = node_with_endpoint().await;
-    PersistedEndpoint::new(probe.address().port(), Token::new(TOKEN)).write(folder.path()).unwrap();
+    PersistedEndpoint::new(probe.address().port(), Token::new(TOKEN))
+        .write(folder.path())
+        .unwrap();
     probe.close().await;
     let open = async |data: &tempfile::TempDir| {
-        HttpEndpoint::open_in(control.clone(), local_address(), data.path()).await.unwrap()
+        HttpEndpoint::open_in(control.clone(), local_address(), data.path())
+            .await
+            .unwrap()
     };
     let (endpoint, record) = open(&folder).await;
     let first_url = record.endpoint().panel();
@@ -527,10 +554,13 @@ async fn replaced_token_ends_its_requests_sockets_and_login_codes() {
 async fn new_token_reaches_the_command_line_and_the_next_start() {
     let folder = tempfile::tempdir().unwrap();
     let (_site, control, probe) = node_with_endpoint().await;
-    PersistedEndpoint::new(probe.address().port(), Token::new(TOKEN)).write(folder.path()).unwrap();
+    PersistedEndpoint::new(probe.address().port(), Token::new(TOKEN))
+        .write(folder.path())
+        .unwrap();
     probe.close().await;
-    let (_endpoint, file) =
-        HttpEndpoint::open_in(control.clone(), local_address(), folder.path()).await.unwrap();
+    let (_endpoint, file) = HttpEndpoint::open_in(control.clone(), local_address(), folder.path())
+        .await
+        .unwrap();
 
     let reply = control.call("token.replace", json!({})).await.unwrap();
 
@@ -548,7 +578,9 @@ async fn stop_request_is_answered_and_signalled() {
     let (status, _) = post(&endpoint, "node.stop", &json!({})).await;
 
     assert_eq!(status, 200);
-    timeout(Duration::from_secs(1), control.stop_requested()).await.unwrap();
+    timeout(Duration::from_secs(1), control.stop_requested())
+        .await
+        .unwrap();
 }
 
 type Socket = WebSocketStream<MaybeTlsStream<TcpStream>>;
@@ -558,7 +590,9 @@ fn local_address() -> std::net::SocketAddr {
 }
 
 pub(super) async fn open(control: &Control) -> HttpEndpoint {
-    HttpEndpoint::open(control.clone(), local_address(), Token::new(TOKEN)).await.unwrap()
+    HttpEndpoint::open(control.clone(), local_address(), Token::new(TOKEN))
+        .await
+        .unwrap()
 }
 
 /// Starts a lone node with its HTTP endpoint.
@@ -619,10 +653,13 @@ fn parse_body(response: &str) -> Value {
 }
 
 async fn subscribe_socket(endpoint: &HttpEndpoint, topic: &str) -> Socket {
-    let mut request =
-        format!("ws://{}/api/subscribe", endpoint.address()).into_client_request().unwrap();
+    let mut request = format!("ws://{}/api/subscribe", endpoint.address())
+        .into_client_request()
+        .unwrap();
     let protocols = format!("covey, {}", Token::new(TOKEN).reveal());
-    request.headers_mut().insert("sec-websocket-protocol", protocols.parse().unwrap());
+    request
+        .headers_mut()
+        .insert("sec-websocket-protocol", protocols.parse().unwrap());
     let (mut socket, _) = tokio_tungstenite::connect_async(request).await.unwrap();
     send_json(&mut socket, &json!({ "subscribe": { "id": 1, "topic": topic, "params": {} } }))
         .await;

@@ -64,7 +64,10 @@ fn tokenise(text: &str) -> Vec<String> {
         }
         let length = match first {
             '"' => rest[1..].find('"').unwrap() + 2,
-            _ => rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len()).max(1),
+            _ => rest
+                .find(|c: char| !c.is_alphanumeric() && c != '_')
+                .unwrap_or(rest.len())
+                .max(1),
         };
         tokens.push(rest[..length].to_owned());
         rest = rest[length..].trim_start();
@@ -94,7 +97,10 @@ impl<'a> SampleGenerator<'a> {
                 let join = move |right: &Value| {
                     left.clone().into_iter().chain(right.as_object().unwrap().clone())
                 };
-                right_samples.iter().map(move |right| join(right).collect()).collect::<Vec<Value>>()
+                right_samples
+                    .iter()
+                    .map(move |right| join(right).collect())
+                    .collect::<Vec<Value>>()
             };
             samples = samples.iter().flat_map(merge_with_each).collect();
         }

@@ -36,7 +36,9 @@ struct Reader {
 
 impl Reader {
     fn apply(&mut self, frame: Frame) {
-        let (Frame::Snapshot(rows) | Frame::Patch(rows)) = &frame else { panic!("{frame:?}") };
+        let (Frame::Snapshot(rows) | Frame::Patch(rows)) = &frame else {
+            panic!("{frame:?}")
+        };
         assert_eq!(rows.seq, self.seq + 1, "a gap");
         self.seq = rows.seq;
         let is_unknown = |id: &&String| !self.view.0.contains_key(*id);
@@ -153,7 +155,9 @@ async fn hidden_rows_send_numbers_within_five_seconds_and_texts_at_once() {
     }
     assert_eq!(last_report_second.len(), 100, "each row was reported");
 
-    let stale_index = (0..100).find(|i| last_report_second[&format!("\"agent-{i}\"")] < 5).unwrap();
+    let stale_index = (0..100)
+        .find(|i| last_report_second[&format!("\"agent-{i}\"")] < 5)
+        .unwrap();
     views.change(|views| views.agents[stale_index].should_run = false);
     let rows = next_patch(&mut subscription).await.rows;
     let expected_row =
@@ -259,7 +263,9 @@ async fn log_subscription_follows_its_agent_and_reports_errors() {
     let mut unknown_log = control.subscribe(2, "logs", json!({ "name": "nobody" })).unwrap();
 
     assert!(matches!(log.next().await, Some(Frame::Snapshot(_))));
-    let Some(Frame::Error { id: 2, error }) = unknown_log.next().await else { panic!("no error") };
+    let Some(Frame::Error { id: 2, error }) = unknown_log.next().await else {
+        panic!("no error")
+    };
     assert_eq!(error.cause, ErrorCode::UnknownAgent { name: "nobody".parse().unwrap() });
 }
 
@@ -273,13 +279,17 @@ async fn name_watcher_gets_every_matching_change() {
     };
     register("queue-0").await;
     let mut names = control.subscribe(1, "names", json!({ "prefix": "queue-" })).unwrap();
-    let Some(Frame::Snapshot(first)) = names.next().await else { panic!("no snapshot") };
+    let Some(Frame::Snapshot(first)) = names.next().await else {
+        panic!("no snapshot")
+    };
     assert_eq!(first.rows.len(), 0);
 
     register("other").await;
     register("queue-1").await;
 
-    let Some(Frame::Patch(patch_rows)) = names.next().await else { panic!("no patch") };
+    let Some(Frame::Patch(patch_rows)) = names.next().await else {
+        panic!("no patch")
+    };
     assert_eq!((patch_rows.rows.len(), &patch_rows.rows[0]["name"]), (1, &json!("queue-1")));
     assert_eq!(patch_rows.rows[0]["change"]["kind"], "registered");
     assert_eq!(patch_rows.rows[0]["id"], patch_rows.rows[0]["seq"].to_string());
@@ -303,7 +313,10 @@ async fn watcher_of_settings_misses_no_version() {
     let (_site, control) = lone_node().await;
     let set = async |value: &str| {
         let changes = json!([{ "key": "locks.lease", "value": value }]);
-        let reply = control.call("setting.change", json!({ "changes": changes })).await.unwrap();
+        let reply = control
+            .call("setting.change", json!({ "changes": changes }))
+            .await
+            .unwrap();
         reply["version"].as_u64().unwrap()
     };
     let versions = |rows: &FrameRows| -> Vec<u64> {
@@ -311,13 +324,17 @@ async fn watcher_of_settings_misses_no_version() {
     };
     set("1m").await;
     let mut settings = control.subscribe(1, "settings", json!({})).unwrap();
-    let Some(Frame::Snapshot(first)) = settings.next().await else { panic!("no snapshot") };
+    let Some(Frame::Snapshot(first)) = settings.next().await else {
+        panic!("no snapshot")
+    };
     assert_eq!(first.rows.len(), 0);
 
     let second = set("2m").await;
     let third = set("3m").await;
 
-    let Some(Frame::Patch(patch_rows)) = settings.next().await else { panic!("no patch") };
+    let Some(Frame::Patch(patch_rows)) = settings.next().await else {
+        panic!("no patch")
+    };
     assert_eq!(versions(&patch_rows), [second, third]);
     drop(settings);
     let fourth = set("4m").await;
@@ -400,12 +417,17 @@ fn scramble(views: &mut Views, draw: u64) {
     match draw % 8 {
         0 => views.agents.push(agent(&format!("agent-{draw}"))),
         1 if !views.agents.is_empty() => {
-            views.agents.remove(usize::try_from(pick).unwrap() % views.agents.len());
+            views
+                .agents
+                .remove(usize::try_from(pick).unwrap() % views.agents.len());
         }
         2 => views.agents.iter_mut().for_each(|agent| agent.restarts += 1),
         3 if views.nodes.iter().all(|node| node.id != id) => views.nodes.push(node(id, "x")),
         4 => views.nodes.retain(|node| node.id != id),
-        5 => views.nodes.iter_mut().for_each(|node| node.state = NodeState::Suspect),
+        5 => views
+            .nodes
+            .iter_mut()
+            .for_each(|node| node.state = NodeState::Suspect),
         6 if pick > 2 => views.agents.iter_mut().for_each(|agent| {
             // Toggles an optional field.
             agent.moving_to = if agent.moving_to.is_some() { None } else { Some(id) };

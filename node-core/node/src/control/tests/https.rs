@@ -20,7 +20,11 @@ async fn key_follows_the_admins_and_a_former_holder_is_a_problem() {
     join(&heron, &otter, "admin").await;
     let create = |replace: bool| json!({ "domains": [], "replace": replace });
     let is_exposed = |views: &Views| {
-        views.status.problems.iter().any(|problem| problem.kind == ProblemKind::TlsKeyExposed)
+        views
+            .status
+            .problems
+            .iter()
+            .any(|problem| problem.kind == ProblemKind::TlsKeyExposed)
     };
 
     otter.call("https.create", create(false)).await.unwrap();
@@ -57,7 +61,9 @@ async fn await_key_count(site: &Site, heron: &Control, count: usize) {
 
 /// Returns the number of keys of authorities in the data folder of a node.
 fn key_count(site: &Site, node: &str) -> usize {
-    let entries = fs::read_dir(site.0.path().join(node).join("https")).into_iter().flatten();
+    let entries = fs::read_dir(site.0.path().join(node).join("https"))
+        .into_iter()
+        .flatten();
     entries
         .flatten()
         .filter(|entry| entry.path().extension().is_some_and(|end| end == "key"))

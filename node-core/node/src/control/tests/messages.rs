@@ -31,7 +31,9 @@ async fn task_for_the_job_queue_is_refused() {
 
     let refusal = expect_error(&control, "task.submit", json!({ "tasks": [task] })).await;
 
-    let ErrorCode::BadArguments { reason } = refusal else { panic!("{refusal:?}") };
+    let ErrorCode::BadArguments { reason } = refusal else {
+        panic!("{refusal:?}")
+    };
     assert!(reason.contains("job.run"), "{reason}");
 }
 
@@ -133,7 +135,9 @@ async fn response_can_be_fetched_later() {
         control.call("agent.submit", json!({ "call": call })).await.unwrap()["handle"].clone()
     };
     let result = async |handle: Value, wait_ms: u64| {
-        control.call("agent.result", json!({ "handle": handle, "wait_ms": wait_ms })).await
+        control
+            .call("agent.result", json!({ "handle": handle, "wait_ms": wait_ms }))
+            .await
     };
 
     let pending_handle = submit("sleep", json!({ "ms": 600_000 })).await;

@@ -12,7 +12,10 @@ async fn node_without_quorum() -> (Site, Control) {
     let voter = site.start("otter").await;
     let survivor = site.start("heron").await;
     join(&survivor, &voter, "admin").await;
-    voter.call("counter.add", json!({ "counter": "hits", "by": 7 })).await.unwrap();
+    voter
+        .call("counter.add", json!({ "counter": "hits", "by": 7 }))
+        .await
+        .unwrap();
     // Waits until this node has applied the voter's entries.
     let read = async || survivor.call("counter.get", json!({ "counter": "hits" })).await.ok();
     eventually(&survivor, async || read().await.filter(|read| read["found"]["value"] == "7")).await;
@@ -42,7 +45,10 @@ async fn without_a_majority_only_stale_reads_are_answered() {
     until(&control, |views| views.status.problems.iter().any(is_no_quorum)).await;
     let read = async |stale: bool| {
         let arguments = json!({ "counter": "hits", "stale": stale });
-        control.call("counter.get", arguments).await.map_err(|refusal| refusal.cause)
+        control
+            .call("counter.get", arguments)
+            .await
+            .map_err(|refusal| refusal.cause)
     };
 
     let no_quorum = ErrorCode::NoQuorum { have: 0, need: 1 };

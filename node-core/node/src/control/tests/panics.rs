@@ -113,7 +113,10 @@ async fn panic_of_a_lease_stops_the_node() {
     exclusive["spec"]["class"] = json!("exclusive");
     // The start is refused until the node has counted its voters.
     eventually(&control, async || control.call("agent.start", exclusive.clone()).await.ok()).await;
-    control.call("name.wait", json!({ "name": "writer", "timeout_ms": 30_000 })).await.unwrap();
+    control
+        .call("name.wait", json!({ "name": "writer", "timeout_ms": 30_000 }))
+        .await
+        .unwrap();
 
     control.node.parts.supervisor.faults.plant_panic("lease");
 

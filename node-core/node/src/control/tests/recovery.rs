@@ -30,7 +30,9 @@ async fn cluster_continues_with_all_its_state_under_a_confirmed_successor() {
     until(&other, |views| views.status.problems.iter().any(is_claim)).await;
     await_value(&other, "succession.get", "/is_possible", json!(true)).await;
     other.call("succession.accept", successor).await.unwrap();
-    heir.call("member.revoke", json!({ "node": admin.node.id(), "force": true })).await.unwrap();
+    heir.call("member.revoke", json!({ "node": admin.node.id(), "force": true }))
+        .await
+        .unwrap();
     until(&other, |views| views.status.nodes_known == 2).await;
     let newcomer = admit(&site, "finch", &heir, "operator").await;
 
@@ -54,12 +56,17 @@ async fn successor_recovers_the_raft_group() {
         let reply = heir.call("counter.get", counter.clone()).await.ok()?;
         (reply["found"]["value"] == "7").then_some(())
     };
-    admin.call("counter.add", json!({ "counter": "hits", "by": 7 })).await.unwrap();
+    admin
+        .call("counter.add", json!({ "counter": "hits", "by": 7 }))
+        .await
+        .unwrap();
     eventually(&heir, &has_count).await;
     admin.node.kill().await;
 
     await_value(&heir, "succession.get", "/is_possible", json!(true)).await;
-    heir.call("succession.accept", json!({ "node": heir.node.id() })).await.unwrap();
+    heir.call("succession.accept", json!({ "node": heir.node.id() }))
+        .await
+        .unwrap();
     eventually(&heir, async || heir.call("coordination.recover", json!({})).await.ok()).await;
 
     eventually(&heir, &has_count).await;
@@ -73,7 +80,10 @@ async fn removal_of_a_stolen_computer_revokes_all_keys_and_reports_what_it_held(
     let absent = admit(&site, "wren", &stolen, "operator").await;
     fill(&site, &stolen, &stolen).await;
     await_state(&admin).await;
-    admin.call("invite.create", json!({ "reusable": true })).await.unwrap();
+    admin
+        .call("invite.create", json!({ "reusable": true }))
+        .await
+        .unwrap();
     absent.node.kill().await;
     let node = json!({ "node": stolen.node.id() });
     let exposure = async || admin.call("member.exposure", node.clone()).await.unwrap();
@@ -94,7 +104,10 @@ async fn removal_of_a_stolen_computer_revokes_all_keys_and_reports_what_it_held(
     assert_eq!(after["held"]["admitted"], json!([absent.node.id()]));
     assert_eq!(after["schedules"], json!(["yearly"]));
     assert_eq!(after["uninformed"], json!([absent.node.id()]));
-    admin.call("secret.set", json!({ "name": "API_TOKEN", "value": "zebra" })).await.unwrap();
+    admin
+        .call("secret.set", json!({ "name": "API_TOKEN", "value": "zebra" }))
+        .await
+        .unwrap();
     assert_eq!(exposure().await["held"]["secrets"], json!([]));
 }
 
@@ -102,7 +115,10 @@ async fn removal_of_a_stolen_computer_revokes_all_keys_and_reports_what_it_held(
 async fn admit(site: &Site, name: &str, host: &Control, role: &str) -> Control {
     let joiner = site.start(name).await;
     let invite = host.call("invite.create", json!({ "role": role })).await.unwrap();
-    joiner.call("cluster.join", json!({ "link": invite["link"] })).await.unwrap();
+    joiner
+        .call("cluster.join", json!({ "link": invite["link"] }))
+        .await
+        .unwrap();
     joiner
 }
 
@@ -114,7 +130,10 @@ async fn fill(site: &Site, admin: &Control, keeper: &Control) {
     };
     eventually(admin, has_three_voters).await;
     start(admin, "greeter", "echo").await;
-    admin.call("secret.set", json!({ "name": "API_TOKEN", "value": "horse" })).await.unwrap();
+    admin
+        .call("secret.set", json!({ "name": "API_TOKEN", "value": "horse" }))
+        .await
+        .unwrap();
     let task = json!({ "capabilities": ["add"], "method": "add" });
     let schedule = json!({ "name": "yearly", "cron": "0 0 1 1 *", "work": { "task": task } });
     admin.call("schedule.add", schedule).await.unwrap();
@@ -128,7 +147,10 @@ async fn fill(site: &Site, admin: &Control, keeper: &Control) {
         "name": "notes", "data": {}, "placement": { "labels": { "room": "none" } },
         "runtime": { "kind": "program", "command": ["sleep", "600"], "stdio": "log" },
     });
-    keeper.call("data.start", json!({ "spec": spec, "folder": folder })).await.unwrap();
+    keeper
+        .call("data.start", json!({ "spec": spec, "folder": folder }))
+        .await
+        .unwrap();
 }
 
 /// Waits until a member has all that [`fill`] gave the cluster.

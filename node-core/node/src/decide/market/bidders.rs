@@ -41,8 +41,9 @@ impl AuctionBidder {
     pub(super) fn update_rounds(&mut self) {
         reap(&mut self.running);
 
-        let soliciting =
-            self.market.read_local(|market_state, _| market_state.auctions().soliciting().clone());
+        let soliciting = self
+            .market
+            .read_local(|market_state, _| market_state.auctions().soliciting().clone());
         let Some(soliciting) = soliciting else { return };
 
         let count_before = self.tasks.len();

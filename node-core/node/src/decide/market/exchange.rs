@@ -62,9 +62,10 @@ impl TradingParty {
     pub(super) fn is_capable(&self, capability: &Name) -> bool {
         match self {
             Self::Owner => false,
-            Self::Agent(agent) => {
-                agent.capabilities.iter().any(|candidate| candidate.as_str() == capability.as_str())
-            }
+            Self::Agent(agent) => agent
+                .capabilities
+                .iter()
+                .any(|candidate| candidate.as_str() == capability.as_str()),
         }
     }
 }
@@ -113,7 +114,8 @@ impl Market {
         freshness: Freshness,
         read: impl FnOnce(&MarketState, u64) -> T,
     ) -> Result<T, ProposeError> {
-        self.read_all(freshness, |state, clock| read(state.market_state(), clock)).await
+        self.read_all(freshness, |state, clock| read(state.market_state(), clock))
+            .await
     }
 
     /// Reads the full replicated state and the Raft clock.
@@ -143,7 +145,10 @@ impl Market {
 
     /// Subscribes to applied market entries; returns `None` without a Raft group.
     pub(super) fn subscribe(&self) -> Option<tokio::sync::watch::Receiver<u64>> {
-        self.primitives.group().ok().map(|group| group.follow(StatePart::Market))
+        self.primitives
+            .group()
+            .ok()
+            .map(|group| group.follow(StatePart::Market))
     }
 
     pub(super) fn cluster(&self) -> Option<ClusterId> {
@@ -185,8 +190,9 @@ impl Market {
         }
 
         let offers = vec![(party.party(), offer)];
-        let response =
-            self.propose(auction::AuctionCommand::Offer { auction: number, offers }, key).await?;
+        let response = self
+            .propose(auction::AuctionCommand::Offer { auction: number, offers }, key)
+            .await?;
         let MarketResponse::Auction(auction::AuctionResponse::Offered(mut results)) = response
         else {
             return Err(ProposeError::Unknown.into());

@@ -72,7 +72,9 @@ async fn report_due(base: &Base, stewardship: &Stewardship, gateway: &Gateway) -
         let is_available = is_available(base, stewardship, gateway, view).await;
         let report = ReservationCommand::Report { reservation: view.reservation, is_available };
         let idempotency_key = None;
-        if let Err(error) = stewardship.propose(MarketCommand::from(report), idempotency_key).await
+        if let Err(error) = stewardship
+            .propose(MarketCommand::from(report), idempotency_key)
+            .await
         {
             tracing::debug!(reservation = view.reservation, %error, "report was not committed");
         }
@@ -103,7 +105,9 @@ async fn is_available(
 
     // A computer that is cordoned or draining takes no jobs.
     let takes_jobs = base.requests.read(move |node: &Node| {
-        node.nodes().iter().any(|member| member.id == id && member.scheduling.is_none())
+        node.nodes()
+            .iter()
+            .any(|member| member.id == id && member.scheduling.is_none())
     });
     takes_jobs.await.unwrap_or(false)
 }

@@ -59,8 +59,13 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
     const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
     let clock = stewardship.clock();
-    let due = stewardship.read_local(|state| state.market_state().due(clock)).unwrap_or_default();
-    let own_actions = due.proposals.into_iter().filter(|(key, _)| stewardship.is_steward(key));
+    let due = stewardship
+        .read_local(|state| state.market_state().due(clock))
+        .unwrap_or_default();
+    let own_actions = due
+        .proposals
+        .into_iter()
+        .filter(|(key, _)| stewardship.is_steward(key));
 
     let failed = stream::iter(own_actions)
         .map(|(_, command)| propose(stewardship, command))
@@ -71,7 +76,9 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
         return RETRY_DELAY;
     }
 
-    let Some(next_deadline) = due.next else { return MAX_CHECK_INTERVAL };
+    let Some(next_deadline) = due.next else {
+        return MAX_CHECK_INTERVAL;
+    };
     Duration::from_nanos(next_deadline.saturating_sub(clock)).min(MAX_CHECK_INTERVAL)
 }
 

@@ -131,7 +131,11 @@ impl SessionFollower {
         self.last_check = Some((revision, Instant::now()));
 
         let (running, _): (BTreeMap<u64, u64>, _) = group.read_local(|state| {
-            state.sessions().iter_running().map(|session| (session.id, session.step)).collect()
+            state
+                .sessions()
+                .iter_running()
+                .map(|session| (session.id, session.step))
+                .collect()
         });
         self.wake_or_stop_stewards(&running, revision);
         self.start_stewards(&group, &running);
@@ -148,7 +152,9 @@ impl SessionFollower {
             // A session that has ended is not in `running`. Its task still has to notify the
             // participants, so wake it with the current revision instead of aborting it.
             let step = running.get(id).copied().unwrap_or(revision);
-            steward.step.send_if_modified(|last_step| std::mem::replace(last_step, step) != step);
+            steward
+                .step
+                .send_if_modified(|last_step| std::mem::replace(last_step, step) != step);
 
             if running.contains_key(id) && !self.stewardship.is_steward(&Session::steward_key(*id))
             {
@@ -188,7 +194,8 @@ impl SessionFollower {
         for SubjectSource { session, content: id, origin } in subjects {
             // An observer may not call agents, so it never needs the subject.
             if self.services.rpc.may_call() && self.copied.insert(session) {
-                self.tasks.spawn(subject::replicate(self.services.content.clone(), id, origin));
+                self.tasks
+                    .spawn(subject::replicate(self.services.content.clone(), id, origin));
             }
         }
     }

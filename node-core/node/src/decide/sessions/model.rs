@@ -53,7 +53,9 @@ pub(super) struct ModelTurn {
 impl ModelTurn {
     /// Asks the model. Dropping the future ends the work of the server.
     pub(super) async fn answer(&self, participant: &Name, subject: &str) -> ParticipantAnswer {
-        self.try_answer(participant, subject).await.unwrap_or_else(ParticipantAnswer::Failed)
+        self.try_answer(participant, subject)
+            .await
+            .unwrap_or_else(ParticipantAnswer::Failed)
     }
 
     async fn try_answer(
@@ -186,7 +188,10 @@ fn may_be_cut(bytes: u64, tokens: u64, context: Option<u64>) -> bool {
 
 /// Returns `true` if `tokens` is at most two below or four above a multiple of `step`.
 fn is_near_multiple(tokens: u64, step: u64) -> bool {
-    tokens.saturating_add(2).checked_rem(step).is_some_and(|rest| rest <= 6)
+    tokens
+        .saturating_add(2)
+        .checked_rem(step)
+        .is_some_and(|rest| rest <= 6)
 }
 
 /// Returns `true` if the server was lost, or this node does not know the model yet.
@@ -204,13 +209,17 @@ fn is_outage(error: &ChatError) -> bool {
         return true;
     }
 
-    let ChatError::Refused { status, .. } = error else { return false };
+    let ChatError::Refused { status, .. } = error else {
+        return false;
+    };
     status.is_server_error() || *status == StatusCode::TOO_MANY_REQUESTS
 }
 
 /// Returns the total length of the texts of a chat's messages.
 fn prompt_bytes(chat: &Value) -> u64 {
-    let Some(messages) = chat.get("messages").and_then(Value::as_array) else { return 0 };
+    let Some(messages) = chat.get("messages").and_then(Value::as_array) else {
+        return 0;
+    };
     messages
         .iter()
         .filter_map(|message| message.get("content")?.as_str())

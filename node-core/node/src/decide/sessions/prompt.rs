@@ -104,8 +104,10 @@ fn assignment(request: &SessionRequest) -> Assignment {
         }
         SessionRequest::Judge { answers } => {
             let points = json!({ "type": "integer", "minimum": 0, "maximum": 100 });
-            let scores: Map<String, Value> =
-                answers.keys().map(|number| (number.clone(), points.clone())).collect();
+            let scores: Map<String, Value> = answers
+                .keys()
+                .map(|number| (number.clone(), points.clone()))
+                .collect();
 
             let task = "The message has a task, and then numbered answers. The field \"scores\" is \
                         an object with 0 to 100 points for the number of each answer.";
@@ -142,7 +144,11 @@ pub(super) fn response(
     max_len: usize,
 ) -> Result<String, InvalidOption> {
     let fields = find_object(text).ok_or_else(invalid_answer)?;
-    let mut reason = fields.get(ANALYSIS).and_then(Value::as_str).unwrap_or_default().trim();
+    let mut reason = fields
+        .get(ANALYSIS)
+        .and_then(Value::as_str)
+        .unwrap_or_default()
+        .trim();
 
     // Halve the reasoning until the response fits.
     loop {
@@ -189,7 +195,11 @@ fn build_response(
                 "object" => false,
                 _ => return Err(invalid_answer()),
             };
-            let critique = if !accept && reason.is_empty() { "no reason given" } else { reason };
+            let critique = if !accept && reason.is_empty() {
+                "no reason given"
+            } else {
+                reason
+            };
             json!({ "accept": accept, "critique": critique, "tokens": tokens })
         }
         SessionRequest::Judge { .. } => {

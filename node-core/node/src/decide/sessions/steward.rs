@@ -291,7 +291,10 @@ impl SessionContext {
     fn progress(&self) -> Option<SessionProgress> {
         let clock = self.group.raft_clock();
         let (progress, _revision) = self.group.read_local(|state| {
-            state.sessions().get(self.id).map(|session| SessionProgress::new(session, clock))
+            state
+                .sessions()
+                .get(self.id)
+                .map(|session| SessionProgress::new(session, clock))
         });
         progress
     }
@@ -363,7 +366,9 @@ impl SessionContext {
         shared: &RoundCalls,
     ) -> BoxFuture<'static, Result<Value, ParticipantFailure>> {
         let mut params = progress.params.clone();
-        let Some(id) = progress.stored_subject else { return Box::pin(ready(Ok(params))) };
+        let Some(id) = progress.stored_subject else {
+            return Box::pin(ready(Ok(params)));
+        };
 
         let origin = progress.starter;
         let content = self.services.content.clone();
@@ -427,7 +432,9 @@ impl SessionContext {
     /// Proposes the end of a round. This is refused if the deadline has not passed on the leader's
     /// clock.
     async fn propose_round_end(&self, round: u32) {
-        let result = self.propose(SessionCommand::ExpireRound { session: self.id, round }).await;
+        let result = self
+            .propose(SessionCommand::ExpireRound { session: self.id, round })
+            .await;
         match result {
             Ok(_) => {}
             Err(ProposeError::Refused(ApplyError::Sessions(SessionError::TooEarly))) => {
@@ -448,9 +455,12 @@ impl SessionContext {
     /// Notifies the agents of the result, if the protocol requires it. After an end without a
     /// result, notifies the agents that still work on a response. Delivery is best effort.
     async fn notify_participants(&self) {
-        let (notification, _revision) =
-            self.group.read_local(|state| state.sessions().get(self.id).and_then(end_notification));
-        let Some(EndNotification { recipients, params, key }) = notification else { return };
+        let (notification, _revision) = self
+            .group
+            .read_local(|state| state.sessions().get(self.id).and_then(end_notification));
+        let Some(EndNotification { recipients, params, key }) = notification else {
+            return;
+        };
 
         let calls = recipients.into_iter().map(|name| {
             let call = RpcCall::new(name, "session.ended", params.clone().into(), NOTIFY_TIMEOUT);

@@ -42,8 +42,9 @@ pub(crate) async fn store(content: &Content, text: String) -> Result<StoredSubje
     }
 
     let bytes = text.len() as u64;
-    let id =
-        content.run(move |store| store.put_bytes(StoredSubject::FILE, text.as_bytes())).await?;
+    let id = content
+        .run(move |store| store.put_bytes(StoredSubject::FILE, text.as_bytes()))
+        .await?;
     content.provide(id);
 
     Ok(StoredSubject { content: id, bytes })

@@ -34,8 +34,9 @@ impl LeaderWatch {
             (Some(_), Some((term, since))) if term == group.term => Some((term, since)),
             (Some(_), _) => Some((group.term, now)),
         };
-        let is_stable =
-            self.leader_since.is_some_and(|(_, since)| now - since >= Self::STABLE_AFTER);
+        let is_stable = self
+            .leader_since
+            .is_some_and(|(_, since)| now - since >= Self::STABLE_AFTER);
 
         // A lost majority and a stopped store are reported as separate problems.
         let could_elect = group.role != RaftRole::Outside
@@ -57,7 +58,11 @@ impl LeaderWatch {
                 "Locks, settings, jobs and schedules wait. Look for an overloaded computer, a slow \
                  disk or a poor link.",
             );
-        Some(problem.remedy(Remedy::view_consensus()).remedy(Remedy::check_connection()))
+        Some(
+            problem
+                .remedy(Remedy::view_consensus())
+                .remedy(Remedy::check_connection()),
+        )
     }
 }
 
@@ -92,7 +97,9 @@ mod tests {
         let mut watch = LeaderWatch::default();
         let start = Instant::now();
         let is_open = |second: &u64| {
-            watch.problem(start + Duration::from_secs(*second), &group_at(*second)).is_some()
+            watch
+                .problem(start + Duration::from_secs(*second), &group_at(*second))
+                .is_some()
         };
         (0..100).filter(is_open).collect()
     }

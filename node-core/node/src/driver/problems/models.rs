@@ -18,7 +18,11 @@ pub(super) fn failed_copies(me: NodeId, copies: &[ModelCopyView]) -> Option<Prob
 
     let text = "A model was not copied to this computer";
     let problem = ProblemView::new(ProblemKind::ModelCopyFailed, Subject::Node(me), text);
-    Some(problem.detail(sentences.join(" ")).remedy(Remedy::view_model_copies()))
+    Some(
+        problem
+            .detail(sentences.join(" "))
+            .remedy(Remedy::view_model_copies()),
+    )
 }
 
 /// Returns one problem for the errors in saving two files: the names of the local models, and the

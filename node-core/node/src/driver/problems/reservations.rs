@@ -51,8 +51,11 @@ fn contest_problem(
 
     // The top bidder sees the problem on their own node too, but has no reason to bid again.
     let is_leading = nodes.iter().any(|member| member.this && member.id == top_bidder);
-    let remedy =
-        if is_leading { Remedy::view_auction(number) } else { Remedy::bid(number, min_bid) };
+    let remedy = if is_leading {
+        Remedy::view_auction(number)
+    } else {
+        Remedy::bid(number, min_bid)
+    };
 
     let rival = member_name(top_bidder, &nodes);
     let target = target_name(&lot.target, &nodes);

@@ -41,7 +41,9 @@ pub(super) async fn origin(
 
 /// Returns `true` if `Host` is a loopback name, and `Origin` is absent or names that same host.
 fn is_own_origin(headers: &HeaderMap) -> bool {
-    let Some(host) = single_header(headers, &header::HOST) else { return false };
+    let Some(host) = single_header(headers, &header::HOST) else {
+        return false;
+    };
     if !is_loopback(host) {
         return false;
     }
@@ -51,8 +53,12 @@ fn is_own_origin(headers: &HeaderMap) -> bool {
         return true;
     }
 
-    let Some(origin) = single_header(headers, &header::ORIGIN) else { return false };
-    origin.strip_prefix("http://").is_some_and(|origin_host| origin_host.eq_ignore_ascii_case(host))
+    let Some(origin) = single_header(headers, &header::ORIGIN) else {
+        return false;
+    };
+    origin
+        .strip_prefix("http://")
+        .is_some_and(|origin_host| origin_host.eq_ignore_ascii_case(host))
 }
 
 /// Aborts a request that carries the node's token if that token is replaced while the request is

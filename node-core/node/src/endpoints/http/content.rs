@@ -117,8 +117,9 @@ pub(super) async fn get(
     let id: ContentId = id.parse().map_err(|_| ErrorCode::BadArguments {
         reason: "an id has 64 hexadecimal digits".to_owned(),
     })?;
-    let holder: Option<NodeId> =
-        uri.query().and_then(|query| query.strip_prefix("from=")?.parse().ok());
+    let holder: Option<NodeId> = uri
+        .query()
+        .and_then(|query| query.strip_prefix("from=")?.parse().ok());
 
     let content = &control.node.parts.content;
     let guard = content.store().guard();
@@ -148,7 +149,9 @@ fn with_stall_timeout<E: Into<axum::BoxError>>(
     parts: impl Stream<Item = Result<Bytes, E>> + Unpin,
 ) -> impl Stream<Item = io::Result<Bytes>> {
     stream::try_unfold(parts, |mut parts| async move {
-        let next = timeout(STALL_TIMEOUT, parts.next()).await.map_err(|_late| stall_error())?;
+        let next = timeout(STALL_TIMEOUT, parts.next())
+            .await
+            .map_err(|_late| stall_error())?;
         let next = next.transpose().map_err(io::Error::other)?;
         Ok::<_, io::Error>(next.map(|part| (part, parts)))
     })

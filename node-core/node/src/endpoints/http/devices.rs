@@ -73,8 +73,12 @@ fn is_from_own_page(headers: &HeaderMap) -> bool {
         return true;
     }
 
-    let Some(origin) = auth::single_header(headers, &header::ORIGIN) else { return false };
-    let Some(host) = auth::single_header(headers, &header::HOST) else { return false };
+    let Some(origin) = auth::single_header(headers, &header::ORIGIN) else {
+        return false;
+    };
+    let Some(host) = auth::single_header(headers, &header::HOST) else {
+        return false;
+    };
 
     origin
         .strip_prefix("https://")
@@ -144,7 +148,14 @@ async fn subscribe(
 ) -> Response {
     // The socket outlives the request, so the `until_revoked` middleware cannot close it. We close
     // it here when the key is revoked, or when the node stops offering the panel over HTTPS.
-    let revoked = control.node.parts.https.devices().keys.clone().wait_for_revocation(key);
+    let revoked = control
+        .node
+        .parts
+        .https
+        .devices()
+        .keys
+        .clone()
+        .wait_for_revocation(key);
     let withdrawn = control.node.parts.https.panel_withdrawn();
 
     let upgrade = upgrade.protocols(["covey"]).max_message_size(socket::MAX_MESSAGE_LEN);

@@ -187,14 +187,23 @@ impl ClientJobs {
                 }
             },
             JobRequest::Wait(id) => {
-                self.tasks.spawn(map::send_results(control.clone(), id, self.messages.clone()));
+                self.tasks
+                    .spawn(map::send_results(control.clone(), id, self.messages.clone()));
                 Ok(None)
             }
             JobRequest::Read { job, follows, is_exact } => {
                 control.caller.check_job_access(job)?;
 
-                let part = if follows { OutputPart::Whole } else { OutputPart::Written };
-                let form = if is_exact { OutputForm::Exact } else { OutputForm::Masked };
+                let part = if follows {
+                    OutputPart::Whole
+                } else {
+                    OutputPart::Written
+                };
+                let form = if is_exact {
+                    OutputForm::Exact
+                } else {
+                    OutputForm::Masked
+                };
                 self.tasks.spawn(send_output(
                     control.clone(),
                     job,
@@ -229,7 +238,12 @@ impl ClientJobs {
     /// Removes ended jobs from `open`, and returns the messages that report them. A job with result
     /// files is reported later, once the files have been fetched.
     fn take_ended_jobs(&mut self) -> Vec<JobReply> {
-        let ended_jobs = self.control.caller.task_client.ended_jobs(&self.open).unwrap_or_default();
+        let ended_jobs = self
+            .control
+            .caller
+            .task_client
+            .ended_jobs(&self.open)
+            .unwrap_or_default();
 
         let mut jobs_without_files = Vec::new();
         for (id, view) in ended_jobs {
@@ -240,7 +254,8 @@ impl ClientJobs {
 
             let has_files = job.result.as_ref().is_some_and(|result| result.fetched.is_some());
             if has_files {
-                self.tasks.spawn(report_fetched(self.control.clone(), job, self.messages.clone()));
+                self.tasks
+                    .spawn(report_fetched(self.control.clone(), job, self.messages.clone()));
             } else {
                 jobs_without_files.push(job);
             }

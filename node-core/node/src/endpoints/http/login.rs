@@ -76,7 +76,9 @@ impl LoginCodes {
         let mut pending = self.pending.lock();
         pending.retain(|login| login.added_at.elapsed() < Self::VALIDITY);
 
-        let Some(index) = pending.iter().position(|login| login.code == code) else { return false };
+        let Some(index) = pending.iter().position(|login| login.code == code) else {
+            return false;
+        };
         pending.remove(index);
         true
     }

@@ -122,8 +122,10 @@ async fn post(
     body: &[u8],
 ) -> Response {
     // Replace line breaks, because MCP servers on standard input read one message per line.
-    let text: Vec<u8> =
-        body.iter().map(|&byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { byte }).collect();
+    let text: Vec<u8> = body
+        .iter()
+        .map(|&byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { byte })
+        .collect();
     let McpMessage { id, method, params } = match McpMessage::read(&text) {
         Ok(message) => message,
         Err(error) => return json_response(RawValue::NULL.to_owned(), Err(error), 400),
@@ -244,7 +246,10 @@ pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiRes
 
 /// Returns the value of the query parameter that begins with `prefix`; empty if it is missing.
 fn query_value<'a>(query: &'a str, prefix: &str) -> &'a str {
-    query.split('&').find_map(|part| part.strip_prefix(prefix)).unwrap_or_default()
+    query
+        .split('&')
+        .find_map(|part| part.strip_prefix(prefix))
+        .unwrap_or_default()
 }
 
 /// Serves a socket until the client closes it, which ends its requests.
@@ -299,7 +304,9 @@ fn on_message(
         }
         (None, Some(McpMessage::INITIALIZED)) if calls.has_capacity() => {
             // The handshake is complete, so report all list changes from now on, without a filter.
-            calls.tasks.spawn(async move { server.notify_changes(None, &[], &sender).await });
+            calls
+                .tasks
+                .spawn(async move { server.notify_changes(None, &[], &sender).await });
             None
         }
         (None, Some(McpMessage::CANCELLED)) => {
@@ -358,7 +365,9 @@ fn event_stream_response(
         }
     };
 
-    Sse::new(events.take_until(closed)).keep_alive(KeepAlive::default()).into_response()
+    Sse::new(events.take_until(closed))
+        .keep_alive(KeepAlive::default())
+        .into_response()
 }
 
 impl OpenMcpCalls {
@@ -372,7 +381,9 @@ impl OpenMcpCalls {
     /// Aborts a request in `session`. `params` come from the client's cancellation, and contain the
     /// request's id.
     fn cancel(&self, session: String, params: &Members) {
-        let Some(id) = McpMessage::cancelled(params) else { return };
+        let Some(id) = McpMessage::cancelled(params) else {
+            return;
+        };
 
         let mut calls = self.calls.lock();
         if let Some(call) = calls.remove(&CallId { session, request: id.get().to_owned() }) {
@@ -401,7 +412,8 @@ impl SocketCalls {
         }
 
         let call = self.tasks.spawn(call);
-        self.open.add(CallId { session: String::new(), request: id.get().to_owned() }, call);
+        self.open
+            .add(CallId { session: String::new(), request: id.get().to_owned() }, call);
         None
     }
 }
@@ -422,7 +434,9 @@ mod tests {
         }
 
         let refusal = calls.begin(encode("further"), pending()).unwrap();
-        calls.open.cancel(String::new(), &Members::from([("requestId".to_owned(), encode(&7))]));
+        calls
+            .open
+            .cancel(String::new(), &Members::from([("requestId".to_owned(), encode(&7))]));
         let join_result = calls.tasks.join_next().await.unwrap();
 
         assert!(refusal.contains(r#""id":"further""#), "{refusal}");

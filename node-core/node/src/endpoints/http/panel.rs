@@ -36,14 +36,19 @@ pub async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Response {
     };
 
     // The origin check has validated the header, and browsers always send a host.
-    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let host = headers
+        .get(header::HOST)
+        .and_then(|host| host.to_str().ok())
+        .unwrap_or_default();
     add_security_headers(response.headers_mut(), host);
     response
 }
 
 /// Responds with `file`, or with "not modified" if the browser has cached this version.
 fn file_response(file: &File, request_headers: &HeaderMap) -> Response {
-    let is_cached = request_headers.get(header::IF_NONE_MATCH).is_some_and(|tag| tag == file.tag);
+    let is_cached = request_headers
+        .get(header::IF_NONE_MATCH)
+        .is_some_and(|tag| tag == file.tag);
     let mut response = if is_cached {
         StatusCode::NOT_MODIFIED.into_response()
     } else {
@@ -83,7 +88,11 @@ fn add_security_headers(headers: &mut HeaderMap, host: &str) {
 /// Returns the `Cache-Control` value. Files under `assets/` never change, because their names
 /// contain a content hash.
 fn cache_control(path: &str) -> &'static str {
-    if path.starts_with("assets/") { "public, max-age=31536000, immutable" } else { "no-cache" }
+    if path.starts_with("assets/") {
+        "public, max-age=31536000, immutable"
+    } else {
+        "no-cache"
+    }
 }
 
 /// Returns the media type of a panel file.

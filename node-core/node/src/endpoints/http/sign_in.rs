@@ -32,7 +32,9 @@ pub(super) async fn finish(State(shared): HttpContext, uri: Uri) -> (StatusCode,
         let link_state = question.link.as_deref().and_then(state_of);
         link_state.is_some() && link_state == state_of(&address)
     });
-    let Some(question) = question else { return (StatusCode::NOT_FOUND, UNKNOWN.to_owned()) };
+    let Some(question) = question else {
+        return (StatusCode::NOT_FOUND, UNKNOWN.to_owned());
+    };
 
     let answer = json!({ SIGN_IN_FIELD: address });
     match person::answer(control, AnswerQuestion { question: question.id, answer }).await {

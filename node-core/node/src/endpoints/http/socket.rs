@@ -184,7 +184,8 @@ struct OpenSubscription {
 impl SocketSubscriptions {
     /// Executes a client message; returns an error frame on failure.
     fn on_message(&mut self, message: ClientMessage) -> Option<Frame> {
-        self.by_id.retain(|_, subscription| !subscription.reader.is_finished());
+        self.by_id
+            .retain(|_, subscription| !subscription.reader.is_finished());
 
         match message {
             ClientMessage::Unsubscribe(id) => {

@@ -239,12 +239,17 @@ async fn wait(control: &Control, inquiry: Inquiry) -> ApiResult<Option<Value>> {
 async fn wait_for_person(control: &Control, inquiry: Inquiry) -> ApiResult<Option<Value>> {
     let consensus = &control.caller.primitives.consensus;
     let end = person::wait_for_end(consensus, inquiry.cluster, inquiry.id);
-    let Ok(result) = timeout(Duration::from_millis(WAIT_MS), end).await else { return Ok(None) };
+    let Ok(result) = timeout(Duration::from_millis(WAIT_MS), end).await else {
+        return Ok(None);
+    };
     let view = result?;
 
     // Free text arrives as `{"answer": TEXT}` (see the form in `ask_person`), a choice as a bare
     // value.
-    let answer = view.answer.as_ref().map(|answer| answer.get("answer").unwrap_or(answer));
+    let answer = view
+        .answer
+        .as_ref()
+        .map(|answer| answer.get("answer").unwrap_or(answer));
     Ok(Some(json!({ "state": view.state, "answer": answer })))
 }
 
@@ -320,7 +325,9 @@ impl InquiryCancellation<'_> {
 
 impl Drop for InquiryCancellation<'_> {
     fn drop(&mut self) {
-        let Some(Inquiry { adviser, cluster, id }) = self.inquiry else { return };
+        let Some(Inquiry { adviser, cluster, id }) = self.inquiry else {
+            return;
+        };
 
         let control = self.control.clone();
         self.control.node.parts.tasks.spawn(async move {

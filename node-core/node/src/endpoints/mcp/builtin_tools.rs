@@ -332,7 +332,11 @@ async fn resolve_computer(control: &Control, name: &Value) -> ApiResult<Option<N
     }
 
     let views = control.view_now().await?;
-    match views.nodes.iter().find(|node| name.as_str() == Some(node.name.as_str())) {
+    match views
+        .nodes
+        .iter()
+        .find(|node| name.as_str() == Some(node.name.as_str()))
+    {
         Some(node) => Ok(Some(node.id)),
         None => Err(ErrorCode::bad_value("computer", name.to_string()).into()),
     }

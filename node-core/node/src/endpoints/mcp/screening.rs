@@ -42,7 +42,10 @@ pub(super) async fn read_events(control: &Control, arguments: Value) -> ApiResul
 /// Returns `true` if an event may contain text that a device outside of the cluster has chosen.
 fn may_quote_stranger(kind: &EventKind, agents: &[AgentView]) -> bool {
     if let EventKind::Reported(report) = kind {
-        return report.source.as_ref().is_some_and(|source| is_open_to_lan(agents, source));
+        return report
+            .source
+            .as_ref()
+            .is_some_and(|source| is_open_to_lan(agents, source));
     }
 
     // `Extended` stands for a kind from a later version of Covey, whose content is unknown.

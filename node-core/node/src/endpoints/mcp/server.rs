@@ -272,7 +272,9 @@ impl ClusterServer {
             let Some(listed) = lists.get(&list) else { continue };
 
             for json in listed {
-                let Ok(mut entry) = serde_json::from_str::<Members>(json) else { continue };
+                let Ok(mut entry) = serde_json::from_str::<Members>(json) else {
+                    continue;
+                };
                 let name = string_param(&entry, "name").unwrap_or_default();
                 if !self.is_in_scope(list, agent, &name) {
                     continue;
@@ -305,8 +307,11 @@ impl ClusterServer {
 
     /// Calls a tool of Covey or of an agent, and records the call.
     async fn call_tool(&self, params: Members, sender: &mpsc::Sender<String>) -> McpResult {
-        let params =
-            if self.scope.search { builtin_tools::unwrap_tool_call(params)? } else { params };
+        let params = if self.scope.search {
+            builtin_tools::unwrap_tool_call(params)?
+        } else {
+            params
+        };
         let name = string_param(&params, "name")?;
 
         if builtin_tools::has_tool(self, &name) {
@@ -319,8 +324,9 @@ impl ClusterServer {
             return record.finish(Ok(Box::pin(advice::call(self, adviser, &params)).await));
         }
 
-        let (agent, params) =
-            self.resolve(McpList::Tools, params).inspect_err(|_| self.record_refusal(&name))?;
+        let (agent, params) = self
+            .resolve(McpList::Tools, params)
+            .inspect_err(|_| self.record_refusal(&name))?;
         let tool = string_param(&params, "name")?;
         let record = CallRecord::begin(self, Some(&agent), &tool);
         record.finish(self.servers().request(&agent, "tools/call", &params, sender).await)
@@ -366,7 +372,9 @@ impl ClusterServer {
         let lists = self.servers().lists();
         let lists = lists.borrow();
         let tools = lists.get(&agent)?.get(&McpList::Tools)?;
-        parse_tools(tools).find(|tool| tool.name == name).map(|tool| tool.input_schema)
+        parse_tools(tools)
+            .find(|tool| tool.name == name)
+            .map(|tool| tool.input_schema)
     }
 
     /// Reads a resource. Resource URIs have no agent prefix, so the servers are asked in turn,
@@ -432,7 +440,9 @@ impl ClusterServer {
                 .ok_or_else(|| McpError::invalid("no server has this resource"))?
         };
 
-        self.servers().request(&agent, "completion/complete", &params, sender).await
+        self.servers()
+            .request(&agent, "completion/complete", &params, sender)
+            .await
     }
 }
 
@@ -487,7 +497,9 @@ fn match_resource(lists: &BTreeMap<McpList, Vec<String>>, uri: &str) -> Resource
 
 /// Returns the string `field` of each entry of `list` that has it.
 fn field_values(lists: &BTreeMap<McpList, Vec<String>>, list: McpList, field: &str) -> Vec<String> {
-    let Some(entries) = lists.get(&list) else { return Vec::new() };
+    let Some(entries) = lists.get(&list) else {
+        return Vec::new();
+    };
 
     entries
         .iter()
@@ -537,17 +549,23 @@ fn notification(
 
 /// Adds the members that the stateless revision requires in a result.
 fn add_stateless_members(result: Box<RawValue>, is_cacheable: bool) -> Box<RawValue> {
-    let Ok(mut members) = serde_json::from_str::<Members>(result.get()) else { return result };
+    let Ok(mut members) = serde_json::from_str::<Members>(result.get()) else {
+        return result;
+    };
 
     let complete = encode("complete");
     // Any other result type means that the server requests input from the client.
-    let is_complete = members.get("resultType").is_none_or(|kind| kind.get() == complete.get());
+    let is_complete = members
+        .get("resultType")
+        .is_none_or(|kind| kind.get() == complete.get());
     members.entry("resultType".to_owned()).or_insert(complete);
 
     // Unless the agent has set its own cache policy, tell the client not to reuse the result.
     if is_cacheable && is_complete {
         members.entry("ttlMs".to_owned()).or_insert_with(|| encode(&0));
-        members.entry("cacheScope".to_owned()).or_insert_with(|| encode("private"));
+        members
+            .entry("cacheScope".to_owned())
+            .or_insert_with(|| encode("private"));
     }
 
     encode(&members)

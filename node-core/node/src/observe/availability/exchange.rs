@@ -165,8 +165,11 @@ impl Availability {
 
         for _ in 0..MAX_PAGES {
             let page = self.rpc.query(member, &query).await?;
-            let offset_ms =
-                page.clock.0.cast_signed().saturating_sub(clock::wall().0.cast_signed());
+            let offset_ms = page
+                .clock
+                .0
+                .cast_signed()
+                .saturating_sub(clock::wall().0.cast_signed());
             self.merge(query.cluster, &page);
 
             if !page.has_more {
@@ -204,7 +207,9 @@ impl Availability {
     /// Adjusts the time under which we record to the median of the members' clocks; the system
     /// clock is not touched. Otherwise, uptime recorded at the wrong time could hide an outage.
     fn correct_clock(&self, offsets_ms: Vec<i64>) {
-        let Some(offset_ms) = common_offset(offsets_ms) else { return };
+        let Some(offset_ms) = common_offset(offsets_ms) else {
+            return;
+        };
 
         let mut state = self.state.lock();
         if state.clock_offset_ms.abs_diff(offset_ms) > MIN_CLOCK_OFFSET_MS {

@@ -55,7 +55,9 @@ pub(super) async fn run(base: Base, availability: Availability) {
         saved_entries = entries;
         unsaved_intervals = 0;
 
-        let Ok(trusted_time) = base.requests.read(Node::trusted_time).await else { return };
+        let Ok(trusted_time) = base.requests.read(Node::trusted_time).await else {
+            return;
+        };
 
         let Availability { folder, state, .. } = availability.clone();
         let _join_result = spawn_blocking(move || {
@@ -106,7 +108,9 @@ pub(super) fn save(folder: &Path, state: &Mutex<State>) {
 /// caller can then write the files without holding the lock.
 fn take_unsaved(state: &Mutex<State>) -> Vec<(u64, Vec<u8>)> {
     let mut state = state.lock();
-    let Some(cluster) = state.cluster else { return Vec::new() };
+    let Some(cluster) = state.cluster else {
+        return Vec::new();
+    };
 
     let mut unsaved = Vec::new();
     for (number, day) in &mut state.history.days {
@@ -133,9 +137,14 @@ pub(super) fn expire(folder: &Path, state: &Mutex<State>, now: Wall) {
 
 /// Returns the numbers of the days that have a file.
 fn stored_days(folder: &Path) -> Vec<u64> {
-    let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
+    let Ok(entries) = fs::read_dir(folder) else {
+        return Vec::new();
+    };
 
-    entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+    entries
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .collect()
 }
 
 fn write(folder: &Path, day: u64, bytes: &[u8]) -> io::Result<()> {
@@ -164,5 +173,9 @@ fn decode(bytes: &[u8], cluster: ClusterId) -> Option<BTreeMap<Name, Track>> {
 }
 
 fn checksum(body: &[u8], cluster: ClusterId) -> [u8; 32] {
-    *blake3::Hasher::new().update(&cluster.0).update(body).finalize().as_bytes()
+    *blake3::Hasher::new()
+        .update(&cluster.0)
+        .update(body)
+        .finalize()
+        .as_bytes()
 }

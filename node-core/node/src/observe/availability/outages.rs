@@ -77,8 +77,9 @@ pub(super) fn list(
     names: &BTreeMap<NodeId, String>,
 ) -> Vec<Outage> {
     let narrator = Narrator { lifetime, has_data, names };
-    let mut outages: Vec<_> =
-        runs(&lifetime.track.intervals).filter_map(|run| narrator.describe_outage(run)).collect();
+    let mut outages: Vec<_> = runs(&lifetime.track.intervals)
+        .filter_map(|run| narrator.describe_outage(run))
+        .collect();
 
     // Several notes may concern the same outage, and each overwrites its `data`. So apply the most
     // important last: first rollbacks, then losses, then restores.
@@ -147,7 +148,11 @@ impl Narrator<'_> {
             is_partial: is_start_unknown || is_end_unknown,
             cause: self.describe_cause(cause),
             action,
-            data: if self.has_data && has_resumed { Some(OutageData::Complete) } else { None },
+            data: if self.has_data && has_resumed {
+                Some(OutageData::Complete)
+            } else {
+                None
+            },
         })
     }
 
@@ -189,7 +194,9 @@ impl Narrator<'_> {
     /// has not if it is still down, or if the missing host returned with the files and runs it
     /// again.
     fn has_lost_files(&self, outage: &Outage) -> bool {
-        let Some(ServiceState::Up(host)) = self.state_at(outage.to) else { return false };
+        let Some(ServiceState::Up(host)) = self.state_at(outage.to) else {
+            return false;
+        };
         let absences =
             [OutageCause::Offline(*host), OutageCause::Asleep(*host), OutageCause::ShutDown(*host)];
 
@@ -277,7 +284,9 @@ fn distance(outage: &Outage, time: Wall) -> Duration {
 
 fn capitalized(text: &str) -> String {
     let mut letters = text.chars();
-    let Some(initial) = letters.next() else { return String::new() };
+    let Some(initial) = letters.next() else {
+        return String::new();
+    };
     format!("{}{}", initial.to_ascii_uppercase(), letters.as_str())
 }
 

@@ -99,7 +99,9 @@ impl Cursor {
                 if was_up {
                     return None;
                 }
-                let Sighting::Known(observation) = previous else { return None };
+                let Sighting::Known(observation) = previous else {
+                    return None;
+                };
 
                 self.until = now;
                 return Some(Interval { from, to: now, observation });

@@ -80,7 +80,9 @@ impl AvailabilityTotals {
     /// result is rounded down, so that 100 % means no outage.
     #[must_use]
     pub fn basis_points(self) -> Option<u64> {
-        self.up_ms.saturating_mul(10_000).checked_div(self.up_ms.saturating_add(self.down_ms))
+        self.up_ms
+            .saturating_mul(10_000)
+            .checked_div(self.up_ms.saturating_add(self.down_ms))
     }
 }
 
@@ -119,7 +121,11 @@ pub(super) fn create(
     now: Wall,
 ) -> AvailabilityReport {
     let from = earlier_by(now, scope.span.saturating_millis());
-    let cells = if scope.is_detailed { DETAILED_CELLS } else { COMPACT_CELLS };
+    let cells = if scope.is_detailed {
+        DETAILED_CELLS
+    } else {
+        COMPACT_CELLS
+    };
     let max_outages = if scope.is_detailed { MAX_OUTAGES } else { 1 };
 
     let mut agents = Vec::new();
@@ -153,7 +159,9 @@ impl Lifetime {
         let Track { intervals, mut notes } = history.track(&agent.name);
 
         // Records before the latest removal belong to a former agent with this name.
-        let removal = notes.iter().rfind(|note| note.kind == NoteKind::Removed && note.at <= now);
+        let removal = notes
+            .iter()
+            .rfind(|note| note.kind == NoteKind::Removed && note.at <= now);
         let start = removal.map_or(Wall(0), |note| note.at + REMOVAL_DELAY);
 
         // Intervals are recorded for the service as a whole, but notes under each replica's name.
@@ -254,7 +262,9 @@ fn is_down(interval: &Interval) -> bool {
 fn without_plain_starts(intervals: &[Interval]) -> Vec<Interval> {
     let mut kept: Vec<Interval> = Vec::new();
     for run in outages::runs(intervals) {
-        let (Some(first), Some(last)) = (run.first(), run.last()) else { continue };
+        let (Some(first), Some(last)) = (run.first(), run.last()) else {
+            continue;
+        };
         let is_start = is_plain_start(run);
 
         let adjacent_before = kept.last_mut().filter(|before| before.to == first.from);

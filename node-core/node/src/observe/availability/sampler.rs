@@ -72,8 +72,9 @@ pub(super) async fn run(base: Base, availability: Availability, mut names: watch
 
         let recorder = Arc::clone(&availability.recorder);
         let known_event = previous.as_ref().and_then(|sample| sample.latest_event);
-        let request =
-            base.requests.read(move |node| Sample::take(node, &recorder.lock(), known_event));
+        let request = base
+            .requests
+            .read(move |node| Sample::take(node, &recorder.lock(), known_event));
         let Ok(mut sample) = request.await else { return };
 
         availability.load(sample.cluster).await;
@@ -91,16 +92,19 @@ impl Sample {
 
         // A node with the observer role takes no sightings. The members do not pull its records, so
         // records of its own would make its reports differ from theirs.
-        let should_record =
-            node.members().any(|(member, role, _)| member == node.id() && role > Role::Observer);
+        let should_record = node
+            .members()
+            .any(|(member, role, _)| member == node.id() && role > Role::Observer);
         let sightings = if should_record {
             node.sightings(|name| recorder.last_host(name))
         } else {
             Vec::new()
         };
 
-        let new_events =
-            node.recent_events().rev().take_while(|event| Some(event.id()) != known_event);
+        let new_events = node
+            .recent_events()
+            .rev()
+            .take_while(|event| Some(event.id()) != known_event);
 
         Self {
             at,
@@ -210,7 +214,11 @@ fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
     };
 
     // One aggregated event may cover several agents.
-    let mut names = event.payload.repeats().map(|repeats| repeats.names).unwrap_or_default();
+    let mut names = event
+        .payload
+        .repeats()
+        .map(|repeats| repeats.names)
+        .unwrap_or_default();
     names.push(name.clone());
     names.into_iter().map(|name| (name, Note { at, kind })).collect()
 }

@@ -94,7 +94,11 @@ fn files_keep_the_intact_and_recent_days_of_their_cluster() {
 
     files::save(folder, &state);
     assert_eq!(files::load(folder, CLUSTER).digests(), state.lock().history.digests());
-    assert!(files::load(folder, ClusterId([8; size_of::<ClusterId>()])).days.is_empty());
+    assert!(
+        files::load(folder, ClusterId([8; size_of::<ClusterId>()]))
+            .days
+            .is_empty()
+    );
 
     let first = folder.join(day_of(at(0)).to_string());
     let mut bytes = fs::read(&first).unwrap();

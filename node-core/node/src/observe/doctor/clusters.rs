@@ -143,7 +143,11 @@ pub(super) fn clocks(facts: &DoctorFacts<'_>) -> CheckView {
             continue;
         }
 
-        let severity = if offset > Clock::MAX_AHEAD { Verdict::Fail } else { Verdict::Warn };
+        let severity = if offset > Clock::MAX_AHEAD {
+            Verdict::Fail
+        } else {
+            Verdict::Warn
+        };
         verdict = verdict.max(severity);
 
         let name = facts.name(peer.node);
@@ -165,11 +169,16 @@ pub(super) fn clocks(facts: &DoctorFacts<'_>) -> CheckView {
     // clock is probably wrong.
     let is_local_clock_wrong =
         response_count > 1 && (ahead == response_count || behind == response_count);
-    let title =
-        if is_local_clock_wrong { "This computer's clock is wrong" } else { "Clocks differ" };
+    let title = if is_local_clock_wrong {
+        "This computer's clock is wrong"
+    } else {
+        "Clocks differ"
+    };
     let fix = "Let the system set its clock from the network, on Linux by `sudo timedatectl \
                set-ntp true`.";
-    CheckView::new(CheckKind::Clock, verdict, title).with_evidence(evidence).with_fix(fix)
+    CheckView::new(CheckKind::Clock, verdict, title)
+        .with_evidence(evidence)
+        .with_fix(fix)
 }
 
 /// Reports that none of the `count` compared clocks differs.

@@ -40,9 +40,13 @@ impl DoctorFacts<'_> {
     pub(super) fn name(&self, node: NodeId) -> String {
         let name = match self.views.nodes.iter().find(|member| member.id == node) {
             Some(member) => Some(&member.name),
-            None => {
-                self.views.pairing.nearby.iter().find(|row| row.node == node).map(|row| &row.name)
-            }
+            None => self
+                .views
+                .pairing
+                .nearby
+                .iter()
+                .find(|row| row.node == node)
+                .map(|row| &row.name),
         };
 
         match name {
@@ -64,7 +68,10 @@ impl DoctorFacts<'_> {
         let pairing = &self.views.pairing;
 
         // The key has no use once this node is in its cluster.
-        let cluster = self.config.join_key.filter(|cluster| *cluster != self.views.status.cluster);
+        let cluster = self
+            .config
+            .join_key
+            .filter(|cluster| *cluster != self.views.status.cluster);
         let members: Vec<NodeId> = pairing
             .nearby
             .iter()
@@ -151,7 +158,9 @@ impl DoctorFacts<'_> {
     /// Formats the commands that open `ports`, such as "4700 and 4701", in this machine's firewall.
     /// The text continues a sentence, and is empty if no firewall was detected.
     pub(super) fn firewall_commands(&self, protocol: &str, ports: &str) -> String {
-        let Some(firewall) = self.machine.firewall else { return String::new() };
+        let Some(firewall) = self.machine.firewall else {
+            return String::new();
+        };
 
         let commands = ports
             .split(" and ")

@@ -56,8 +56,11 @@ pub(crate) fn collect_evidence(
         }
     }
 
-    let multicast_holder =
-        if is_multicast_port_taken { find_port_holder(UDP, MULTICAST_PORT) } else { None };
+    let multicast_holder = if is_multicast_port_taken {
+        find_port_holder(UDP, MULTICAST_PORT)
+    } else {
+        None
+    };
 
     let mut sources = BTreeMap::new();
     for &peer in peers {
@@ -105,8 +108,11 @@ const UDP: PortTables = PortTables { tables: ["/proc/net/udp", "/proc/net/udp6"]
 /// Returns `None` on systems other than Linux, where only a connection attempt could reveal a
 /// listener.
 pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
-    let tables: Vec<String> =
-        TCP.tables.into_iter().filter_map(|path| fs::read_to_string(path).ok()).collect();
+    let tables: Vec<String> = TCP
+        .tables
+        .into_iter()
+        .filter_map(|path| fs::read_to_string(path).ok())
+        .collect();
     if tables.is_empty() {
         return None;
     }
@@ -128,7 +134,10 @@ fn detect_firewall() -> Option<Firewall> {
     }
 
     let ufw = fs::read_to_string("/etc/ufw/ufw.conf").unwrap_or_default();
-    if ufw.lines().any(|line| line.trim().eq_ignore_ascii_case("enabled=yes")) {
+    if ufw
+        .lines()
+        .any(|line| line.trim().eq_ignore_ascii_case("enabled=yes"))
+    {
         return Some(Firewall::Ufw);
     }
 
@@ -165,9 +174,13 @@ fn find_port_holder(PortTables { tables, state }: PortTables, port: u16) -> Opti
 
 /// Returns `true` if the process with this folder in `/proc` has a descriptor for `target`.
 fn has_open_file(process: &Path, target: &Path) -> bool {
-    let Ok(descriptors) = fs::read_dir(process.join("fd")) else { return false };
+    let Ok(descriptors) = fs::read_dir(process.join("fd")) else {
+        return false;
+    };
 
-    descriptors.flatten().any(|entry| fs::read_link(entry.path()).is_ok_and(|link| link == target))
+    descriptors
+        .flatten()
+        .any(|entry| fs::read_link(entry.path()).is_ok_and(|link| link == target))
 }
 
 /// Searches the text of a `/proc/net` table for a socket with this port and state, and returns its

@@ -44,8 +44,10 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
             );
     }
 
-    let mut evidence: Vec<_> =
-        up.iter().map(|address| format!("{} has {}.", address.interface, address.ip)).collect();
+    let mut evidence: Vec<_> = up
+        .iter()
+        .map(|address| format!("{} has {}.", address.interface, address.ip))
+        .collect();
 
     // The witness is the router or link by which this node tells the loss of a member from the loss
     // of its own network. A single node has no use for it.
@@ -61,14 +63,22 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
 /// Checks multicast on every interface.
 pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Multicast;
-    let Some(checks) = &facts.evidence.multicast else { return check_disabled_multicast(facts) };
+    let Some(checks) = &facts.evidence.multicast else {
+        return check_disabled_multicast(facts);
+    };
 
     // One working address family is enough for an interface.
     let (passing, blocked): (Vec<_>, Vec<_>) = checks.iter().partition(|check| {
-        checks.iter().any(|other| other.interface == check.interface && other.received)
+        checks
+            .iter()
+            .any(|other| other.interface == check.interface && other.received)
     });
     if !blocked.is_empty() {
-        let verdict = if passing.is_empty() { Verdict::Fail } else { Verdict::Warn };
+        let verdict = if passing.is_empty() {
+            Verdict::Fail
+        } else {
+            Verdict::Warn
+        };
         return report_blocked_multicast(verdict, &blocked, facts);
     }
 
@@ -108,7 +118,10 @@ fn report_blocked_multicast(
     let kind = CheckKind::Multicast;
     let evidence = blocked.iter().map(|check| describe_multicast_failure(check, facts));
 
-    if blocked.iter().any(|check| check.receive_error == Some(MulticastFailure::PortTaken)) {
+    if blocked
+        .iter()
+        .any(|check| check.receive_error == Some(MulticastFailure::PortTaken))
+    {
         let fix = "Stop it, or let it share UDP port 5353; Covey retries automatically.";
         return CheckView::new(kind, verdict, "Another program blocks the multicast port")
             .with_evidence(evidence)
@@ -129,7 +142,11 @@ fn report_blocked_multicast(
     }
 
     let addresses: BTreeSet<_> = blocked.iter().map(|check| check.group).collect();
-    let groups = addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(" and ");
+    let groups = addresses
+        .iter()
+        .map(IpAddr::to_string)
+        .collect::<Vec<_>>()
+        .join(" and ");
     let commands = facts.firewall_commands("udp", "5353");
     let fix =
         format!("Allow UDP port 5353 from and to {groups} in this computer's firewall{commands}.");
@@ -172,7 +189,11 @@ fn check_disabled_multicast(facts: &DoctorFacts<'_>) -> CheckView {
         matches!(source.kind, SourceKind::Address | SourceKind::Dns)
             && source.state != SourceState::Failing
     });
-    let verdict = if has_configured_peers { Verdict::Unknown } else { Verdict::Warn };
+    let verdict = if has_configured_peers {
+        Verdict::Unknown
+    } else {
+        Verdict::Warn
+    };
 
     let evidence = "The settings say `mdns = false`, or Covey runs with `--no-mdns`.";
     let check = CheckView::new(CheckKind::Multicast, verdict, "Multicast is off")
@@ -245,7 +266,11 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
 
     if !blocked_lines.is_empty() {
         let ports = facts.ports();
-        let verdict = if open_lines.is_empty() { Verdict::Fail } else { Verdict::Warn };
+        let verdict = if open_lines.is_empty() {
+            Verdict::Fail
+        } else {
+            Verdict::Warn
+        };
         let commands = facts.firewall_commands("tcp", &ports);
         return CheckView::new(kind, verdict, "Other computers cannot reach this one")
             .with_evidence(blocked_lines.into_iter().chain(open_lines))
@@ -320,7 +345,11 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
     }
 
     if !unreachable_lines.is_empty() {
-        let verdict = if reachable_count == 0 { Verdict::Fail } else { Verdict::Warn };
+        let verdict = if reachable_count == 0 {
+            Verdict::Fail
+        } else {
+            Verdict::Warn
+        };
         return CheckView::new(kind, verdict, "Some computers are found but unreachable")
             .with_evidence(unreachable_lines)
             .with_fix(
@@ -404,7 +433,10 @@ fn describe_blockage(facts: &DoctorFacts<'_>, member: NodeId) -> Option<&'static
 
     if peers.iter().any(|peer| peer.node == member && peer.result.is_ok()) {
         Some("responds, but its port for members is unreachable")
-    } else if peers.iter().any(|peer| peer.node == member && peer.was_asked_as_announced()) {
+    } else if peers
+        .iter()
+        .any(|peer| peer.node == member && peer.was_asked_as_announced())
+    {
         Some("is announced, but unreachable")
     } else {
         None
@@ -414,7 +446,10 @@ fn describe_blockage(facts: &DoctorFacts<'_>, member: NodeId) -> Option<&'static
 /// Describes a disconnected member that is not known to be online.
 fn describe_absence(facts: &DoctorFacts<'_>, member: &NodeView) -> &'static str {
     let peers = &facts.evidence.peers;
-    if peers.iter().any(|peer| peer.node == member.id && peer.announced.is_some()) {
+    if peers
+        .iter()
+        .any(|peer| peer.node == member.id && peer.announced.is_some())
+    {
         return "is announced at an address that was not checked yet";
     }
 

@@ -36,7 +36,12 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
 
         verdict = verdict.max(Verdict::Warn);
         let configured_port = port.configured_port;
-        let by = match facts.machine.holders.iter().find(|(taken, _)| *taken == configured_port) {
+        let by = match facts
+            .machine
+            .holders
+            .iter()
+            .find(|(taken, _)| *taken == configured_port)
+        {
             Some((_, program)) => format!(" by {program}"),
             None => String::new(),
         };
@@ -72,7 +77,12 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
 
 /// Returns a failed check if `listen` excludes every address of the active interfaces.
 fn check_listen_addresses(facts: &DoctorFacts<'_>) -> Option<CheckView> {
-    let active: Vec<_> = facts.evidence.interfaces.iter().filter(|address| address.up).collect();
+    let active: Vec<_> = facts
+        .evidence
+        .interfaces
+        .iter()
+        .filter(|address| address.up)
+        .collect();
     if active.is_empty() || active.iter().any(|address| facts.listens_on(address.ip)) {
         return None;
     }
@@ -84,7 +94,9 @@ fn check_listen_addresses(facts: &DoctorFacts<'_>) -> Option<CheckView> {
     let fix = "Start Covey without `listen` in covey.toml and without `--listen`, or with an \
                address of this computer.";
     Some(
-        CheckView::new(CheckKind::Port, Verdict::Fail, title).with_evidence(evidence).with_fix(fix),
+        CheckView::new(CheckKind::Port, Verdict::Fail, title)
+            .with_evidence(evidence)
+            .with_fix(fix),
     )
 }
 

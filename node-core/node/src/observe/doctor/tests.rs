@@ -190,7 +190,9 @@ fn disabled_multicast_is_a_fault_only_without_other_discovery() {
     case.evidence.multicast = None;
     case.assert_only(CheckKind::Multicast, Verdict::Warn);
 
-    case.evidence.sources.push(source(SourceKind::Dns, "nodes.lan", SourceState::Found));
+    case.evidence
+        .sources
+        .push(source(SourceKind::Dns, "nodes.lan", SourceState::Found));
 
     case.assert_only(CheckKind::Multicast, Verdict::Unknown);
 }
@@ -233,7 +235,11 @@ fn one_way_path_is_named() {
 
     let report = case.examine();
 
-    let check = report.checks.iter().find(|check| check.kind == CheckKind::OneWay).unwrap();
+    let check = report
+        .checks
+        .iter()
+        .find(|check| check.kind == CheckKind::OneWay)
+        .unwrap();
     assert_eq!(check.verdict, Verdict::Fail);
     assert_eq!(
         check.evidence,
@@ -251,8 +257,11 @@ fn silent_member_is_reported_as_gone_and_not_as_firewalled() {
 
         let report = case.examine();
 
-        let findings: Vec<_> =
-            report.checks.iter().filter(|check| check.verdict > Verdict::Ok).collect();
+        let findings: Vec<_> = report
+            .checks
+            .iter()
+            .filter(|check| check.verdict > Verdict::Ok)
+            .collect();
         assert_eq!(findings.len(), 1, "{findings:#?}");
         assert_eq!(findings[0].evidence, ["“heron” is offline."]);
     }
@@ -266,7 +275,11 @@ fn member_that_announces_itself_and_is_not_reached_is_behind_a_firewall() {
 
     let report = case.examine();
 
-    let check = report.checks.iter().find(|check| check.kind == CheckKind::Members).unwrap();
+    let check = report
+        .checks
+        .iter()
+        .find(|check| check.kind == CheckKind::Members)
+        .unwrap();
     assert!(check.fix.as_ref().unwrap().contains("firewalls"), "{check:?}");
 }
 
@@ -287,7 +300,11 @@ fn node_dialled_only_at_other_addresses_is_not_reported_as_firewalled() {
                 || check.verdict == Verdict::Fail
         };
         assert_eq!(report.checks.iter().find(blames_firewall), None);
-        let check = report.checks.iter().find(|check| check.kind == CheckKind::OneWay).unwrap();
+        let check = report
+            .checks
+            .iter()
+            .find(|check| check.kind == CheckKind::OneWay)
+            .unwrap();
         assert_eq!(check.verdict, Verdict::Unknown);
         let text = "“heron” is announced by multicast at 10.0.0.2, and was not checked there yet.";
         assert_eq!(check.evidence, [text]);
@@ -310,7 +327,11 @@ fn address_family_left_out_of_listen_is_named_and_neither_firewall_nor_access_po
     assert!(check.evidence[0].contains("`--listen 0.0.0.0`"), "{check:?}");
     case.config.listen.push(Ipv4Addr::UNSPECIFIED.into());
     let report = case.examine();
-    let check = report.checks.iter().find(|check| check.kind == CheckKind::Firewall).unwrap();
+    let check = report
+        .checks
+        .iter()
+        .find(|check| check.kind == CheckKind::Firewall)
+        .unwrap();
     assert_eq!(check.verdict, Verdict::Fail);
 }
 
@@ -379,7 +400,11 @@ fn lone_node_beside_a_cluster_is_advised_to_join() {
 
     let report = case.examine();
 
-    let check = report.checks.iter().find(|check| check.kind == CheckKind::OtherCluster).unwrap();
+    let check = report
+        .checks
+        .iter()
+        .find(|check| check.kind == CheckKind::OtherCluster)
+        .unwrap();
     assert_eq!(check.verdict, Verdict::Warn);
     assert!(check.fix.as_ref().unwrap().contains("To join one of them"));
 }
@@ -405,7 +430,9 @@ fn clock_skew_blames_the_local_clock_if_all_peers_agree() {
 
     case.answer().clock_ms = 300_000;
     let second = case.evidence.peers[0].clone();
-    case.evidence.peers.push(PeerCheck { node: NodeId([3; 32]), ..second });
+    case.evidence
+        .peers
+        .push(PeerCheck { node: NodeId([3; 32]), ..second });
     let check = case.assert_only(CheckKind::Clock, Verdict::Fail);
 
     assert_eq!(check.title, "This computer's clock is wrong");
@@ -482,7 +509,10 @@ fn join_key_is_listed_among_the_sources() {
 
     let sources = case.examine().sources;
 
-    let key = sources.iter().find(|source| source.kind == SourceKind::JoinKey).unwrap();
+    let key = sources
+        .iter()
+        .find(|source| source.kind == SourceKind::JoinKey)
+        .unwrap();
     assert_eq!((key.state, key.found), (SourceState::Found, 1));
 }
 

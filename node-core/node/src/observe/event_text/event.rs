@@ -205,7 +205,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, discard_text, agent(name)]
         }
         EventKind::DataReplaced { name, by, restored } => {
-            let verb = if *restored { " restored files of " } else { " imported files into " };
+            let verb = if *restored {
+                " restored files of "
+            } else {
+                " imported files into "
+            };
             sentence![by, verb, agent(name)]
         }
         EventKind::DataOperationFailed { name, reason } => {
@@ -312,7 +316,10 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, " removed ", secret(name)]
         }
         EventKind::RateReset { operation, actor } => {
-            let actor = actor.as_ref().map(|actor| format!(" for {actor}")).unwrap_or_default();
+            let actor = actor
+                .as_ref()
+                .map(|actor| format!(" for {actor}"))
+                .unwrap_or_default();
             sentence![origin, format!(" reset the rate limit of {operation}{actor}")]
         }
 
@@ -645,5 +652,9 @@ fn old_value_suffix(value: Option<&Excerpt>) -> String {
 
 /// Puts a colon before `text`, unless it is empty.
 fn detail(text: &str) -> String {
-    if text.is_empty() { String::new() } else { format!(": {text}") }
+    if text.is_empty() {
+        String::new()
+    } else {
+        format!(": {text}")
+    }
 }

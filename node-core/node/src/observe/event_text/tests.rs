@@ -85,7 +85,13 @@ fn move_names_its_cause_first_and_only_a_measured_downtime() {
             "kind": "agent_moved", "name": "hello", "from": laptop, "to": ORIGIN, "cause": cause,
             "downtime_ms": downtime_ms,
         }));
-        let name = |node| if node == laptop { "laptop".to_owned() } else { studio(node) };
+        let name = |node| {
+            if node == laptop {
+                "laptop".to_owned()
+            } else {
+                studio(node)
+            }
+        };
         describe_event(&moved).to_text(name)
     };
 

@@ -36,8 +36,12 @@ impl PeerQuery for ClockQuery {
 pub(super) async fn offset(rpc: &NodeRpc, rotation: usize) -> Option<i64> {
     let peers = rpc.peers();
     let count = peers.len().min(MAX_PARALLEL_QUERIES);
-    let queries =
-        peers.iter().cycle().skip(rotation).take(count).map(|peer| measure_offset(rpc, *peer));
+    let queries = peers
+        .iter()
+        .cycle()
+        .skip(rotation)
+        .take(count)
+        .map(|peer| measure_offset(rpc, *peer));
 
     let mut offsets: Vec<i64> = join_all(queries).await.into_iter().flatten().collect();
     median(&mut offsets)
@@ -69,7 +73,11 @@ fn median(offsets: &mut [i64]) -> Option<i64> {
     }
 
     let lower = offsets.get(offsets.len() / 2 - 1).copied()?;
-    Some(if lower.unsigned_abs() < upper.unsigned_abs() { lower } else { upper })
+    Some(if lower.unsigned_abs() < upper.unsigned_abs() {
+        lower
+    } else {
+        upper
+    })
 }
 
 #[cfg(test)]

@@ -98,7 +98,9 @@ pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
     let mut unassigned_intervals = BTreeMap::<NodeId, u32>::new();
 
     while ticks.next().await {
-        let Ok(members) = base.requests.read(Node::nodes).await else { return };
+        let Ok(members) = base.requests.read(Node::nodes).await else {
+            return;
+        };
         let candidates: Vec<_> = members.iter().filter_map(candidate).collect();
 
         let mut owners = Vec::new();
@@ -115,7 +117,9 @@ pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
         // day.
         let mut kept: Vec<NodeId> = members.iter().map(|member| member.id).collect();
         kept.retain(|id| {
-            unassigned_intervals.get(id).is_none_or(|count| *count < MAX_UNASSIGNED_INTERVALS)
+            unassigned_intervals
+                .get(id)
+                .is_none_or(|count| *count < MAX_UNASSIGNED_INTERVALS)
         });
         let folder = copies.clone();
         let has_room = spawn_blocking(move || {
@@ -126,8 +130,9 @@ pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
             continue;
         }
 
-        let updates =
-            owners.into_iter().map(|id| update(&rpc, id, copies.of(id), complete.contains(&id)));
+        let updates = owners
+            .into_iter()
+            .map(|id| update(&rpc, id, copies.of(id), complete.contains(&id)));
         complete = join_all(updates).await.into_iter().flatten().collect();
     }
 }
@@ -143,7 +148,10 @@ async fn update(
 ) -> Option<NodeId> {
     for _ in 0..MAX_EXCHANGES {
         let reader = copy.clone();
-        let query = spawn_blocking(move || reader.mirror_query(is_complete)).await.ok()?.ok()?;
+        let query = spawn_blocking(move || reader.mirror_query(is_complete))
+            .await
+            .ok()?
+            .ok()?;
         let update = rpc.query(owner, &query).await?;
         is_complete = update.is_complete;
 

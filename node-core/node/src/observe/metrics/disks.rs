@@ -58,8 +58,12 @@ impl UsedDisks {
         let mut engine_folder = None;
 
         while ticks.next().await {
-            let agents: Vec<Name> =
-                base.host.active_agents().into_iter().map(|agent| agent.name).collect();
+            let agents: Vec<Name> = base
+                .host
+                .active_agents()
+                .into_iter()
+                .map(|agent| agent.name)
+                .collect();
             let request = base.requests.read(move |node| requirements_of(node, &agents));
             let Ok(requirements) = request.await else { return };
 
@@ -68,10 +72,14 @@ impl UsedDisks {
                 engine_folder = covey_runner::engine_folder().await;
             }
 
-            let paths = requirements.into_iter().filter_map(path_of).chain(engine_folder.clone());
+            let paths = requirements
+                .into_iter()
+                .filter_map(path_of)
+                .chain(engine_folder.clone());
             let data_dir = data_dir.clone();
-            let samples =
-                spawn_blocking(move || measure(paths, &data_dir)).await.unwrap_or_default();
+            let samples = spawn_blocking(move || measure(paths, &data_dir))
+                .await
+                .unwrap_or_default();
 
             let taken_at = Instant::now();
             let mut readings = BTreeMap::new();
@@ -137,8 +145,10 @@ fn mount_point(path: &Path) -> Option<PathBuf> {
     let accessible = path.ancestors().find(|ancestor| ancestor.try_exists().is_ok())?;
     let canonical = accessible.canonicalize().ok()?;
 
-    let topmost =
-        canonical.ancestors().take_while(|folder| is_same_disk(folder, &canonical)).last()?;
+    let topmost = canonical
+        .ancestors()
+        .take_while(|folder| is_same_disk(folder, &canonical))
+        .last()?;
     Some(topmost.to_owned())
 }
 

@@ -119,12 +119,19 @@ impl MetricsCollector {
         let sensors = sensor_readings(&machine, span.and_then(|span| network_rate(&values, span)));
 
         // The counters of excluded agents are kept too, because the next totals need them.
-        let counters = agents.iter().map(|agent| (agent.name.clone(), agent.clone())).collect();
+        let counters = agents
+            .iter()
+            .map(|agent| (agent.name.clone(), agent.clone()))
+            .collect();
         self.previous = Some(PreviousCounters { at: now, machine, agents: counters });
         agents.retain(|agent| !excluded.has(&agent.name));
 
         let vitals = node_vitals(&values, &agents);
-        let latency = if totals.latency.is_empty() { None } else { Some(totals.latency) };
+        let latency = if totals.latency.is_empty() {
+            None
+        } else {
+            Some(totals.latency)
+        };
         samples.push(Sample { source: MetricSource::Node, values, latency });
 
         let elapsed_s = span.unwrap_or_default().as_secs();
@@ -159,12 +166,18 @@ fn network_rate(values: &[(Metric, f32)], span: Duration) -> Option<f32> {
 }
 
 fn value_of(values: &[(Metric, f32)], wanted: Metric) -> Option<f32> {
-    values.iter().find(|(metric, _)| *metric == wanted).map(|(_, value)| *value)
+    values
+        .iter()
+        .find(|(metric, _)| *metric == wanted)
+        .map(|(_, value)| *value)
 }
 
 /// Sums the CPU usage of agents or jobs.
 fn cpu_percent(samples: &[Sample]) -> f32 {
-    samples.iter().filter_map(|sample| value_of(&sample.values, Metric::AgentCpu)).sum()
+    samples
+        .iter()
+        .filter_map(|sample| value_of(&sample.values, Metric::AgentCpu))
+        .sum()
 }
 
 /// Keeps one instance of each agent. During an update, a new instance runs beside the old one.

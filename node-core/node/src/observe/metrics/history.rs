@@ -179,10 +179,14 @@ impl MetricHistory {
     fn end_of(&self, file: HistoryFile) -> Option<u64> {
         let bytes = frames::read(&self.path(file)).ok()?;
         let skipped_origins = BTreeSet::new();
-        let last_start = frames::records(&bytes, &skipped_origins).map(|record| record.at).max()?;
+        let last_start = frames::records(&bytes, &skipped_origins)
+            .map(|record| record.at)
+            .max()?;
 
         // The slice ends at the first slice boundary after its start.
-        last_start.checked_add(1)?.checked_next_multiple_of(Recorder::SLICE_SECONDS)
+        last_start
+            .checked_add(1)?
+            .checked_next_multiple_of(Recorder::SLICE_SECONDS)
     }
 
     /// Appends records, which must all fall into the period of one file. For compacted records,
@@ -209,8 +213,11 @@ impl MetricHistory {
     /// into the next tier, and deleted.
     fn make_room_for(&self, new: HistoryFile) -> io::Result<()> {
         let layout = new.tier.layout();
-        let max_len =
-            if new.tier == HistoryTier::Minutes { self.max_len } else { self.max_len / 2 };
+        let max_len = if new.tier == HistoryTier::Minutes {
+            self.max_len
+        } else {
+            self.max_len / 2
+        };
         let mut files = self.files(new.tier)?;
 
         // We limit the number of files instead of their age. If the clock jumps a year ahead, every
@@ -238,7 +245,10 @@ impl MetricHistory {
         let mut merged = BTreeMap::new();
         for record in frames::records(&bytes, &skipped_origins) {
             let start = record.at - record.at % next.layout().record_s;
-            merged.entry(start).or_insert_with(|| MetricRecord::new(start)).add(&record);
+            merged
+                .entry(start)
+                .or_insert_with(|| MetricRecord::new(start))
+                .add(&record);
         }
 
         let records: Vec<&MetricRecord> = merged.values().collect();
@@ -278,7 +288,8 @@ impl MetricHistory {
     }
 
     fn path(&self, file: HistoryFile) -> PathBuf {
-        self.folder.join(format!("{}.{}", file.period, file.tier.layout().extension))
+        self.folder
+            .join(format!("{}.{}", file.period, file.tier.layout().extension))
     }
 }
 
@@ -293,5 +304,8 @@ fn next_to_expire(files: &[HistoryFile], new: HistoryFile) -> usize {
         return 0;
     }
 
-    files.iter().rposition(|file| file.period > new.period + 1).unwrap_or(0)
+    files
+        .iter()
+        .rposition(|file| file.period > new.period + 1)
+        .unwrap_or(0)
 }

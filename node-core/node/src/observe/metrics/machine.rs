@@ -144,7 +144,11 @@ impl Monitor {
         name: ShortName,
         value: f32,
     ) -> Result<(), TooManyMetrics> {
-        self.0.metrics.lock().reported.report(agent, epoch, name, value, std::time::Instant::now())
+        self.0
+            .metrics
+            .lock()
+            .reported
+            .report(agent, epoch, name, value, std::time::Instant::now())
     }
 
     /// Returns the metrics of this node in the text format of Prometheus.
@@ -192,7 +196,9 @@ impl Monitor {
         state.reported.remove_expired(at);
         // `samples` begins with one sample for each of `agents`, in the same order.
         for (sample, agent) in samples.iter_mut().zip(&agents) {
-            sample.values.extend(state.reported.values(&agent.name, agent.epoch, at));
+            sample
+                .values
+                .extend(state.reported.values(&agent.name, agent.epoch, at));
         }
         drop(state);
 
@@ -212,7 +218,9 @@ impl Monitor {
         }
 
         // Evaluate the alert rules, some of which need values that were just recorded.
-        vitals.readings.extend(self.0.store.recorder().readings(self.0.me, &values.alert_rules));
+        vitals
+            .readings
+            .extend(self.0.store.recorder().readings(self.0.me, &values.alert_rules));
 
         let mut state = self.0.metrics.lock();
         state.load = Some((load, sensors));
@@ -317,7 +325,9 @@ fn collect_once(monitor: &Monitor, collector: &Mutex<MetricsCollector>, values: 
     let started = std::time::Instant::now();
     let excluded = &values.monitor_exclude;
     let mut collected =
-        collector.lock().gather(clock::wall().0 / 1_000, monitor.clock_offset(), excluded);
+        collector
+            .lock()
+            .gather(clock::wall().0 / 1_000, monitor.clock_offset(), excluded);
     add_traffic(&mut collected, monitor.traffic(), excluded);
 
     // The time is read last, since the collection itself may stall.
@@ -337,7 +347,10 @@ async fn compare_clocks(base: Base, monitor: Monitor, rpc: NodeRpc) {
         let at = std::time::Instant::now();
         let offset = clocks::offset(&rpc, rotation).await;
 
-        monitor.0.clock_offset.store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
+        monitor
+            .0
+            .clock_offset
+            .store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
         *monitor.0.last_comparison.lock() =
             offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
 
@@ -389,7 +402,9 @@ pub(super) fn averages(
             if recorder.latest(source, metric).is_none() {
                 continue;
             }
-            let Some(point) = recent.point(source, metric) else { continue };
+            let Some(point) = recent.point(source, metric) else {
+                continue;
+            };
 
             let value = average(metric, point);
             let change = earlier.point(source, metric).map(|old| value - average(metric, old));
@@ -407,5 +422,9 @@ pub(super) fn averages(
 /// Returns the value that represents `metric` over the time that `point` covers.
 fn average(metric: Metric, point: Point) -> f32 {
     // The restart count is cumulative since the start of the node, so its mean says nothing.
-    if metric == Metric::AgentRestarts { point.max } else { point.mean() }
+    if metric == Metric::AgentRestarts {
+        point.max
+    } else {
+        point.mean()
+    }
 }

@@ -133,12 +133,16 @@ fn descends_from(processes: &ProcessStats, id: u32, ancestor: u32) -> bool {
 
 fn is_in_container(id: u32) -> bool {
     let groups = fs::read_to_string(format!("/proc/{id}/cgroup")).unwrap_or_default();
-    ["/docker-", "/docker/", "/libpod"].iter().any(|part| groups.contains(part))
+    ["/docker-", "/docker/", "/libpod"]
+        .iter()
+        .any(|part| groups.contains(part))
 }
 
 /// Reads the process table, which is empty on a system without `/proc`.
 fn read_processes() -> ProcessStats {
-    let Ok(entries) = fs::read_dir("/proc") else { return ProcessStats::new() };
+    let Ok(entries) = fs::read_dir("/proc") else {
+        return ProcessStats::new();
+    };
     entries.flatten().filter_map(|entry| read_process(&entry)).collect()
 }
 

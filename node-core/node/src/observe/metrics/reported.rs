@@ -96,7 +96,10 @@ mod tests {
         let queue = "queue".parse().unwrap();
         let value = |reported: &ReportedMetrics, epoch, after| {
             let now = start + Duration::from_secs(after);
-            reported.values(&agent, Epoch(epoch), now).map(|(_, value)| value).next()
+            reported
+                .values(&agent, Epoch(epoch), now)
+                .map(|(_, value)| value)
+                .next()
         };
 
         reported.report(&agent, Epoch(1), queue, 5.0, start).unwrap();

@@ -134,7 +134,10 @@ impl MetricStore {
             points = points_per_source.saturating_mul(sources.len() as u64);
             if points <= MetricResponse::MAX_POINTS {
                 let start = query.window.start_of_step(record.at);
-                steps.entry(start).or_insert_with(|| MetricRecord::new(start)).add(&record);
+                steps
+                    .entry(start)
+                    .or_insert_with(|| MetricRecord::new(start))
+                    .add(&record);
             }
         })?;
         if points > MetricResponse::MAX_POINTS {
@@ -158,7 +161,12 @@ impl MetricStore {
                 .filter_map(|source| Some((whole.point(source, metric)?.sum, source)))
                 .collect();
             usages.sort_by(|(left, _), (right, _)| right.total_cmp(left));
-            top.extend(usages.into_iter().take(TOP_WORKLOADS).map(|(_, source)| source.clone()));
+            top.extend(
+                usages
+                    .into_iter()
+                    .take(TOP_WORKLOADS)
+                    .map(|(_, source)| source.clone()),
+            );
         }
 
         Ok(top)

@@ -70,7 +70,11 @@ pub(super) fn add_traffic(
         }
 
         // There is no local instance to tell us the agent's kind, so infer it from the traffic.
-        let kind = if traffic.counts.tokens > 0 { AgentKind::Model } else { AgentKind::Web };
+        let kind = if traffic.counts.tokens > 0 {
+            AgentKind::Model
+        } else {
+            AgentKind::Web
+        };
         let connections = loads.get(&agent).map_or(0, |load| load.connections);
         let mut values = Vec::new();
         add_values(&mut values, kind, &traffic.counts, connections);

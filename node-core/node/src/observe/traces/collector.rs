@@ -104,5 +104,8 @@ async fn send(origin: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQu
 }
 
 fn node_names(node: &Node) -> BTreeMap<NodeId, String> {
-    node.nodes().into_iter().map(|member| (member.id, member.name)).collect()
+    node.nodes()
+        .into_iter()
+        .map(|member| (member.id, member.name))
+        .collect()
 }

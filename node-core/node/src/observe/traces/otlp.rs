@@ -20,7 +20,10 @@ const ERROR: u32 = 2;
 pub(super) fn document(spans: &[(TraceId, TraceSpan)], names: &BTreeMap<NodeId, String>) -> Value {
     let mut services: BTreeMap<(&Name, NodeId), Vec<Value>> = BTreeMap::new();
     for (trace, span) in spans {
-        services.entry((&span.agent, span.node)).or_default().push(encode(*trace, span));
+        services
+            .entry((&span.agent, span.node))
+            .or_default()
+            .push(encode(*trace, span));
     }
 
     let mut resources = Vec::new();

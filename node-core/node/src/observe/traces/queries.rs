@@ -85,7 +85,10 @@ pub(super) fn register(rpc: &NodeRpc, traces: &Traces) {
 fn offset_us(peer_us: u64, sent_us: u64, round_trip: Duration) -> i64 {
     // The peer is assumed to have read its clock halfway through the round trip.
     let half = i64::try_from(round_trip.as_micros() / 2).unwrap_or(i64::MAX);
-    let offset = peer_us.cast_signed().saturating_sub(sent_us.cast_signed()).saturating_sub(half);
+    let offset = peer_us
+        .cast_signed()
+        .saturating_sub(sent_us.cast_signed())
+        .saturating_sub(half);
     if offset.saturating_abs() > half { offset } else { 0 }
 }
 

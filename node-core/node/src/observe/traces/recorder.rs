@@ -91,7 +91,11 @@ pub(crate) struct OpenSpan {
 impl OpenSpan {
     /// Begins a child span of `parent`; `None` if the trace is not recorded.
     pub(crate) fn child_of(parent: TraceContext) -> Option<Self> {
-        if parent.sampled { Self::begin(parent.trace, Some(parent.span)) } else { None }
+        if parent.sampled {
+            Self::begin(parent.trace, Some(parent.span))
+        } else {
+            None
+        }
     }
 
     fn begin(trace: TraceId, parent: Option<SpanId>) -> Option<Self> {
@@ -172,7 +176,13 @@ impl Traces {
 
     /// Takes the spans that wait for the collector.
     pub(super) fn take_outgoing(&self) -> OutgoingSpans {
-        self.0.state.lock().outgoing.as_mut().map(mem::take).unwrap_or_default()
+        self.0
+            .state
+            .lock()
+            .outgoing
+            .as_mut()
+            .map(mem::take)
+            .unwrap_or_default()
     }
 }
 
@@ -180,7 +190,10 @@ impl TracesState {
     /// Summarizes the spans of a trace; `None` if the trace is unknown.
     fn summary(&self, trace: TraceId) -> Option<TraceSummary> {
         let spans = self.traces.get(&trace)?;
-        spans.iter().map(|span| TraceSummary::from_span(trace, span)).reduce(TraceSummary::merged)
+        spans
+            .iter()
+            .map(|span| TraceSummary::from_span(trace, span))
+            .reduce(TraceSummary::merged)
     }
 
     /// Stores a span. Beyond the capacity, the oldest trace is evicted as a whole.

@@ -85,7 +85,10 @@ impl TrafficMeter {
 
     /// Returns and resets the counts; `None` without responses.
     fn take(&self) -> Option<TrafficEntry> {
-        let responses = self.responses.each_ref().map(|count| count.swap(0, Ordering::Acquire));
+        let responses = self
+            .responses
+            .each_ref()
+            .map(|count| count.swap(0, Ordering::Acquire));
         if responses == [0; 4] {
             return None;
         }
@@ -131,7 +134,10 @@ impl TrafficMeters {
             is_shared
         });
 
-        meters.into_iter().filter_map(|(agent, meter)| Some((agent, meter.take()?))).collect()
+        meters
+            .into_iter()
+            .filter_map(|(agent, meter)| Some((agent, meter.take()?)))
+            .collect()
     }
 }
 

@@ -153,7 +153,11 @@ impl TrafficTable {
             !traffic.reports.is_empty() || !traffic.connections.is_empty()
         });
 
-        state.agents.iter().map(|(agent, traffic)| (agent.clone(), traffic.load())).collect()
+        state
+            .agents
+            .iter()
+            .map(|(agent, traffic)| (agent.clone(), traffic.load()))
+            .collect()
     }
 
     /// Removes and returns the traffic that is waiting to be added to this node's history.
@@ -217,7 +221,11 @@ impl AgentLoad {
             traffic.connections = Some(self.connections);
         }
 
-        if traffic == AgentTraffic::default() { None } else { Some(traffic) }
+        if traffic == AgentTraffic::default() {
+            None
+        } else {
+            Some(traffic)
+        }
     }
 }
 

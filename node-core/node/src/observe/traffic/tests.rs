@@ -53,7 +53,10 @@ fn only_the_recorder_adds_a_report_to_its_history_and_only_once() {
     report.agents[0].1.recorder = Some(OTHER);
     let [mine, other] = [ME, OTHER].map(TrafficTable::new);
     let recorded = |table: &TrafficTable| {
-        table.take_unrecorded().get(&photos()).map(|traffic| traffic.counts.requests())
+        table
+            .take_unrecorded()
+            .get(&photos())
+            .map(|traffic| traffic.counts.requests())
     };
 
     for table in [&mine, &other, &other] {

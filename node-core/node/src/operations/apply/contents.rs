@@ -97,7 +97,9 @@ async fn check_update(
     contents: &ClusterContents,
     comparison: &mut ImportComparison,
 ) -> Result<(), PlanError> {
-    let Some(old) = contents.agent(&agent.spec.name) else { return Ok(()) };
+    let Some(old) = contents.agent(&agent.spec.name) else {
+        return Ok(());
+    };
 
     // The agent must not lose access to its data. If that holds, check that the update grants
     // nothing for its existing mounts that the user has not asked for.
@@ -113,7 +115,9 @@ async fn check_update(
     }
 
     // Nor may the update give a service an empty folder in place of the one with its files.
-    comparison.obstacles.extend(Box::pin(abandoned_folder(handle, &agent.spec)).await);
+    comparison
+        .obstacles
+        .extend(Box::pin(abandoned_folder(handle, &agent.spec)).await);
     Ok(())
 }
 
@@ -176,7 +180,10 @@ pub(crate) async fn read(
 
     let mut agents = Vec::new();
     for spec in specs {
-        let instances = instances_by_agent.get(&spec.name).map(Vec::as_slice).unwrap_or_default();
+        let instances = instances_by_agent
+            .get(&spec.name)
+            .map(Vec::as_slice)
+            .unwrap_or_default();
         let on = common_pin(instances).map(|node| computer_name(&views, node));
         let is_stopped = !instances.is_empty() && instances.iter().all(|view| !view.should_run);
         agents.push(ExistingAgent { spec, on, is_stopped });
@@ -213,7 +220,11 @@ fn list_secrets(
 /// Returns the node that all instances of an agent prefer; `None` unless they agree on a node.
 fn common_pin(instances: &[&AgentView]) -> Option<NodeId> {
     let pin = instances.first()?.pin;
-    if instances.iter().all(|view| view.pin == pin) { pin } else { None }
+    if instances.iter().all(|view| view.pin == pin) {
+        pin
+    } else {
+        None
+    }
 }
 
 /// Reads all agents and schedules, with the values of all secrets that this node can read. If there
@@ -266,8 +277,12 @@ fn to_imported_schedule(name: &Name, plan: &SchedulePlan, views: &Views) -> Impo
 /// Converts a task that calls an agent to the form that it has in a plan; `None` if the task is a
 /// job.
 fn to_imported_task(task: &NewTask) -> Option<ImportedTask> {
-    let Queue::Agents(capabilities) = &task.queue else { return None };
-    let TaskPayload::Call { method, params } = &task.payload else { return None };
+    let Queue::Agents(capabilities) = &task.queue else {
+        return None;
+    };
+    let TaskPayload::Call { method, params } = &task.payload else {
+        return None;
+    };
 
     Some(ImportedTask {
         capabilities: capabilities.names().map(str::to_owned).collect(),
@@ -277,7 +292,10 @@ fn to_imported_task(task: &NewTask) -> Option<ImportedTask> {
         ttl_ms: task.ttl_ms,
         timeout_ms: task.timeout_ms,
         attempts: task.attempts,
-        check: task.check.as_deref().and_then(|check| serde_json::from_str(check).ok()),
+        check: task
+            .check
+            .as_deref()
+            .and_then(|check| serde_json::from_str(check).ok()),
     })
 }
 

@@ -27,8 +27,12 @@ pub(super) async fn review(
     spec: &AgentSpec,
     comparison: &mut ImportComparison,
 ) -> io::Result<()> {
-    let Some(project) = spec.compose_project() else { return Ok(()) };
-    let Some(stored) = old.compose_project() else { return Ok(()) };
+    let Some(project) = spec.compose_project() else {
+        return Ok(());
+    };
+    let Some(stored) = old.compose_project() else {
+        return Ok(());
+    };
     if project.home != Some(node.id()) {
         return Ok(());
     }
@@ -38,7 +42,10 @@ pub(super) async fn review(
     let is_new_home = stored.home != project.home;
     // Only an edit of the stored compose files refers to stored parts. A plan read from disk has
     // none.
-    let is_edit = planned.spec.document().is_some_and(|document| !document.parts.is_empty());
+    let is_edit = planned
+        .spec
+        .document()
+        .is_some_and(|document| !document.parts.is_empty());
 
     let mut changes = Vec::new();
     if is_new_home && stored.home.is_some() {

@@ -27,7 +27,9 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
     Box::pin(super::stacks::examine(plan, &contents, &here)).await;
 
     for agent in &mut plan.agents {
-        let Some(project) = project_of(&agent.spec) else { continue };
+        let Some(project) = project_of(&agent.spec) else {
+            continue;
+        };
         if !agent.has_mount_classes() {
             continue;
         }
@@ -119,7 +121,10 @@ async fn gather(
         // The path leads through a link. If that link came from a snapshot, the plan must not
         // record its target as the location of the mount.
         if !facts.path.is_empty() && facts.path != *source {
-            let record = stored.and_then(|old| old.mounts.get(source)).cloned().unwrap_or_default();
+            let record = stored
+                .and_then(|old| old.mounts.get(source))
+                .cloned()
+                .unwrap_or_default();
             // The check covers all mount records of a project, so leave only this one in our copy.
             project.mounts = [(source.clone(), record)].into();
             if let Err(error) = node.parts.host.check_mount_links(&project).await {
@@ -157,7 +162,9 @@ fn is_undecided(
     // Otherwise they are in Covey's own folder, and examining `source` would say nothing about
     // them.
     let (root, _) = stored.data_root_of(source);
-    stored.data_path(root).is_none_or(|path| grants.iter().any(|grant| grant.data_path == path))
+    stored
+        .data_path(root)
+        .is_none_or(|path| grants.iter().any(|grant| grant.data_path == path))
 }
 
 /// Returns the stacks other than `name` whose paths may refer to this computer, which is `here`.
@@ -184,5 +191,9 @@ fn other_stacks(
 }
 
 fn project_of(spec: &AgentSpec) -> Option<&Project> {
-    if let Runtime::Project(project) = &spec.runtime { Some(project) } else { None }
+    if let Runtime::Project(project) = &spec.runtime {
+        Some(project)
+    } else {
+        None
+    }
 }

@@ -57,7 +57,10 @@ pub(super) async fn gather(
         // Only named volumes can be looked up: the engine knows an anonymous volume by another
         // name.
         let is_named = project.external_volumes.contains(name)
-            || project.mounts.get(&source).is_some_and(|record| record.volume.is_some());
+            || project
+                .mounts
+                .get(&source)
+                .is_some_and(|record| record.volume.is_some());
         let volume = if is_named { survey.volume(name) } else { None };
 
         let examined = match volume {
@@ -181,7 +184,9 @@ fn locate(table: &MountTable, path: &Path) -> MountFacts {
 
     MountFacts {
         path: path_string(path),
-        disk: entry.map(|entry| path_string(&entry.point)).filter(|point| point != "/"),
+        disk: entry
+            .map(|entry| path_string(&entry.point))
+            .filter(|point| point != "/"),
         inner_disks: table.below(path).map(path_string).collect(),
         ..facts_of_kind(kind)
     }
@@ -234,7 +239,10 @@ fn label<'a>(container: &'a SurveyedContainer, name: &str) -> Option<&'a str> {
 /// Returns the mounts of another stack of Covey.
 fn stack_mounts(name: &Name, stack: &Project) -> Vec<OtherMount> {
     let is_tool = stack.service_mounts().any(|mount| is_engine(mount.source))
-        || stack.services.values().any(|service| service.labels.contains_key(SHARING_LABEL));
+        || stack
+            .services
+            .values()
+            .any(|service| service.labels.contains_key(SHARING_LABEL));
 
     stack
         .service_mounts()

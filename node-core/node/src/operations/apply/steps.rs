@@ -203,7 +203,9 @@ async fn restore_secrets(
         }
     }
 
-    let is_used = former_secrets.iter().any(|secret| old.spec.secrets.contains(&secret.name));
+    let is_used = former_secrets
+        .iter()
+        .any(|secret| old.spec.secrets.contains(&secret.name));
     set_secrets(commands, former_secrets).await?;
 
     let now = view_now(commands).await?.agents.clone();
@@ -222,7 +224,9 @@ async fn restore_secrets(
 
 /// Returns `true` if an instance should run, and its state has changed between `before` and `now`.
 fn may_have_restarted(name: &Name, before: &[AgentView], now: &[AgentView]) -> bool {
-    let Some(new) = now.iter().find(|view| view.id == *name) else { return false };
+    let Some(new) = now.iter().find(|view| view.id == *name) else {
+        return false;
+    };
     let old = before.iter().find(|view| view.id == *name);
 
     let is_unchanged = old.is_some_and(|old| {
@@ -288,8 +292,11 @@ async fn change_agent(
 
     let spec = if is_same_spec { None } else { Some(Box::new(spec)) };
     if !new_secrets.is_empty() {
-        let secrets =
-            new_secrets.iter().cloned().map(|secret| (secret.name, secret.value)).collect();
+        let secrets = new_secrets
+            .iter()
+            .cloned()
+            .map(|secret| (secret.name, secret.value))
+            .collect();
         execute(commands, Command::UpdateAgentWithSecrets { name: name.clone(), spec, secrets })
             .await?;
     } else if let Some(spec) = spec {
@@ -318,7 +325,9 @@ async fn restart_on_granted_folders(
 ) -> Result<(), String> {
     let node = commands.node();
     let name = &planned.spec.name;
-    let Some(project) = planned.spec.compose_project() else { return Ok(()) };
+    let Some(project) = planned.spec.compose_project() else {
+        return Ok(());
+    };
     if project.home != Some(node.id()) {
         return Ok(());
     }
@@ -431,7 +440,11 @@ fn is_ready(
         }
     }
 
-    if view.should_run { Ok(false) } else { Err("It was stopped.".to_owned()) }
+    if view.should_run {
+        Ok(false)
+    } else {
+        Err("It was stopped.".to_owned())
+    }
 }
 
 /// Describes an instance that has ended or is unhealthy; `None` for any other instance.
@@ -463,13 +476,23 @@ async fn apply_schedule(
     let old = contents.schedule(&planned.name);
     let zone = planned.zone.clone().or_else(|| old?.zone.clone());
     let replace = old.is_some();
-    commands.set_schedule(ImportedSchedule { zone, ..planned.clone() }, node, replace).await
+    commands
+        .set_schedule(ImportedSchedule { zone, ..planned.clone() }, node, replace)
+        .await
 }
 
 async fn execute(commands: &dyn StepCommands, command: Command) -> Result<(), String> {
-    commands.node().execute(command).await.map_err(|error| commands.explain(error))
+    commands
+        .node()
+        .execute(command)
+        .await
+        .map_err(|error| commands.explain(error))
 }
 
 async fn view_now(commands: &dyn StepCommands) -> Result<Arc<Views>, String> {
-    commands.node().view_now().await.map_err(|error| commands.explain(error))
+    commands
+        .node()
+        .view_now()
+        .await
+        .map_err(|error| commands.explain(error))
 }

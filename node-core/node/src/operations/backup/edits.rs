@@ -85,7 +85,9 @@ async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, Da
         })
         .await?;
     let Some((home, agent)) = found else { return Ok(None) };
-    let Runtime::Project(project) = &agent.runtime else { return Ok(None) };
+    let Runtime::Project(project) = &agent.runtime else {
+        return Ok(None);
+    };
 
     // Snapshot both the original folders and the folder that the stack runs on. If a snapshot
     // fails, carry on with the existing ones, which are the best information available.
@@ -98,7 +100,9 @@ async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, Da
     }
 
     let history = History::tips(node, name).await?;
-    let Ok(newest) = history.select(History::NEWEST) else { return Ok(None) };
+    let Ok(newest) = history.select(History::NEWEST) else {
+        return Ok(None);
+    };
     // Keeps the store from evicting the file lists that are fetched below.
     let _guard = node.parts.content.store().guard();
 
@@ -131,8 +135,11 @@ async fn edited_since(
     let until = newest.snapshot.taken;
     let tree = fetch_pages(&node.parts.content, newest).await?;
 
-    let paths =
-        node.parts.content.run(move |store| modified_files(store, tree, mounts, until)).await?;
+    let paths = node
+        .parts
+        .content
+        .run(move |store| modified_files(store, tree, mounts, until))
+        .await?;
     if paths.is_empty() {
         return Ok(None);
     }
@@ -177,7 +184,11 @@ async fn read_only_mounts(
     instance_start: Wall,
 ) -> Vec<(PathBuf, Wall)> {
     let is_home = project.home == Some(node.id());
-    let engine = if is_home { ComposeEngine::find().await.ok() } else { None };
+    let engine = if is_home {
+        ComposeEngine::find().await.ok()
+    } else {
+        None
+    };
     let mut roots = project.data_roots();
     roots.retain(|root| root.is_read_only);
 
@@ -209,7 +220,9 @@ async fn edited_while_away(
     newest: &SelectedSnapshot,
     side: SelectedSnapshot,
 ) -> Result<Option<PendingEdits>, DataOperationError> {
-    let Some(edits) = side.snapshot.precedence.edits else { return Ok(None) };
+    let Some(edits) = side.snapshot.precedence.edits else {
+        return Ok(None);
+    };
 
     // The merge compares three lists of files: before the edits, after them, and the current list.
     let content = &node.parts.content;
@@ -220,7 +233,9 @@ async fn edited_while_away(
     let edited = fetch_pages(content, &side).await?;
     let current = fetch_pages(content, newest).await?;
 
-    let plan = content.run(move |store| merge::plan(store, &edits, edited, current)).await?;
+    let plan = content
+        .run(move |store| merge::plan(store, &edits, edited, current))
+        .await?;
     let mut replacement = whole_tree(node, edited, SnapshotCause::Restored)?;
     replacement.sources.extend(&side.view.nodes);
     replacement.resolves = Some(side.snapshot.version);
@@ -236,13 +251,20 @@ async fn edited_while_away(
 }
 
 fn describe(project: &Project, paths: &[PathBuf], step: EditsStep) -> EditedFiles {
-    let listed = paths.iter().take(MAX_LISTED_PATHS).map(|path| original_path(project, path));
+    let listed = paths
+        .iter()
+        .take(MAX_LISTED_PATHS)
+        .map(|path| original_path(project, path));
     EditedFiles { paths: listed.collect(), total: paths.len() as u64, step }
 }
 
 /// Converts a path in a snapshot to the file's path on the home computer, which the user knows.
 fn original_path(project: &Project, path: &Path) -> String {
-    for root in project.data_roots().iter().filter(|root| root.source.starts_with('/')) {
+    for root in project
+        .data_roots()
+        .iter()
+        .filter(|root| root.source.starts_with('/'))
+    {
         match path.strip_prefix(&root.path).map(escape) {
             Ok(rest) if rest.is_empty() => return root.source.to_owned(),
             Ok(rest) => return format!("{}/{rest}", root.source),

@@ -227,8 +227,11 @@ async fn check_target(node: &NodeHandle, folder: &Path) -> Result<(), DataOperat
     let targets = node.parts.export_targets.clone();
     let path = folder.to_owned();
 
-    let has_vanished =
-        node.parts.content.run(move |_| Ok(target::has_vanished(&targets, &path)?)).await?;
+    let has_vanished = node
+        .parts
+        .content
+        .run(move |_| Ok(target::has_vanished(&targets, &path)?))
+        .await?;
     if has_vanished {
         return Err(BackupError::VanishedExport { folder: folder.display().to_string() }.into());
     }
@@ -361,7 +364,9 @@ pub(crate) async fn import(
 
     let imported = describe_import(node, &exports).await?;
     let instances: Vec<Name> = exports.iter().map(|export| export.record.name.clone()).collect();
-    running.run(node, instances, Box::pin(start_exports(node.clone(), exports))).await?;
+    running
+        .run(node, instances, Box::pin(start_exports(node.clone(), exports)))
+        .await?;
     Ok(imported)
 }
 
@@ -401,8 +406,12 @@ async fn describe_import(
     node: &NodeHandle,
     exports: &[FoundExport],
 ) -> Result<Vec<ImportedData>, DataOperationError> {
-    let text_parts: Vec<_> =
-        node.read(Node::text_parts).await?.into_iter().map(|part| part.name).collect();
+    let text_parts: Vec<_> = node
+        .read(Node::text_parts)
+        .await?
+        .into_iter()
+        .map(|part| part.name)
+        .collect();
     let secrets = node.read(Node::secrets).await?;
 
     let mut imported = Vec::new();
@@ -562,20 +571,31 @@ fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport
 /// Returns `true` if `folder` is named after one of `names` or after its replica. With `None`, any
 /// valid name of an agent counts, which rules out `lost+found` and `System Volume Information`.
 fn may_hold_export(folder: &Path, names: Option<&[Name]>) -> bool {
-    let text = folder.file_name().unwrap_or_default().to_string_lossy().replace("%2F", "/");
-    let Some(names) = names else { return Name::new(&text).is_ok() };
+    let text = folder
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .replace("%2F", "/");
+    let Some(names) = names else {
+        return Name::new(&text).is_ok();
+    };
 
     let without_replica_number = match text.rsplit_once('.') {
         Some((agent, number)) if number.parse::<u32>().is_ok() => agent,
         _ => text.as_str(),
     };
-    names.iter().any(|name| name.as_str() == text || name.as_str() == without_replica_number)
+    names
+        .iter()
+        .any(|name| name.as_str() == text || name.as_str() == without_replica_number)
 }
 
 /// Returns the latest complete export of one agent. This is `previous` if an export was interrupted
 /// between its two renames.
 fn last_export(folder: &Path) -> Option<PathBuf> {
-    [LATEST, PREVIOUS].map(|name| folder.join(name)).into_iter().find(|path| path.exists())
+    [LATEST, PREVIOUS]
+        .map(|name| folder.join(name))
+        .into_iter()
+        .find(|path| path.exists())
 }
 
 fn read_last(folder: &Path) -> io::Result<FoundExport> {
@@ -607,7 +627,9 @@ fn folder_name(name: &Name) -> String {
 }
 
 fn program_tree(spec: &AgentSpec) -> Option<ContentId> {
-    let Runtime::Program(program) = &spec.runtime else { return None };
+    let Runtime::Program(program) = &spec.runtime else {
+        return None;
+    };
     program.tree
 }
 
@@ -625,11 +647,19 @@ fn write_json(path: &Path, value: &impl Serialize) -> io::Result<()> {
 /// Makes the directory entries of a folder durable. Does nothing on systems that cannot open a
 /// folder as a file.
 fn sync_folder(folder: &Path) -> io::Result<()> {
-    if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
+    if cfg!(unix) {
+        File::open(folder)?.sync_all()
+    } else {
+        Ok(())
+    }
 }
 
 fn ignore_missing(error: io::Error) -> io::Result<()> {
-    if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) }
+    if error.kind() == io::ErrorKind::NotFound {
+        Ok(())
+    } else {
+        Err(error)
+    }
 }
 
 #[cfg(test)]
@@ -649,7 +679,9 @@ mod tests {
         let folder = disk.path().join("wiki");
         let base = read(folder.join(LATEST)).unwrap().record;
         let changed = |parent: &ExportRecord, writer: u8| ExportRecord {
-            version: parent.version.with(Change { writer: writer.into(), count: writer.into() }),
+            version: parent
+                .version
+                .with(Change { writer: writer.into(), count: writer.into() }),
             digest: ContentId([writer; 32]),
             ..parent.clone()
         };
@@ -659,7 +691,12 @@ mod tests {
         let name_before = |next| archive_name(&folder.join(LATEST), &next);
 
         assert_eq!(name_before(changed(&latest, 3)).unwrap(), None);
-        assert!(name_before(changed(&base, 4)).unwrap().unwrap().starts_with("other-history"));
+        assert!(
+            name_before(changed(&base, 4))
+                .unwrap()
+                .unwrap()
+                .starts_with("other-history")
+        );
         name_before(base).unwrap_err();
     }
 
@@ -682,7 +719,12 @@ mod tests {
         drop(lock(&disk.path().join("notes")).unwrap());
 
         find_all(disk.path(), None).unwrap_err();
-        assert_eq!(find_all(disk.path(), Some(&[Name::new("wiki").unwrap()])).unwrap().len(), 1);
+        assert_eq!(
+            find_all(disk.path(), Some(&[Name::new("wiki").unwrap()]))
+                .unwrap()
+                .len(),
+            1
+        );
     }
 
     #[test]

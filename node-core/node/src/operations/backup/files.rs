@@ -48,7 +48,9 @@ pub(crate) async fn list(
     let _guard = content.store().guard();
     let id = fetch_pages(content, &selection).await?;
     let folder = path.clone();
-    let result = content.run(move |store| Ok(children(&folder, store.list(id, &folder)?))).await;
+    let result = content
+        .run(move |store| Ok(children(&folder, store.list(id, &folder)?)))
+        .await;
     let mut entries = with_snapshot_hint(content, &history, &path, result).await?;
 
     let total = entries.len() as u64;
@@ -136,7 +138,11 @@ pub(crate) async fn download(
         .await
         .map_err(|error| folder_error(&folder, error))?;
 
-    let paths = skipped_paths.iter().take(MAX_SKIPPED_PATHS).map(ToString::to_string).collect();
+    let paths = skipped_paths
+        .iter()
+        .take(MAX_SKIPPED_PATHS)
+        .map(ToString::to_string)
+        .collect();
     Ok(WrittenSnapshot {
         snapshot: selection.view,
         folder: folder.display().to_string(),
@@ -194,8 +200,9 @@ pub(super) async fn check_separable(
     let id = source.snapshot.files.content;
     let text = escape(&path);
 
-    let database =
-        content.run(move |store| Ok(store.database_around(id, &path)?.map(escape))).await?;
+    let database = content
+        .run(move |store| Ok(store.database_around(id, &path)?.map(escape)))
+        .await?;
     match database {
         Some(folder) => Err(BackupError::PartOfDatabase { path: text, folder }.into()),
         None => Ok(()),
@@ -217,7 +224,9 @@ pub(super) async fn fetch_pages(
     source: &SelectedSnapshot,
 ) -> Result<ContentId, DataOperationError> {
     let id = source.snapshot.files.content;
-    content.fetch_objects(id, &source.view.nodes, move |store| store.missing_pages(id)).await?;
+    content
+        .fetch_objects(id, &source.view.nodes, move |store| store.missing_pages(id))
+        .await?;
     Ok(id)
 }
 
@@ -235,7 +244,9 @@ async fn with_snapshot_hint<T>(
 
     let mut latest = None;
     for candidate in history.all().collect::<Vec<_>>() {
-        let Ok(id) = fetch_pages(content, &candidate).await else { continue };
+        let Ok(id) = fetch_pages(content, &candidate).await else {
+            continue;
+        };
 
         let path = path.to_owned();
         if content.run(move |store| store.list(id, &path)).await.is_ok() {

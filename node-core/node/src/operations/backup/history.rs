@@ -140,7 +140,10 @@ impl History {
         let agents: Vec<Name> = views.agents.iter().map(|agent| agent.id.clone()).collect();
 
         let entries = node.read(move |node| KnownData::all(node, agents)).await?;
-        Ok(entries.into_iter().map(|known| Self::new(known, BTreeMap::new(), &views)).collect())
+        Ok(entries
+            .into_iter()
+            .map(|known| Self::new(known, BTreeMap::new(), &views))
+            .collect())
     }
 
     /// Returns a history of only the tips: the newest snapshot, any conflicts, and the data of
@@ -196,7 +199,9 @@ impl History {
         views: &Views,
     ) -> Self {
         for tip in local_data.tips() {
-            let row = snapshots.entry(tip.snapshot.id().to_string()).or_insert_with(|| tip.clone());
+            let row = snapshots
+                .entry(tip.snapshot.id().to_string())
+                .or_insert_with(|| tip.clone());
             row.nodes.extend(tip.nodes);
             row.nodes.sort_unstable();
             row.nodes.dedup();
@@ -205,13 +210,20 @@ impl History {
         let rows = snapshot_views(&local_data, &snapshots);
         let wait = local_data.status.wait.as_ref().map(|wait| DataWaitView {
             holder: wait.holder,
-            offer: wait.offer.as_ref().and_then(|offer| offer_view(offer, &snapshots, views)),
+            offer: wait
+                .offer
+                .as_ref()
+                .and_then(|offer| offer_view(offer, &snapshots, views)),
             needs_holder: wait.needs_holder,
         });
 
         // Report no risk while the agent waits, because the latest changes are then on the absent
         // holder.
-        let risk = if wait.is_none() { describe_risks(&local_data.status, views) } else { None };
+        let risk = if wait.is_none() {
+            describe_risks(&local_data.status, views)
+        } else {
+            None
+        };
 
         let KnownData { name, has_agent, .. } = local_data;
         let view = DataHistory { name, has_agent, snapshots: rows, silent: Vec::new(), wait, risk };
@@ -237,7 +249,10 @@ impl History {
                 )
             })
             .filter(|selected| {
-                selected.snapshot.before_update.is_some_and(|label| label.covers(version))
+                selected
+                    .snapshot
+                    .before_update
+                    .is_some_and(|label| label.covers(version))
             })
             .max_by_key(|selected| selected.snapshot.version.position())
             .ok_or_else(|| BackupError::NoWayBack { name: self.view.name.clone(), version })
@@ -289,7 +304,9 @@ pub(crate) async fn discard(
         return Err(BackupError::NotDiscardable { id }.into());
     }
 
-    Ok(node.execute(Command::DiscardSnapshot { name, id: selection.snapshot.id() }).await?)
+    Ok(node
+        .execute(Command::DiscardSnapshot { name, id: selection.snapshot.id() })
+        .await?)
 }
 
 /// Gives up waiting for an absent holder, and starts the agent from the best reachable snapshot.
@@ -299,7 +316,9 @@ pub(crate) async fn accept_loss(
     name: Name,
 ) -> Result<DataWaitView, DataOperationError> {
     let history = History::tips(node, &name).await?;
-    let Some(wait) = history.view.wait else { return Err(BackupError::NotWaiting { name }.into()) };
+    let Some(wait) = history.view.wait else {
+        return Err(BackupError::NotWaiting { name }.into());
+    };
 
     node.execute(Command::AcceptDataLoss { name }).await?;
     Ok(wait)
@@ -318,13 +337,18 @@ fn add_copy(
 ) {
     let id = snapshot.id().to_string();
     let label = snapshot.before_update;
-    let stored = snapshots.entry(id).or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
+    let stored = snapshots
+        .entry(id)
+        .or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
     stored.nodes.push(member);
 
     // A snapshot is labelled "before the update" only after it was taken, so its copies may have
     // different labels. Keep the label with the highest version.
     if let Some(label) = label
-        && stored.snapshot.before_update.is_none_or(|known| known.last <= label.last)
+        && stored
+            .snapshot
+            .before_update
+            .is_none_or(|known| known.last <= label.last)
     {
         stored.snapshot.before_update = Some(label);
     }
@@ -337,7 +361,9 @@ fn snapshot_views(
 ) -> Vec<SnapshotView> {
     let mut rows = Vec::new();
     for stored in snapshots.values() {
-        let Some(standing) = local_data.standing(&stored.snapshot) else { continue };
+        let Some(standing) = local_data.standing(&stored.snapshot) else {
+            continue;
+        };
 
         let mut view = snapshot_view(stored, standing);
         if view.standing.is_undecided()
@@ -376,7 +402,10 @@ fn offer_view(
 ) -> Option<SnapshotOffer> {
     let stored = snapshots.get(&offer.id().to_string())?;
     let reachable = stored.nodes.iter().copied().find(|node| {
-        views.nodes.iter().any(|member| member.id == *node && may_respond(member.state))
+        views
+            .nodes
+            .iter()
+            .any(|member| member.id == *node && may_respond(member.state))
     });
 
     Some(SnapshotOffer { node: reachable.unwrap_or(views.status.node), taken: offer.taken })
@@ -427,7 +456,11 @@ fn describe_risks(status: &DataStatus, views: &Views) -> Option<String> {
         sentences.push(UNCONFIRMED.to_owned());
     }
 
-    if sentences.is_empty() { None } else { Some(sentences.join(" ")) }
+    if sentences.is_empty() {
+        None
+    } else {
+        Some(sentences.join(" "))
+    }
 }
 
 fn risk_sentence(risk: &DataRisk, views: &Views) -> String {

@@ -81,7 +81,11 @@ fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupErro
         }
     }
 
-    if relative_path.as_os_str().is_empty() { Ok(None) } else { Ok(Some(relative_path)) }
+    if relative_path.as_os_str().is_empty() {
+        Ok(None)
+    } else {
+        Ok(Some(relative_path))
+    }
 }
 
 /// Returns a path in a snapshot as a text, with `\xNN` for each byte that is not UTF-8.

@@ -69,7 +69,9 @@ pub(crate) async fn mounts(
 
     let prefix = format!("{}/", Project::VOLUMES_FOLDER);
     for path in copies.sizes.keys() {
-        let Some(volume) = path.strip_prefix(&prefix) else { continue };
+        let Some(volume) = path.strip_prefix(&prefix) else {
+            continue;
+        };
         if sources.contains(volume) || volume.starts_with('.') {
             continue;
         }

@@ -32,7 +32,10 @@ pub(crate) async fn refresh(
     while Instant::now() < deadline {
         let name = name.clone();
         let version = version.clone();
-        if handle.read(move |node| node.has_heard_of(&name, member, &version)).await? {
+        if handle
+            .read(move |node| node.has_heard_of(&name, member, &version))
+            .await?
+        {
             return Ok(None);
         }
         sleep(POLL_INTERVAL).await;

@@ -76,7 +76,9 @@ async fn put_folder(
     let _guard = node.parts.content.store().guard();
     check_layout(&spec, &folder).await?;
 
-    let mut content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
+    let mut content = store_folder(&node, &name, folder, exclude_patterns(&spec))
+        .await?
+        .content;
     if matches!(spec.runtime, Runtime::Project(_)) {
         content = inherit_owners(&node, &name, content).await?;
     }
@@ -87,8 +89,12 @@ async fn put_folder(
 /// Checks that a folder meant for a stack has the subfolder for volumes. If the user passed the
 /// contents of a single volume instead, the stack would start with all its volumes empty.
 async fn check_layout(spec: &AgentSpec, folder: &Path) -> Result<(), BackupError> {
-    let Runtime::Project(project) = &spec.runtime else { return Ok(()) };
-    let Some(volume) = project.data_volumes().pop_first() else { return Ok(()) };
+    let Runtime::Project(project) = &spec.runtime else {
+        return Ok(());
+    };
+    let Some(volume) = project.data_volumes().pop_first() else {
+        return Ok(());
+    };
 
     let parent = Project::VOLUMES_FOLDER;
     if matches!(tokio::fs::try_exists(folder.join(parent)).await, Ok(false)) {
@@ -121,7 +127,10 @@ async fn inherit_owners(
     }
 
     let user = covey_os::folder::own_user();
-    Ok(content.run(move |store| store.inherit_owners(tree, &former, user)).await?.content)
+    Ok(content
+        .run(move |store| store.inherit_owners(tree, &former, user))
+        .await?
+        .content)
 }
 
 /// Restores a snapshot, or only `path` from it, and returns that snapshot. Restoring a conflicting
@@ -194,7 +203,8 @@ pub(crate) async fn roll_back(
         replacements.push((name, replacement));
     }
 
-    node.execute(Command::RollBackWithData { spec: Box::new(spec), replacements, secrets }).await?;
+    node.execute(Command::RollBackWithData { spec: Box::new(spec), replacements, secrets })
+        .await?;
 
     for (name, id) in ids {
         let outcome = await_outcome(node, name.clone(), id).await?;
@@ -290,7 +300,9 @@ pub(crate) async fn start(
     prepare_start(node, &spec).await?;
 
     let names: Vec<Name> = spec.instances().collect();
-    running.run(node, names, Box::pin(start_from_folder(node.clone(), spec, pin, folder))).await
+    running
+        .run(node, names, Box::pin(start_from_folder(node.clone(), spec, pin, folder)))
+        .await
 }
 
 /// Stores a folder, and starts each replica of a new agent with its files.
@@ -303,7 +315,9 @@ async fn start_from_folder(
     let _guard = node.parts.content.store().guard();
     check_layout(&spec, &folder).await?;
 
-    let content = store_folder(&node, &spec.name, folder, exclude_patterns(&spec)).await?.content;
+    let content = store_folder(&node, &spec.name, folder, exclude_patterns(&spec))
+        .await?
+        .content;
     let folders = spec.instances().map(|name| (name, content)).collect();
     start_agents(&node, vec![NewAgent { spec, pin, folders }]).await
 }
@@ -320,8 +334,9 @@ pub(super) async fn prepare_start(
     }
 
     let names: Vec<Name> = [name].into_iter().chain(spec.instances()).collect();
-    let taken =
-        node.read(move |node| names.into_iter().find(|name| node.spec(name).is_some())).await?;
+    let taken = node
+        .read(move |node| names.into_iter().find(|name| node.spec(name).is_some()))
+        .await?;
     match taken {
         Some(name) => Err(DataOperationError::AgentExists { name }),
         None => Ok(()),
@@ -361,7 +376,9 @@ async fn begin_data_set(
     content: ContentId,
 ) -> Result<(), DataOperationError> {
     let host = &node.parts.host;
-    host.begin_data_set(name, set, content).await.map_err(DataOperationError::Record)?;
+    host.begin_data_set(name, set, content)
+        .await
+        .map_err(DataOperationError::Record)?;
 
     // The runner reports the new snapshot to the event loop through one queue, and the start
     // command goes through another. Wait for the report, or the command could arrive before it.
@@ -422,10 +439,15 @@ pub(super) async fn store_folder(
 
 /// Returns a random number other than zero.
 fn random_id() -> Result<u64, DataOperationError> {
-    let bytes = entropy::bytes().map_err(io::Error::other).map_err(DataOperationError::Record)?;
+    let bytes = entropy::bytes()
+        .map_err(io::Error::other)
+        .map_err(DataOperationError::Record)?;
     Ok(u64::from_le_bytes(bytes).max(1))
 }
 
 fn exclude_patterns(spec: &AgentSpec) -> Vec<String> {
-    spec.data.as_ref().map(|folder| folder.exclude.clone()).unwrap_or_default()
+    spec.data
+        .as_ref()
+        .map(|folder| folder.exclude.clone())
+        .unwrap_or_default()
 }

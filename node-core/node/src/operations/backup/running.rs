@@ -140,11 +140,19 @@ mod tests {
         let names = BTreeSet::from([name.clone()]);
         let report = |names, _| async move { end_sender.send(names).unwrap() };
 
-        assert!(operations.run_or_report(names.clone(), work, report).now_or_never().is_none());
+        assert!(
+            operations
+                .run_or_report(names.clone(), work, report)
+                .now_or_never()
+                .is_none()
+        );
 
-        let second =
-            operations.run_or_report(names.clone(), async { Ok(()) }, |_, _| async {}).await;
-        let Err(DataOperationError::Refused(reason)) = second else { panic!("{second:?}") };
+        let second = operations
+            .run_or_report(names.clone(), async { Ok(()) }, |_, _| async {})
+            .await;
+        let Err(DataOperationError::Refused(reason)) = second else {
+            panic!("{second:?}")
+        };
         assert_eq!(reason, BackupError::InProgress { name });
         start_sender.send(()).unwrap();
         assert_eq!(end_receiver.await.unwrap(), names);

@@ -124,7 +124,9 @@ fn parse_without_zone(text: &str) -> Option<NaiveDateTime> {
         }
     }
 
-    NaiveDate::parse_from_str(&text, "%Y-%m-%d").ok()?.and_hms_opt(23, 59, 59)
+    NaiveDate::parse_from_str(&text, "%Y-%m-%d")
+        .ok()?
+        .and_hms_opt(23, 59, 59)
 }
 
 #[cfg(test)]

@@ -17,7 +17,9 @@ use crate::NodeHandle;
 
 /// Returns the notes to show after `spec` was exported. Only stacks have any.
 pub(super) fn export_notes(spec: &AgentSpec) -> Vec<String> {
-    let Some(project) = spec.compose_project() else { return Vec::new() };
+    let Some(project) = spec.compose_project() else {
+        return Vec::new();
+    };
 
     let name = &spec.name;
     let mut notes = vec![format!(
@@ -73,11 +75,17 @@ pub(super) async fn check_folders(
     node: &NodeHandle,
     spec: &AgentSpec,
 ) -> Result<(), DataOperationError> {
-    let Some(project) = spec.compose_project() else { return Ok(()) };
+    let Some(project) = spec.compose_project() else {
+        return Ok(());
+    };
 
     // If its home is another member, the stack starts there, where its folders are.
     let views = node.view_now().await?;
-    if views.nodes.iter().any(|member| !member.this && Some(member.id) == project.home) {
+    if views
+        .nodes
+        .iter()
+        .any(|member| !member.this && Some(member.id) == project.home)
+    {
         return Ok(());
     }
 
@@ -121,7 +129,9 @@ mod tests {
     #[test]
     fn import_asks_for_the_file_only_without_the_text() {
         let asks = |parts: &[SecretName]| {
-            import_notes(&stack(), parts).concat().contains("--replace /srv/compose.yaml")
+            import_notes(&stack(), parts)
+                .concat()
+                .contains("--replace /srv/compose.yaml")
         };
 
         assert!(asks(&[]));

@@ -21,7 +21,9 @@ static WRITING: Mutex<()> = Mutex::new(());
 /// Returns `true` if this node has exported to a target before, but the target has no exports now.
 /// `list` is the file of known targets, and `folder` is one agent's subfolder in the target.
 pub(super) fn has_vanished(list: &Path, folder: &Path) -> io::Result<bool> {
-    let Some(target) = folder.parent() else { return Ok(false) };
+    let Some(target) = folder.parent() else {
+        return Ok(false);
+    };
     if folder.is_dir() || has_any_export(target) {
         return Ok(false);
     }
@@ -30,7 +32,9 @@ pub(super) fn has_vanished(list: &Path, folder: &Path) -> io::Result<bool> {
 }
 
 fn has_any_export(target: &Path) -> bool {
-    let Ok(entries) = fs::read_dir(target) else { return false };
+    let Ok(entries) = fs::read_dir(target) else {
+        return false;
+    };
     entries.flatten().any(|entry| entry.path().join(LOCK_FILE).exists())
 }
 

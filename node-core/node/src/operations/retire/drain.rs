@@ -133,7 +133,9 @@ async fn hand_over(
     let command = Command::HandOver { before: reason, limit };
 
     let queue = handle.messages.request_queue();
-    let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;
+    let outcome = queue
+        .request(|reply| DriverRequest::Command { actor, command, reply })
+        .await?;
     outcome.map_err(AskError::from)?;
     Ok(())
 }

@@ -154,7 +154,11 @@ pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), 
         }
     }
 
-    if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
+    if risks.is_empty() {
+        Ok(())
+    } else {
+        Err(RetireError::DataAtRisk { risks })
+    }
 }
 
 /// Copies the undelivered files of jobs from `member` to this node. Returns a sentence on failure.
@@ -236,7 +240,11 @@ pub(super) async fn pass_on_history(handle: &NodeHandle) -> Result<(), RetireErr
         }
     }
 
-    if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
+    if risks.is_empty() {
+        Ok(())
+    } else {
+        Err(RetireError::DataAtRisk { risks })
+    }
 }
 
 /// Copies each snapshot from `member` to the first keeper that takes it. Returns `false` if a
@@ -296,8 +304,9 @@ fn retained_only_on(history: &History, member: NodeId) -> Vec<DataSnapshot> {
         }
 
         let snapshot = selected.snapshot;
-        let is_retained =
-            whole.snapshot(&snapshot.version).is_some_and(|kept| kept.id() == snapshot.id());
+        let is_retained = whole
+            .snapshot(&snapshot.version)
+            .is_some_and(|kept| kept.id() == snapshot.id());
         if is_retained {
             snapshots.push(snapshot);
         }

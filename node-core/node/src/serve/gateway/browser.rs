@@ -91,14 +91,18 @@ fn find_in_head(request: &[u8], text: &[u8]) -> Option<usize> {
 }
 
 fn find_ignoring_case(bytes: &[u8], text: &[u8]) -> Option<usize> {
-    bytes.windows(text.len()).position(|window| window.eq_ignore_ascii_case(text))
+    bytes
+        .windows(text.len())
+        .position(|window| window.eq_ignore_ascii_case(text))
 }
 
 /// Classifies a client's first bytes; `None` if more are needed to complete the request's head. A
 /// browser is refused unless `is_own_host` accepts its `Host` header.
 pub(super) fn classify(bytes: &[u8], is_own_host: fn(&str) -> bool) -> Option<Opening> {
     // A browser always begins with `METHOD /path HTTP/1.1`.
-    let Some(method) = request_method(bytes) else { return Some(Opening::Harmless) };
+    let Some(method) = request_method(bytes) else {
+        return Some(Opening::Harmless);
+    };
     let text = String::from_utf8_lossy(bytes);
     if let Some((first_line, _)) = text.split_once('\n')
         && !first_line.ends_with(" HTTP/1.1\r")
@@ -111,7 +115,9 @@ pub(super) fn classify(bytes: &[u8], is_own_host: fn(&str) -> bool) -> Option<Op
         None if bytes.len() > MAX_HEAD_LEN => return Some(Opening::Refused),
         None => return None,
     };
-    let Some(headers) = parse_headers(head) else { return Some(Opening::Refused) };
+    let Some(headers) = parse_headers(head) else {
+        return Some(Opening::Refused);
+    };
     if !is_browser(&headers) {
         return Some(Opening::Harmless);
     }

@@ -100,7 +100,11 @@ impl ClientSlots {
     /// Takes a slot for a client, unless its address has reached the limit.
     fn take(&self, ip: IpAddr, permit: Option<OwnedSemaphorePermit>) -> Option<ClientSlot> {
         // A program can choose any address of loopback, so they all count as one.
-        let address = if ip.is_loopback() { Ipv4Addr::LOCALHOST.into() } else { ip };
+        let address = if ip.is_loopback() {
+            Ipv4Addr::LOCALHOST.into()
+        } else {
+            ip
+        };
 
         let mut counts = self.counts.lock();
         let count = counts.entry(address).or_default();

@@ -154,7 +154,9 @@ pub(super) struct InFlight {
 impl Drop for InFlight {
     fn drop(&mut self) {
         let mut table = self.connections.0.lock();
-        let Some(count) = table.in_flight.get_mut(&self.instance) else { return };
+        let Some(count) = table.in_flight.get_mut(&self.instance) else {
+            return;
+        };
 
         *count -= 1;
         if *count == 0 {
@@ -237,8 +239,9 @@ mod tests {
             replicas[0].name.clone()
         };
 
-        let requests: Vec<_> =
-            (0..3).map(|_| (least_busy(), connections.begin(&least_busy()))).collect();
+        let requests: Vec<_> = (0..3)
+            .map(|_| (least_busy(), connections.begin(&least_busy())))
+            .collect();
         let mut names: Vec<_> = requests.iter().map(|(name, _)| name.as_str()).collect();
         assert_eq!(names[0], "photos.2");
         names.sort_unstable();

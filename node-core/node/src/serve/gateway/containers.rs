@@ -48,11 +48,15 @@ impl Gateway {
             }
         };
 
-        self.accept_clients(listener, PortClients::Containers, number, agent).await;
+        self.accept_clients(listener, PortClients::Containers, number, agent)
+            .await;
     }
 
     fn runs_here(&self, agent: &Name) -> bool {
-        self.rpc.routes().get(agent).is_some_and(|route| route.node == self.net.node())
+        self.rpc
+            .routes()
+            .get(agent)
+            .is_some_and(|route| route.node == self.net.node())
     }
 
     /// Serves HTTP at `port` to the containers, until the future is dropped. A container thus

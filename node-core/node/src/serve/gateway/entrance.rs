@@ -117,7 +117,9 @@ impl Networks<'_> {
 impl TrustedProxies {
     /// Returns `true` if a proxy at `ip` is trusted.
     pub(super) fn contains(&self, ip: IpAddr) -> bool {
-        self.0.as_ref().is_some_and(|settings| settings.values().trusted_proxies.contains(ip))
+        self.0
+            .as_ref()
+            .is_some_and(|settings| settings.values().trusted_proxies.contains(ip))
     }
 }
 
@@ -125,7 +127,9 @@ impl TrustedProxies {
 fn is_private(peer: IpAddr, allowed: &Subnets) -> bool {
     const BELOW_SHARED_RANGE: [u8; 4] = [100, 63, 255, 255];
 
-    let IpAddr::V4(ip) = peer.to_canonical() else { return peer.is_loopback() };
+    let IpAddr::V4(ip) = peer.to_canonical() else {
+        return peer.is_loopback();
+    };
 
     // Both VPNs and internet providers use 100.64.0.0/10 (RFC 6598). A user who allows just this
     // range means a VPN. With a wider subnet, such as 0.0.0.0/0, the peer may be a stranger at the

@@ -70,7 +70,9 @@ impl GrpcConnections {
 
             let is_least_busy = index == 0;
             if !is_least_busy
-                && table.last_rebalance.is_none_or(|time| time.elapsed() >= RETRY_INTERVAL)
+                && table
+                    .last_rebalance
+                    .is_none_or(|time| time.elapsed() >= RETRY_INTERVAL)
             {
                 table.last_rebalance = Some(Instant::now());
                 return None;
@@ -93,7 +95,9 @@ pub(super) fn is_grpc(request: &Request) -> bool {
     if request.version() != Version::HTTP_2 {
         return false;
     }
-    let Some(content_type) = request.headers().get(header::CONTENT_TYPE) else { return false };
+    let Some(content_type) = request.headers().get(header::CONTENT_TYPE) else {
+        return false;
+    };
 
     // A format such as `+proto`, or parameters, may follow.
     let suffix = content_type.as_bytes().strip_prefix(b"application/grpc");
@@ -180,7 +184,9 @@ struct InstanceExecutor {
 impl<F: Future<Output: Send> + Send + 'static> Executor<F> for InstanceExecutor {
     fn execute(&self, task: F) {
         let Self { gateway, instance } = self.clone();
-        self.gateway.tasks.spawn(async move { gateway.run_connection(&instance, task).await });
+        self.gateway
+            .tasks
+            .spawn(async move { gateway.run_connection(&instance, task).await });
     }
 }
 
@@ -194,8 +200,10 @@ fn prepare_call(parts: &mut Parts, client: &Downstream) {
     // HTTP/2 carries the scheme and the host in the URI, instead of a `Host` header.
     let mut uri = parts.uri.clone().into_parts();
     uri.scheme = Some(Scheme::HTTP);
-    uri.authority =
-        parts.headers.remove(header::HOST).and_then(|host| host.as_bytes().try_into().ok());
+    uri.authority = parts
+        .headers
+        .remove(header::HOST)
+        .and_then(|host| host.as_bytes().try_into().ok());
     if let Ok(uri) = Uri::from_parts(uri) {
         parts.uri = uri;
     }
@@ -221,8 +229,11 @@ mod tests {
         let connections = GrpcConnections::default();
         connections
             .keep(instance("api.2", 1), GrpcSender { requests: sender, meter: Arc::default() });
-        let is_reused =
-            || connections.choose(vec![instance("api.1", 1), instance("api.2", 1)]).is_some();
+        let is_reused = || {
+            connections
+                .choose(vec![instance("api.1", 1), instance("api.2", 1)])
+                .is_some()
+        };
 
         assert_eq!([is_reused(), is_reused(), is_reused()], [false, true, true]);
         advance(RETRY_INTERVAL).await;
@@ -233,8 +244,9 @@ mod tests {
     #[test]
     fn call_is_recognized_by_version_and_content_type() {
         let is_call = |version, content_type| {
-            let request =
-                Request::builder().version(version).header(header::CONTENT_TYPE, content_type);
+            let request = Request::builder()
+                .version(version)
+                .header(header::CONTENT_TYPE, content_type);
             is_grpc(&request.body(Body::empty()).unwrap())
         };
 

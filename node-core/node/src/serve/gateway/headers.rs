@@ -77,11 +77,17 @@ pub(super) fn is_upgrade(headers: &HeaderMap) -> bool {
 /// Rewrites a request for the connection to the agent.
 pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: bool) {
     // `Upgrade` is a hop-by-hop header, so the gateway has to request the upgrade again.
-    let upgrade = if wants_upgrade { parts.headers.get(header::UPGRADE).cloned() } else { None };
+    let upgrade = if wants_upgrade {
+        parts.headers.get(header::UPGRADE).cloned()
+    } else {
+        None
+    };
     remove_hop_by_hop(&mut parts.headers);
     if let Some(protocol) = upgrade {
         parts.headers.insert(header::UPGRADE, protocol);
-        parts.headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
+        parts
+            .headers
+            .insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
     }
 
     describe_client(&mut parts.headers, client);
@@ -101,8 +107,11 @@ pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: boo
 /// Sets the `X-Forwarded-*` headers. Incoming values are kept only if a trusted proxy sent them.
 fn describe_client(headers: &mut HeaderMap, client: &Downstream) {
     if !is_from_proxy(headers, client) {
-        let spoofed: Vec<HeaderName> =
-            headers.keys().filter(|name| describes_client(name.as_str())).cloned().collect();
+        let spoofed: Vec<HeaderName> = headers
+            .keys()
+            .filter(|name| describes_client(name.as_str()))
+            .cloned()
+            .collect();
         for name in spoofed {
             headers.remove(name);
         }
@@ -112,7 +121,9 @@ fn describe_client(headers: &mut HeaderMap, client: &Downstream) {
     if let Some(host) = headers.get(header::HOST).cloned() {
         headers.entry(FORWARDED_HOST).or_insert(host);
     }
-    headers.entry(FORWARDED_PROTO).or_insert_with(|| client.scheme.clone());
+    headers
+        .entry(FORWARDED_PROTO)
+        .or_insert_with(|| client.scheme.clone());
 }
 
 fn is_from_proxy(headers: &HeaderMap, client: &Downstream) -> bool {
@@ -147,8 +158,11 @@ pub(super) fn client_address<'a>(headers: &'a HeaderMap, client: &'a Downstream)
 
 /// Joins the cookies in one header, as HTTP/1.1 requires (RFC 9113, section 8.2.3).
 fn join_cookies(headers: &mut HeaderMap) {
-    let cookies: Vec<&[u8]> =
-        headers.get_all(header::COOKIE).iter().map(HeaderValue::as_bytes).collect();
+    let cookies: Vec<&[u8]> = headers
+        .get_all(header::COOKIE)
+        .iter()
+        .map(HeaderValue::as_bytes)
+        .collect();
     if cookies.len() > 1
         && let Ok(joined) = HeaderValue::from_bytes(&cookies.join(&b"; "[..]))
     {
@@ -163,10 +177,14 @@ fn join_cookies(headers: &mut HeaderMap) {
 pub(super) fn set_framing_headers(parts: &mut Parts, body: &Body) {
     match body.size_hint().exact() {
         None => {
-            parts.headers.insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
+            parts
+                .headers
+                .insert(header::TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
         }
         Some(0) if matches!(parts.method, Method::POST | Method::PUT | Method::PATCH) => {
-            parts.headers.insert(header::CONTENT_LENGTH, HeaderValue::from_static("0"));
+            parts
+                .headers
+                .insert(header::CONTENT_LENGTH, HeaderValue::from_static("0"));
         }
         Some(_) => {}
     }
@@ -244,10 +262,22 @@ pub(super) fn is_from_listed_origin(
 
     // Find the agent that served the page, if the page came through this gateway.
     let host = header_text(headers, header::HOST).unwrap_or_default();
-    let domain = if strip_domain(host, ".local").is_some() { ".local" } else { ".localhost" };
-    let own_scheme = if endpoint_port == Some(Port::HTTPS) { "https" } else { "http" };
+    let domain = if strip_domain(host, ".local").is_some() {
+        ".local"
+    } else {
+        ".localhost"
+    };
+    let own_scheme = if endpoint_port == Some(Port::HTTPS) {
+        "https"
+    } else {
+        "http"
+    };
     let is_at_endpoint = scheme == own_scheme && port_of(page_host) == endpoint_port;
-    let page_agent = if is_at_endpoint { strip_domain(page_host, domain) } else { None };
+    let page_agent = if is_at_endpoint {
+        strip_domain(page_host, domain)
+    } else {
+        None
+    };
 
     let origin = format!("{scheme}://{page_host}");
     origins.iter().any(|listed| {
@@ -269,7 +299,9 @@ pub(super) fn port_of(host: &str) -> Option<u16> {
 
 /// Returns the host and the port of a URL; empty if there is no host.
 fn host_of(url: &str) -> &str {
-    let Some((_scheme, rest)) = url.split_once("://") else { return "" };
+    let Some((_scheme, rest)) = url.split_once("://") else {
+        return "";
+    };
     rest.split('/').next().unwrap_or_default()
 }
 
@@ -287,7 +319,10 @@ pub fn is_loopback(host: &str) -> bool {
         _ => host,
     };
 
-    let ip = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
+    let ip = name
+        .strip_prefix('[')
+        .and_then(|name| name.strip_suffix(']'))
+        .unwrap_or(name);
     name.eq_ignore_ascii_case("localhost") || ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
@@ -330,7 +365,9 @@ mod tests {
         let names = "forwarded x-real-ip x-forwarded-for x-forwarded-host x-forwarded-proto \
                      x-forwarded-port x-forwarded-ssl x_forwarded_for x_real-ip";
         for name in names.split(' ') {
-            request.headers_mut().insert(name, HeaderValue::from_static("for=10.0.0.1"));
+            request
+                .headers_mut()
+                .insert(name, HeaderValue::from_static("for=10.0.0.1"));
         }
         let (mut parts, _) = request.into_parts();
 

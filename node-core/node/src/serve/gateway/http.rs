@@ -112,7 +112,11 @@ impl Gateway {
         let mut count = self.meters.begin(Some(agent));
         let span = self.begin_span(&mut request);
         let wants_upgrade = is_upgrade(request.headers());
-        let upgrade = if wants_upgrade { Some(hyper::upgrade::on(&mut request)) } else { None };
+        let upgrade = if wants_upgrade {
+            Some(hyper::upgrade::on(&mut request))
+        } else {
+            None
+        };
         let replica = self.replica_for(agent, client_address(request.headers(), client));
         let target = replica.as_ref().unwrap_or(agent);
 
@@ -318,7 +322,8 @@ impl Gateway {
 
         let gateway = self.clone();
         let target = instance.clone();
-        self.tasks.spawn(async move { gateway.run_connection(&target, connection).await });
+        self.tasks
+            .spawn(async move { gateway.run_connection(&target, connection).await });
 
         let meter = self.meters.meter(&instance.name);
         Ok((HttpConnection { instance, opened: Instant::now(), sender, meter }, in_flight))
@@ -349,7 +354,11 @@ async fn read_response_start(
 ) -> hyper::Result<hyper::Response<AgentResponseBody>> {
     let mut response = response.await?;
     let has_length = response.body().size_hint().exact().is_some_and(|length| length > 0);
-    let first = if has_length { response.body_mut().frame().await.transpose()? } else { None };
+    let first = if has_length {
+        response.body_mut().frame().await.transpose()?
+    } else {
+        None
+    };
     Ok(response.map(|rest| AgentResponseBody { first, rest, in_flight }))
 }
 

@@ -69,10 +69,14 @@ impl LanServices {
         let table = &self.gateway.entrance;
         let is_at_home = !table.homes.borrow().is_empty();
         // Away from home, an empty `Entrance` stops all announcements.
-        let entrance =
-            if is_at_home { table.addresses.borrow().clone() } else { Entrance::default() };
+        let entrance = if is_at_home {
+            table.addresses.borrow().clone()
+        } else {
+            Entrance::default()
+        };
 
-        self.announcers.retain(|(agent, port), _| entrance.announced.get(agent) == Some(port));
+        self.announcers
+            .retain(|(agent, port), _| entrance.announced.get(agent) == Some(port));
         let supervisor = &self.gateway.supervisor;
         for (agent, port) in entrance.announced {
             self.announcers.entry((agent.clone(), port)).or_insert_with(|| {

@@ -79,7 +79,9 @@ impl LanListener {
 
         let mut result = Ok(());
         for ip in ips {
-            let Entry::Vacant(entry) = self.sockets.entry(ip) else { continue };
+            let Entry::Vacant(entry) = self.sockets.entry(ip) else {
+                continue;
+            };
 
             let socket = bound_socket((ip, self.number).into());
             match socket.and_then(|socket| socket.listen(BACKLOG)) {
@@ -99,7 +101,13 @@ impl LanListener {
         let own_id = self.gateway.net.node();
         let instances = self.gateway.instances(&self.agent);
         let runs_here = instances.iter().any(|instance| instance.route.node == own_id);
-        let is_tcp = self.gateway.entrance.addresses.borrow().lan_tcp.contains_key(&self.number);
+        let is_tcp = self
+            .gateway
+            .entrance
+            .addresses
+            .borrow()
+            .lan_tcp
+            .contains_key(&self.number);
 
         runs_here && is_tcp
     }
@@ -117,7 +125,9 @@ impl LanListener {
 
     /// Whether the device at `peer` may use the agent.
     fn admits(&self, client: &TcpStream, peer: IpAddr) -> bool {
-        let Ok(local_addr) = client.local_addr() else { return false };
+        let Ok(local_addr) = client.local_addr() else {
+            return false;
+        };
 
         let entrance = &self.gateway.entrance;
         entrance.admits(local_addr.ip(), peer) && !entrance.would_disguise(peer, &self.agent)

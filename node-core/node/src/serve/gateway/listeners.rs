@@ -125,7 +125,9 @@ impl TcpListeners {
         }
 
         for (number, agent) in ports {
-            let Entry::Vacant(entry) = self.open.entry(number) else { continue };
+            let Entry::Vacant(entry) = self.open.entry(number) else {
+                continue;
+            };
 
             let gateway = self.gateway.clone();
             let clients = self.clients;
@@ -152,11 +154,13 @@ impl Gateway {
                 let listener = self.blocked_ports.bind(number, &agent).await;
                 // Setting the option fails only if the client has disconnected already.
                 let listener = listener.tap_io(|client| drop(client.set_nodelay(true)));
-                self.serve_published(listener, ClientLimits::LOOPBACK, agent, is_local).await;
+                self.serve_published(listener, ClientLimits::LOOPBACK, agent, is_local)
+                    .await;
             }
             PortClients::HttpDevices => {
                 let listener = LanListener::new(self.clone(), number, agent.clone());
-                self.serve_published(listener, ClientLimits::LAN, agent, is_private_host).await;
+                self.serve_published(listener, ClientLimits::LAN, agent, is_private_host)
+                    .await;
             }
         }
     }
@@ -172,14 +176,17 @@ impl Gateway {
         loop {
             let (client, peer) = Listener::accept(&mut listener).await;
             // The semaphore is never closed.
-            let Ok(permit) = CLIENT_PERMITS.acquire().await else { return };
+            let Ok(permit) = CLIENT_PERMITS.acquire().await else {
+                return;
+            };
 
             // Without `TCP_NODELAY`, small messages wait for an acknowledgement. The call fails if
             // the client has disconnected already.
             let _ = client.set_nodelay(true);
 
             let connection =
-                self.clone().serve_client(client, peer, clients, agent.clone(), number);
+                self.clone()
+                    .serve_client(client, peer, clients, agent.clone(), number);
             self.tasks.spawn(async move {
                 connection.await;
                 drop(permit);
@@ -233,7 +240,10 @@ impl Gateway {
         let relay = async {
             // Browsers do not reach the listeners for containers, so these need no check.
             let is_admitted = matches!(clients, PortClients::Containers)
-                || self.check_first_bytes(&mut client, clients, tunnel, &agent, port).await.is_ok();
+                || self
+                    .check_first_bytes(&mut client, clients, tunnel, &agent, port)
+                    .await
+                    .is_ok();
             if is_admitted {
                 relay_bytes(&mut client, tunnel).await;
             }
@@ -259,8 +269,11 @@ impl Gateway {
             Opening::Harmless => true,
             Opening::ForeignPage(headers) => {
                 let origins = self.origins(agent, AgentPort::Tcp(port)).await;
-                let page_port =
-                    if is_device { Some(Port::LAN) } else { self.endpoint_port.get().copied() };
+                let page_port = if is_device {
+                    Some(Port::LAN)
+                } else {
+                    self.endpoint_port.get().copied()
+                };
                 is_from_listed_origin(&headers, &origins, page_port)
             }
             Opening::Refused => false,

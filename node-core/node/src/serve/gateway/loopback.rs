@@ -62,7 +62,11 @@ impl LoopbackListener {
 
 /// Returns a socket that is bound to `address`, and does not listen yet.
 pub(super) fn bound_socket(address: SocketAddr) -> io::Result<TcpSocket> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    let socket = if address.is_ipv4() {
+        TcpSocket::new_v4()
+    } else {
+        TcpSocket::new_v6()
+    }?;
     // On Windows, this option would let the socket take a port that is in use.
     socket.set_reuseaddr(cfg!(unix))?;
     socket.bind(address)?;

@@ -150,7 +150,11 @@ impl Gateway {
         is_spending: bool,
     ) -> Result<Option<ModelKey>, ModelError> {
         let Some(secret) = presented_secret(headers) else {
-            return if source == ClientSource::Lan { Err(ModelError::NoKey) } else { Ok(None) };
+            return if source == ClientSource::Lan {
+                Err(ModelError::NoKey)
+            } else {
+                Ok(None)
+            };
         };
 
         let hash = hash_of_secret(secret);

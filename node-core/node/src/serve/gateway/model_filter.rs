@@ -49,7 +49,9 @@ pub(super) fn filtered(
 /// the connection to the client breaks when the server fails.
 async fn serve(client_stream: DuplexStream, model_server: impl AsyncRead + AsyncWrite + Unpin) {
     let handshake = client::conn::http1::handshake::<_, Body>(TokioIo::new(model_server));
-    let Ok((sender, upstream)) = handshake.await else { return };
+    let Ok((sender, upstream)) = handshake.await else {
+        return;
+    };
 
     // The service is an `Fn`, but sending needs mutable access.
     let sender = Mutex::new(sender);
@@ -123,7 +125,9 @@ fn check(request: Request<Incoming>) -> Result<Request, RefusedRequest> {
     parts.headers.remove(header::CONTENT_LENGTH);
     set_framing_headers(&mut parts, &body);
 
-    parts.headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+    parts
+        .headers
+        .insert(header::CONNECTION, HeaderValue::from_static("close"));
     parts.version = Version::HTTP_11;
     Ok(Request::from_parts(parts, body))
 }

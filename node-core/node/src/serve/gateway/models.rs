@@ -125,7 +125,10 @@ impl Gateway {
     /// Answers a request to the API for models.
     pub(crate) async fn serve_models(&self, request: Request, client: &Downstream) -> Response {
         let dialect = ApiDialect::of(request.uri().path());
-        let result = self.try_serve_models(request, client).await.and_then(check_server_key);
+        let result = self
+            .try_serve_models(request, client)
+            .await
+            .and_then(check_server_key);
         result.unwrap_or_else(|error| dialect.respond(&error))
     }
 
@@ -190,7 +193,9 @@ impl Gateway {
 
         // Clients encode the slashes of an id.
         let id = percent_decode_str(path_suffix.trim_start_matches('/')).decode_utf8_lossy();
-        models.remove(&*id).ok_or_else(|| ModelError::UnknownModel { model: id.into_owned() })
+        models
+            .remove(&*id)
+            .ok_or_else(|| ModelError::UnknownModel { model: id.into_owned() })
     }
 
     /// Sends a request to its model's servers in turn, until one begins to respond. `count`
@@ -220,7 +225,9 @@ impl Gateway {
 
             for agent in &agents {
                 count.assign(Some(agent.clone()));
-                let Some(route) = self.rpc.routes().get(agent) else { continue };
+                let Some(route) = self.rpc.routes().get(agent) else {
+                    continue;
+                };
                 let in_flight = if is_free(parts.uri.path()) {
                     self.models.begin_free(agent, &query.model, program)
                 } else {
@@ -409,8 +416,9 @@ async fn read_body(body: Body) -> Result<(Bytes, SemaphorePermit<'static>), Mode
 
         let missing_kib = length.div_ceil(1 << 10).saturating_sub(permit.num_permits());
         let missing_kib = u32::try_from(missing_kib).unwrap_or(u32::MAX);
-        let additional =
-            BODY_MEMORY_KIB.try_acquire_many(missing_kib).map_err(|_| ModelError::NoRoom)?;
+        let additional = BODY_MEMORY_KIB
+            .try_acquire_many(missing_kib)
+            .map_err(|_| ModelError::NoRoom)?;
         permit.merge(additional);
         chunks.push(chunk);
     }
@@ -438,15 +446,22 @@ fn prepare_for_server(parts: &mut Parts, client: &Downstream) {
     }
 
     // Ollama refuses most host names. The name that the client used stays in `X-Forwarded-Host`.
-    parts.headers.insert(header::HOST, HeaderValue::from_static("localhost"));
+    parts
+        .headers
+        .insert(header::HOST, HeaderValue::from_static("localhost"));
 }
 
 /// Returns the name of the program that sends a request: the product in `User-Agent` (RFC 9110,
 /// section 10.1.5).
 fn client_program(headers: &HeaderMap) -> &str {
-    let user_agent =
-        headers.get(header::USER_AGENT).and_then(|user_agent| user_agent.to_str().ok());
-    let product = user_agent.unwrap_or_default().split(['/', ' ']).next().unwrap_or_default();
+    let user_agent = headers
+        .get(header::USER_AGENT)
+        .and_then(|user_agent| user_agent.to_str().ok());
+    let product = user_agent
+        .unwrap_or_default()
+        .split(['/', ' '])
+        .next()
+        .unwrap_or_default();
     product.get(..MAX_PROGRAM_LEN).unwrap_or(product)
 }
 
@@ -509,7 +524,11 @@ mod tests {
             requests.push(read_body(Body::from_stream(parts)).await.unwrap());
         }
 
-        assert!(requests.iter().all(|(body, permit)| body == "{}" && permit.num_permits() == 1));
+        assert!(
+            requests
+                .iter()
+                .all(|(body, permit)| body == "{}" && permit.num_permits() == 1)
+        );
     }
 
     #[tokio::test]
@@ -524,7 +543,9 @@ mod tests {
     #[test]
     fn only_requests_without_an_effect_are_repeated() {
         assert!(
-            ["/v1/chat/completions", "/v1/messages", "/api/chat"].into_iter().all(is_repeatable)
+            ["/v1/chat/completions", "/v1/messages", "/api/chat"]
+                .into_iter()
+                .all(is_repeatable)
         );
         assert!(!is_repeatable("/v1/images/generations"));
     }

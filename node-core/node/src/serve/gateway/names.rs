@@ -63,7 +63,11 @@ impl Gateway {
 
         // Local programs have the same address on every computer, so the node id stands in for it.
         let own_id = self.net.node();
-        let client = if address == b"127.0.0.1" { own_id.0.as_slice() } else { address };
+        let client = if address == b"127.0.0.1" {
+            own_id.0.as_slice()
+        } else {
+            address
+        };
         choose_replica(self.instances(agent), client)
     }
 }
@@ -91,15 +95,25 @@ fn with_parents(name: &str) -> impl Iterator<Item = &str> {
 pub(super) fn lan_agent(host: &str, entrance: &Entrance) -> Option<Name> {
     let agents = &entrance.web;
     if let Some(name) = strip_domain(host, ".local") {
-        return agents.iter().find(|agent| agent.as_str().eq_ignore_ascii_case(name)).cloned();
+        return agents
+            .iter()
+            .find(|agent| agent.as_str().eq_ignore_ascii_case(name))
+            .cloned();
     }
 
     let is_ip_address = without_port(host).parse::<IpAddr>().is_ok();
     if is_ip_address {
-        return if agents.len() == 1 { agents.first().cloned() } else { None };
+        return if agents.len() == 1 {
+            agents.first().cloned()
+        } else {
+            None
+        };
     }
 
-    entrance.owner_of(&host_name(host)).filter(|agent| agents.contains(*agent)).cloned()
+    entrance
+        .owner_of(&host_name(host))
+        .filter(|agent| agents.contains(*agent))
+        .cloned()
 }
 
 /// Returns `true` for a `Host` header with an IP address or a name of the local network. Under any
@@ -156,8 +170,10 @@ mod tests {
     fn loss_of_a_replica_moves_only_its_clients() {
         let route = Route { node: NodeId([1; 32]), epoch: Epoch(1), token: None };
         let choose = |replicas: &[&str], client: u8| {
-            let replicas =
-                replicas.iter().map(|replica| Instance { name: name(replica), route }).collect();
+            let replicas = replicas
+                .iter()
+                .map(|replica| Instance { name: name(replica), route })
+                .collect();
             choose_replica(replicas, &[client]).unwrap()
         };
         let mut chosen = BTreeSet::new();

@@ -83,11 +83,19 @@ impl Gateway {
 
         // Servers that fail or are too slow are left out.
         let servers = self.models.ollama_servers();
-        let fetches = servers.iter().map(|agent| timeout(LIST_TIMEOUT, self.fetch(agent, path)));
-        let replies = join_all(fetches).await.into_iter().filter_map(|reply| reply.ok().flatten());
+        let fetches = servers
+            .iter()
+            .map(|agent| timeout(LIST_TIMEOUT, self.fetch(agent, path)));
+        let replies = join_all(fetches)
+            .await
+            .into_iter()
+            .filter_map(|reply| reply.ok().flatten());
 
-        let reply =
-            if path == "/api/version" { oldest_version(replies) } else { merge_models(replies) };
+        let reply = if path == "/api/version" {
+            oldest_version(replies)
+        } else {
+            merge_models(replies)
+        };
         Ok(Json(reply).into_response())
     }
 
@@ -104,8 +112,10 @@ impl Gateway {
         // The task drives the connection, and is aborted when this function ends.
         let _connection = Task::spawn(connection.without_shutdown().map(drop));
 
-        let request =
-            Request::get(path).header(header::HOST, "localhost").body(Body::empty()).ok()?;
+        let request = Request::get(path)
+            .header(header::HOST, "localhost")
+            .body(Body::empty())
+            .ok()?;
         let response = sender.send_request(request).await.ok()?;
         let body = to_bytes(Body::new(response.into_body()), MAX_LIST_LEN).await.ok()?;
         serde_json::from_slice(&body).ok()
@@ -116,7 +126,9 @@ impl Gateway {
 fn merge_models(lists: impl Iterator<Item = Value>) -> Value {
     let mut models = BTreeMap::<String, Value>::new();
     for list in lists {
-        let Some(entries) = list.get("models").and_then(Value::as_array) else { continue };
+        let Some(entries) = list.get("models").and_then(Value::as_array) else {
+            continue;
+        };
 
         for model in entries {
             if let Some(name) = model.get("name").and_then(Value::as_str) {
@@ -139,7 +151,10 @@ fn oldest_version(replies: impl Iterator<Item = Value>) -> Value {
 
 /// Returns the leading numbers of a version: 0, 5 and 7 for `0.5.7-rc1`.
 fn version_numbers(version: &str) -> Vec<u64> {
-    version.split(['.', '-']).map_while(|part| part.parse().ok()).collect()
+    version
+        .split(['.', '-'])
+        .map_while(|part| part.parse().ok())
+        .collect()
 }
 
 #[cfg(test)]

@@ -49,13 +49,19 @@ pub(super) async fn send_reports(base: Base, gateway: Gateway, table: TrafficTab
         let lookup = base
             .requests
             .read(move |node| (attribute_to_instances(node, entries), online_members(node)));
-        let Ok((mut agents, members)) = lookup.await else { return };
+        let Ok((mut agents, members)) = lookup.await else {
+            return;
+        };
         for (agent, entry) in &mut agents {
             gateway.assign_recorder(agent, entry, &members);
         }
 
         let report = TrafficReport { agents, id: clock::wall_micros() };
-        pending.extend(members.iter().map(|to| ReportDelivery { to: *to, report: report.clone() }));
+        pending.extend(
+            members
+                .iter()
+                .map(|to| ReportDelivery { to: *to, report: report.clone() }),
+        );
 
         let attempts = mem::take(&mut pending)
             .into_iter()
@@ -84,8 +90,11 @@ impl ReportDelivery {
         }
 
         let is_lost = gateway.rpc.query(self.to, &self.report).await.is_none();
-        let is_recorder =
-            self.report.agents.iter().any(|(_, entry)| entry.recorder == Some(self.to));
+        let is_recorder = self
+            .report
+            .agents
+            .iter()
+            .any(|(_, entry)| entry.recorder == Some(self.to));
         if is_lost && is_recorder { Some(self) } else { None }
     }
 }

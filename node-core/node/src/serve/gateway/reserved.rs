@@ -167,7 +167,9 @@ impl Gateway {
 
     /// Maps the id of each job on this computer to its user. Users are identified by their nodes.
     fn job_users(&self, active: &[ActiveReservation]) -> BTreeMap<u64, NodeId> {
-        let Some(group) = self.consensus.group() else { return BTreeMap::new() };
+        let Some(group) = self.consensus.group() else {
+            return BTreeMap::new();
+        };
         group.read_tasks(|state| state.tasks().job_users(self.net.node(), active))
     }
 
@@ -178,7 +180,11 @@ impl Gateway {
             return key.account.clone();
         }
 
-        parts.extensions.get::<Account>().cloned().unwrap_or_else(|| self.own_account())
+        parts
+            .extensions
+            .get::<Account>()
+            .cloned()
+            .unwrap_or_else(|| self.own_account())
     }
 
     fn own_account(&self) -> Account {

@@ -37,6 +37,7 @@ impl Gateway {
         let exposed = HeaderValue::from_static("covey-computer, covey-server");
         head.headers.append(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
 
-        head.extensions.insert(ServedBy { agent: instance.name.clone(), node });
+        head.extensions
+            .insert(ServedBy { agent: instance.name.clone(), node });
     }
 }

@@ -167,7 +167,10 @@ pub(crate) async fn serve<F>(
 /// Configures the timeout of HTTP/1.1, and the streams and windows of HTTP/2.
 fn connection_builder(limits: ClientLimits) -> Builder<TokioExecutor> {
     let mut builder = Builder::new(TokioExecutor::new());
-    builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
+    builder
+        .http1()
+        .timer(TokioTimer::new())
+        .header_read_timeout(HEAD_TIMEOUT);
     builder
         .http2()
         .max_concurrent_streams(limits.streams)
@@ -196,7 +199,13 @@ fn normalize_request(mut request: Request<Incoming>) -> Request {
         request.headers_mut().insert(header::HOST, host);
     }
 
-    request.map(|body| if body.is_end_stream() { Body::empty() } else { Body::new(body) })
+    request.map(|body| {
+        if body.is_end_stream() {
+            Body::empty()
+        } else {
+            Body::new(body)
+        }
+    })
 }
 
 #[cfg(test)]

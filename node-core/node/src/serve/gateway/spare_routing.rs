@@ -95,7 +95,9 @@ mod tests {
     }
 
     fn is_left(routes: &Routes, service: &Name, instance: &Instance) -> bool {
-        wait_for_detour_or_loss(routes, service, instance).now_or_never().is_some()
+        wait_for_detour_or_loss(routes, service, instance)
+            .now_or_never()
+            .is_some()
     }
 
     fn instance(name: &str, node: u8) -> Instance {

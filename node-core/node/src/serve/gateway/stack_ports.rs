@@ -61,11 +61,13 @@ impl Gateway {
 fn may_collide(spec: &AgentSpec, clients: PortClients, number: u16) -> bool {
     let is_for_containers = matches!(clients, PortClients::Containers);
 
-    spec.bindings().filter(|binding| binding.takes(number)).any(|binding| {
-        // The listener for containers does not collide with a binding on loopback.
-        let is_on_loopback = binding.address.is_some_and(|ip| ip.is_loopback());
-        !(is_for_containers && is_on_loopback)
-    })
+    spec.bindings()
+        .filter(|binding| binding.takes(number))
+        .any(|binding| {
+            // The listener for containers does not collide with a binding on loopback.
+            let is_on_loopback = binding.address.is_some_and(|ip| ip.is_loopback());
+            !(is_for_containers && is_on_loopback)
+        })
 }
 
 /// Whether no container needs the port `number`. No port is free until the engine has been asked.

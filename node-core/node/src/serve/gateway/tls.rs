@@ -151,8 +151,9 @@ async fn open(
     let service = service_fn(move |request: Request<Incoming>| {
         ready(Ok::<_, Infallible>(site.plain_response(request.uri().path())))
     });
-    let connection =
-        http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service);
+    let connection = http1::Builder::new()
+        .keep_alive(false)
+        .serve_connection(TokioIo::new(stream), service);
     connection.await.map_err(io::Error::other)?;
 
     Err(io::ErrorKind::InvalidData.into())

@@ -60,8 +60,13 @@ impl Gateway {
             Some(route) => route.node,
             None => self.net.node(),
         };
-        let error = if status.is_server_error() { Some(status.to_string()) } else { None };
+        let error = if status.is_server_error() {
+            Some(status.to_string())
+        } else {
+            None
+        };
 
-        self.traces.end(request.span, request.name, agent.clone(), node, error);
+        self.traces
+            .end(request.span, request.name, agent.clone(), node, error);
     }
 }

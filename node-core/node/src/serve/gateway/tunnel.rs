@@ -147,9 +147,9 @@ async fn connect_local(
         AgentPort::Http | AgentPort::Models => {
             ports.iter().find(|(_, protocol)| protocol.is_http())
         }
-        AgentPort::Tcp(tcp_port) => {
-            ports.iter().find(|(number, protocol)| *number == tcp_port && !protocol.is_http())
-        }
+        AgentPort::Tcp(tcp_port) => ports
+            .iter()
+            .find(|(number, protocol)| *number == tcp_port && !protocol.is_http()),
         AgentPort::Mcp => {
             let stream = host.connect_mcp(agent, epoch).ok_or(TunnelAnswer::NoPort)?;
             return Ok(Box::new(stream));

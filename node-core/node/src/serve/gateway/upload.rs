@@ -63,7 +63,11 @@ pub(super) fn expect_early_response(request: &mut Request, tasks: &TaskSet) {
     let expectation = request.headers().get(header::EXPECT);
     let expects_continue =
         expectation.is_some_and(|text| text.as_bytes().eq_ignore_ascii_case(b"100-continue"));
-    let continue_signal = if expects_continue { Some(await_continue(request)) } else { None };
+    let continue_signal = if expects_continue {
+        Some(await_continue(request))
+    } else {
+        None
+    };
 
     let body = mem::take(request.body_mut());
     *request.body_mut() =
@@ -146,7 +150,11 @@ impl<S> LingeringStream<S> {
         let Err(error) = result else { return result };
 
         let failed_at = self.failed_at.get_or_insert_with(Instant::now);
-        if failed_at.elapsed() < LINGER_TIME { Ok(length) } else { Err(error) }
+        if failed_at.elapsed() < LINGER_TIME {
+            Ok(length)
+        } else {
+            Err(error)
+        }
     }
 }
 

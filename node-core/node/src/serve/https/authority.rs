@@ -105,7 +105,10 @@ pub(super) fn create(
     // Devices find an issuer by its name, so two authorities must not share one.
     let name = format!("Covey {:08x}", id >> 32);
     let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
-    let certificate = authority_params(&name, &domains, now).self_signed(&key)?.der().to_vec();
+    let certificate = authority_params(&name, &domains, now)
+        .self_signed(&key)?
+        .der()
+        .to_vec();
 
     Ok((TlsAuthority { id, name, domains, created: now, certificate }, key.serialize_der()))
 }
@@ -138,8 +141,10 @@ pub(super) fn issue(
 
 /// Returns the SHA-256 hash of a certificate as devices show it: `3A 0F …`.
 pub(crate) fn fingerprint(certificate: &[u8]) -> String {
-    let bytes: Vec<String> =
-        Sha256::digest(certificate).iter().map(|byte| format!("{byte:02X}")).collect();
+    let bytes: Vec<String> = Sha256::digest(certificate)
+        .iter()
+        .map(|byte| format!("{byte:02X}"))
+        .collect();
     bytes.join(" ")
 }
 

@@ -106,7 +106,9 @@ impl ServerCertificate {
         }
 
         // A wildcard stands for exactly one label (RFC 9525, section 6.3).
-        let Some((_label, parent)) = host.split_once('.') else { return false };
+        let Some((_label, parent)) = host.split_once('.') else {
+            return false;
+        };
         self.hosts.contains(&format!("*.{parent}"))
     }
 }
@@ -127,8 +129,11 @@ impl Certificates {
             return issued;
         }
 
-        let longest_lasting =
-            self.own.values().filter(|own| own.covers(host)).max_by_key(|own| own.expires);
+        let longest_lasting = self
+            .own
+            .values()
+            .filter(|own| own.covers(host))
+            .max_by_key(|own| own.expires);
         match longest_lasting {
             Some(own) if own.expires > now => Some(own),
             expired => issued.or(expired),
@@ -159,9 +164,12 @@ fn read(certificate: &CertificateDer<'_>) -> Option<(BTreeSet<String>, Wall)> {
     // other arguments (algorithms, trust anchors, intermediates, revocation) can stay empty.
     let end_of_time = UnixTime::since_unix_epoch(Duration::MAX);
     let usage = KeyUsage::server_auth();
-    let error =
-        certificate.verify_for_usage(&[], &[], &[], end_of_time, usage, None, None).err()?;
-    let webpki::Error::CertExpired { not_after, .. } = error else { return None };
+    let error = certificate
+        .verify_for_usage(&[], &[], &[], end_of_time, usage, None, None)
+        .err()?;
+    let webpki::Error::CertExpired { not_after, .. } = error else {
+        return None;
+    };
 
     Some((hosts, Wall(not_after.as_secs().saturating_mul(1_000))))
 }

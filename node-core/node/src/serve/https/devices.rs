@@ -95,8 +95,9 @@ impl Devices {
         // code, find no key yet, and leave the device paired.
         let mut pairings = self.pairings.lock();
         let now = Instant::now();
-        let found =
-            pairings.iter().find(|(_, pairing)| pairing.digest == digest && pairing.ends > now);
+        let found = pairings
+            .iter()
+            .find(|(_, pairing)| pairing.digest == digest && pairing.ends > now);
         let Some((name, pairing)) = found else { return Ok(None) };
         let name = name.clone();
         let role = pairing.role;

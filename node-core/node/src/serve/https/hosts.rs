@@ -40,7 +40,9 @@ pub(crate) fn panel_host(node: NodeId) -> String {
 
 /// Returns `true` if `host` is a name of the panel of `node`.
 pub(super) fn is_panel_of(node: NodeId, host: &str) -> bool {
-    let Some((label, domain)) = host.split_once('.') else { return false };
+    let Some((label, domain)) = host.split_once('.') else {
+        return false;
+    };
 
     label.starts_with(PANEL_PREFIX)
         && label == panel_label(node)
@@ -50,14 +52,18 @@ pub(super) fn is_panel_of(node: NodeId, host: &str) -> bool {
 /// Returns `true` if `host`, in lower case, is a name of some member's panel, or a wildcard that
 /// covers such names.
 pub(super) fn is_reserved(host: &str) -> bool {
-    let Some((label, domain)) = host.split_once('.') else { return false };
+    let Some((label, domain)) = host.split_once('.') else {
+        return false;
+    };
 
     (label == "*" || is_panel_label(label)) && PRIVATE_DOMAINS.contains(&domain)
 }
 
 /// Whether `label` could be the `panel_label` of some node.
 fn is_panel_label(label: &str) -> bool {
-    let Some(id) = label.strip_prefix(PANEL_PREFIX) else { return false };
+    let Some(id) = label.strip_prefix(PANEL_PREFIX) else {
+        return false;
+    };
 
     id.len() == 2 * PANEL_ID_LEN && id.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
@@ -69,7 +75,9 @@ pub(super) fn is_dns_name(name: &str) -> bool {
 
 fn is_dns_label(label: &str) -> bool {
     (1..=63).contains(&label.len())
-        && label.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+        && label
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
         && !label.starts_with('-')
         && !label.ends_with('-')
 }
@@ -91,8 +99,14 @@ pub(super) fn agent_hosts(node: &Node) -> BTreeSet<String> {
 
 /// Returns the names that `member` gets in its certificate, according to the state of `node`.
 pub(super) fn hosts_of(node: &Node, member: NodeId, domains: &[String]) -> BTreeSet<String> {
-    let serves_agents = node.members().any(|(id, role, _)| id == member && role >= Role::Worker);
-    let served_hosts = if serves_agents { agent_hosts(node) } else { BTreeSet::new() };
+    let serves_agents = node
+        .members()
+        .any(|(id, role, _)| id == member && role >= Role::Worker);
+    let served_hosts = if serves_agents {
+        agent_hosts(node)
+    } else {
+        BTreeSet::new()
+    };
     select(member, served_hosts, domains)
 }
 
@@ -118,7 +132,8 @@ fn may_sign(host: &str, domains: &[String]) -> bool {
 
 /// Whether `name` is `domain` itself, or one of its subdomains.
 fn is_within(name: &str, domain: &str) -> bool {
-    name.strip_suffix(domain).is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
+    name.strip_suffix(domain)
+        .is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
 }
 
 #[cfg(test)]

@@ -72,8 +72,13 @@ impl CertificateIssuer {
             let hosts = hosts_of(node, member, &authority.domains);
             Some((node.cluster(), authority, hosts))
         });
-        let Ok(Some((cluster, authority, hosts))) = lookup.await else { return None };
-        let key = self.files.read_key(KeyName { cluster, authority: authority.id }).await?;
+        let Ok(Some((cluster, authority, hosts))) = lookup.await else {
+            return None;
+        };
+        let key = self
+            .files
+            .read_key(KeyName { cluster, authority: authority.id })
+            .await?;
 
         match authority::issue(&authority, &key, hosts, clock::wall()) {
             Ok(certificate) => Some(certificate),

@@ -67,7 +67,9 @@ pub(super) async fn run(base: Base, https: Https, gateway: Gateway) {
             announcer = None;
         } else if announcer.is_none() {
             let state = base.clone();
-            let task = base.supervisor.supervise("panel name", move || announce(state.clone()));
+            let task = base
+                .supervisor
+                .supervise("panel name", move || announce(state.clone()));
             announcer = Some(Task::spawn(task));
         }
 
@@ -176,7 +178,9 @@ impl TlsSite for Https {
 impl ResolvesServerCert for CertificateChoice {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let state = self.0.borrow();
-        let chosen = hello.server_name().and_then(|host| state.for_host(host, clock::wall()));
+        let chosen = hello
+            .server_name()
+            .and_then(|host| state.for_host(host, clock::wall()));
 
         // If no certificate matches, present the issued one anyway. The browser can then explain
         // that the name is wrong, instead of reporting only a failed handshake.

@@ -74,7 +74,11 @@ impl DesiredState {
         let authority = node.tls_authority();
         let admins = reachable_admins(node);
         let is_admin = admins.first() == Some(&node.id());
-        let kept_keys = if is_admin { kept_key_prefix(node, authority.as_deref()) } else { None };
+        let kept_keys = if is_admin {
+            kept_key_prefix(node, authority.as_deref())
+        } else {
+            None
+        };
 
         let own = open_own_secrets(node);
         let is_set_up = authority.is_some() || !own.is_empty();
@@ -149,8 +153,10 @@ impl Https {
     ) -> Result<(), AuthorityError> {
         // Without the lock, a renewal could delete the new key before the node knows its authority.
         let lock = self.renewal.lock().await;
-        let (cluster, exists) =
-            self.requests.read(|node| (node.cluster(), node.tls_authority().is_some())).await?;
+        let (cluster, exists) = self
+            .requests
+            .read(|node| (node.cluster(), node.tls_authority().is_some()))
+            .await?;
         if exists && !may_replace {
             return Err(AuthorityError::Exists);
         }
@@ -179,7 +185,9 @@ impl Https {
     /// Obtains the keys and certificates that this node lacks, and publishes the result.
     pub(crate) async fn renew(&self) {
         let mut state = self.renewal.lock().await;
-        let Ok(desired) = self.requests.read(DesiredState::read).await else { return };
+        let Ok(desired) = self.requests.read(DesiredState::read).await else {
+            return;
+        };
 
         if let Err(error) = self.files.delete_keys(desired.kept_keys.clone()).await {
             tracing::warn!(%error, "cannot delete the key of a former certificate authority");
@@ -216,7 +224,9 @@ impl Https {
 
         for admin in &desired.admins {
             let query = AuthorityKeyQuery { authority };
-            let Some(key) = self.rpc.query(*admin, &query).await else { continue };
+            let Some(key) = self.rpc.query(*admin, &query).await else {
+                continue;
+            };
 
             if let Err(error) = self.files.write_key(name, key).await {
                 tracing::warn!(%error, "cannot store the key of the certificate authority");
@@ -242,8 +252,12 @@ impl Https {
                 return;
             }
 
-            let Some(issued) = self.rpc.query(*admin, &CertificateQuery).await else { continue };
-            let Some(certificate) = parse_issued(&issued, authority) else { continue };
+            let Some(issued) = self.rpc.query(*admin, &CertificateQuery).await else {
+                continue;
+            };
+            let Some(certificate) = parse_issued(&issued, authority) else {
+                continue;
+            };
             // Skip a certificate that is no improvement: it is not fresh because the admin's clock
             // is wrong, or it has the same names because the admin does not know a new agent yet.
             if !is_fresh(&issued, now) || state.has_fresh_certificate(&certificate.hosts, now) {
@@ -262,7 +276,9 @@ impl Https {
 impl RenewalState {
     /// Whether the issued certificate is fresh, and names exactly `hosts`.
     fn has_fresh_certificate(&self, hosts: &BTreeSet<String>, now: Wall) -> bool {
-        let Some((issued, certificate)) = &self.issued else { return false };
+        let Some((issued, certificate)) = &self.issued else {
+            return false;
+        };
         is_fresh(issued, now) && certificate.hosts == *hosts
     }
 
@@ -322,7 +338,11 @@ fn read_own(
 
         if certificate.expires <= now + WARNING_TIME {
             let host = certificate.hosts.first().map_or("", String::as_str);
-            let state = if certificate.expires <= now { "has expired" } else { "expires soon" };
+            let state = if certificate.expires <= now {
+                "has expired"
+            } else {
+                "expires soon"
+            };
             faults.push(format!("Your certificate for {host} {state}: add a new one."));
         }
         certificates.insert(name.clone(), certificate);

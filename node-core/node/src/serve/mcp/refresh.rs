@@ -202,8 +202,9 @@ impl McpServers {
 fn mcp_agents(node: &Node) -> BTreeSet<Name> {
     let mut agents = BTreeSet::new();
     for spec in node.specs().filter(|spec| spec.serves_mcp()) {
-        let should_run =
-            spec.instances().any(|name| node.agent(&name).is_some_and(|agent| agent.should_run));
+        let should_run = spec
+            .instances()
+            .any(|name| node.agent(&name).is_some_and(|agent| agent.should_run));
         if should_run {
             agents.insert(spec.name.clone());
         }

@@ -115,7 +115,10 @@ impl McpScope {
     /// Returns `true` if the scope has the whole server of `agent`, with prompts and resources.
     pub(crate) fn has_server(&self, agent: &Name) -> bool {
         self.all_servers
-            || self.grants.iter().any(|grant| grant.agent == *agent && grant.tool.is_none())
+            || self
+                .grants
+                .iter()
+                .any(|grant| grant.agent == *agent && grant.tool.is_none())
     }
 
     /// Returns `true` if the scope has the server of `agent`, or any of its tools.
@@ -129,7 +132,9 @@ impl McpScope {
             return true;
         }
 
-        self.grants.iter().any(|grant| grant.agent == *agent && grant.tool.as_deref() == Some(tool))
+        self.grants
+            .iter()
+            .any(|grant| grant.agent == *agent && grant.tool.as_deref() == Some(tool))
     }
 
     /// Returns the agent if every tool in the scope comes from that one agent. Tool names cannot
@@ -137,7 +142,11 @@ impl McpScope {
     pub(crate) fn only_agent(&self) -> Option<&Name> {
         let agent = &self.grants.first()?.agent;
         let is_only = self.grants.iter().all(|grant| grant.agent == *agent);
-        if is_only && !self.has_own_tools() { Some(agent) } else { None }
+        if is_only && !self.has_own_tools() {
+            Some(agent)
+        } else {
+            None
+        }
     }
 
     /// Whether the scope has any tool that Covey itself provides.

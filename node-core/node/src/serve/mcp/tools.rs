@@ -41,7 +41,10 @@ pub(crate) fn prefixed_name(agent: &Name, tool: &str) -> String {
     }
 
     // The hash of the whole name keeps shortened names distinct.
-    let hash: String = hex(blake3::hash(whole.as_bytes()).as_bytes()).chars().take(8).collect();
+    let hash: String = hex(blake3::hash(whole.as_bytes()).as_bytes())
+        .chars()
+        .take(8)
+        .collect();
     let mark = format!("X{hash}__");
 
     // The tool gets as much of the remaining room as possible, and the agent the rest.

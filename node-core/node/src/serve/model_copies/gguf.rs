@@ -56,7 +56,10 @@ impl GgufDownload<'_> {
         let mut start = 0_u64;
         let mut new_files = Vec::new();
         for file in files {
-            if fs::try_exists(self.folder.join(&file.name)).await.map_err(disk_error)? {
+            if fs::try_exists(self.folder.join(&file.name))
+                .await
+                .map_err(disk_error)?
+            {
                 // Comparing the finished file reports progress. If that file were deleted later,
                 // the next attempt would apply this progress to a leftover draft that nobody
                 // verified. So we delete the draft. Usually there is none, and the error is
@@ -240,7 +243,10 @@ pub(super) fn parts(path: &Path) -> Result<Vec<(String, PathBuf)>, CopyError> {
         return Err(CopyError::Refused(format!("the model has more than {MAX_PARTS} parts")));
     }
 
-    Ok(names.into_iter().map(|name| (name.clone(), path.with_file_name(name))).collect())
+    Ok(names
+        .into_iter()
+        .map(|name| (name.clone(), path.with_file_name(name)))
+        .collect())
 }
 
 /// Returns the names of all parts, if `name` is one part of a split model.
@@ -257,7 +263,11 @@ fn part_names(name: &str) -> Option<Vec<String>> {
         return None;
     }
 
-    Some((1..=count).map(|part| format!("{stem}-{part:05}-of-{count:05}.gguf")).collect())
+    Some(
+        (1..=count)
+            .map(|part| format!("{stem}-{part:05}-of-{count:05}.gguf"))
+            .collect(),
+    )
 }
 
 /// Returns the error for a file that is no model.

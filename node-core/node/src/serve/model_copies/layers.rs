@@ -40,7 +40,9 @@ pub(super) fn parse(manifest: &str) -> Result<Vec<ModelLayer>, CopyError> {
 }
 
 fn is_valid_digest(digest: &str) -> bool {
-    let Some(hash) = digest.strip_prefix("sha256:") else { return false };
+    let Some(hash) = digest.strip_prefix("sha256:") else {
+        return false;
+    };
     hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 

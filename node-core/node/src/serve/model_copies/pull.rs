@@ -139,7 +139,11 @@ impl OllamaPull<'_> {
             .map_err(|_| CopyError::interrupted("the transfer broke off"))?;
 
         let (status, reply) = response.json().await?;
-        if status.is_success() { Ok(()) } else { Err(refusal(status, &reply)) }
+        if status.is_success() {
+            Ok(())
+        } else {
+            Err(refusal(status, &reply))
+        }
     }
 
     /// Makes Ollama pull `name`. Reports the progress of the layer `digest`, on top of the bytes
@@ -233,7 +237,9 @@ pub(super) async fn has_model(
 pub(super) fn is_digest_of(digest: &str, manifest: &str) -> bool {
     // The manifest of a created model ends with a line break, which a pull drops in some versions
     // of Ollama.
-    [manifest, manifest.trim_end()].into_iter().any(|text| digest == hex(&Sha256::digest(text)))
+    [manifest, manifest.trim_end()]
+        .into_iter()
+        .any(|text| digest == hex(&Sha256::digest(text)))
 }
 
 /// Returns the models that Ollama has.
@@ -241,7 +247,9 @@ async fn models(ollama: ServerClient) -> Result<Vec<InstalledOllamaModel>, CopyE
     let tags = ollama.call(Method::GET, "/api/tags", None).await?;
     // An unreadable list must not pass for an empty list, in which every name is free.
     let models = tags.get("models").ok_or_else(silent_server)?;
-    let Some(entries) = models.as_array() else { return Ok(Vec::new()) };
+    let Some(entries) = models.as_array() else {
+        return Ok(Vec::new());
+    };
 
     Ok(entries
         .iter()

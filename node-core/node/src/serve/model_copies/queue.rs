@@ -91,16 +91,20 @@ impl CopyTable {
 
     /// Adds a copy unless the same request is pending, and returns the state of the copy.
     fn add(&mut self, record: CopyRecord) -> Result<ModelCopyView, CopyError> {
-        let same_request =
-            self.copies.iter().find(|copy| copy.is_pending() && copy.is_same_request(&record));
+        let same_request = self
+            .copies
+            .iter()
+            .find(|copy| copy.is_pending() && copy.is_same_request(&record));
         if let Some(copy) = same_request {
             return Ok(copy.view.clone());
         }
 
         self.copies.retain(|copy| copy.view.model != record.view.model);
         if self.copies.len() >= MAX_COPIES {
-            let oldest_done =
-                self.copies.iter().position(|copy| copy.view.state == ModelCopyState::Done);
+            let oldest_done = self
+                .copies
+                .iter()
+                .position(|copy| copy.view.state == ModelCopyState::Done);
             let Some(index) = oldest_done else {
                 return Err(CopyError::refused("the receiving computer has too many copies"));
             };
@@ -157,7 +161,12 @@ impl CopyQueue {
 
     /// Returns the copies, the oldest first.
     pub(crate) fn views(&self) -> Vec<ModelCopyView> {
-        self.table.borrow().copies.iter().map(|copy| copy.view.clone()).collect()
+        self.table
+            .borrow()
+            .copies
+            .iter()
+            .map(|copy| copy.view.clone())
+            .collect()
     }
 
     /// Returns the reason why the latest change is not stored.
@@ -182,7 +191,10 @@ impl CopyQueue {
     pub(super) fn is_offered(&self, to: NodeId, path: &str) -> bool {
         let now = clock::wall();
         let table = self.table.borrow();
-        table.offers.iter().any(|offer| offer.to == to && offer.path == path && offer.expires > now)
+        table
+            .offers
+            .iter()
+            .any(|offer| offer.to == to && offer.path == path && offer.expires > now)
     }
 
     /// Adds a copy, and returns its state. Repeating a pending request changes nothing. Any other
@@ -220,7 +232,13 @@ impl CopyQueue {
     }
 
     pub(super) fn pending(&self) -> Vec<CopyRecord> {
-        self.table.borrow().copies.iter().filter(|copy| copy.is_pending()).cloned().collect()
+        self.table
+            .borrow()
+            .copies
+            .iter()
+            .filter(|copy| copy.is_pending())
+            .cloned()
+            .collect()
     }
 
     /// Waits until `record` is removed or replaced.
@@ -291,7 +309,9 @@ impl CopyQueue {
 
     /// Returns the folder for the incomplete files of `model`.
     pub(super) fn drafts(&self, model: &str) -> PathBuf {
-        self.folder.join(DRAFTS).join(blake3::hash(model.as_bytes()).to_hex().as_str())
+        self.folder
+            .join(DRAFTS)
+            .join(blake3::hash(model.as_bytes()).to_hex().as_str())
     }
 
     /// Deletes the incomplete files of copies that are complete or cancelled.

@@ -122,7 +122,10 @@ async fn layer(State(state): State<Arc<RegistryState>>, uri: Uri, headers: Heade
         return (StatusCode::OK, response_headers, state.layer_body(0, layer.size)).into_response();
     };
 
-    let range = range_header.to_str().ok().and_then(|text| parse_range(text, layer.size));
+    let range = range_header
+        .to_str()
+        .ok()
+        .and_then(|text| parse_range(text, layer.size));
     let Some((first, last)) = range else {
         return StatusCode::RANGE_NOT_SATISFIABLE.into_response();
     };
@@ -154,7 +157,11 @@ impl RegistryState {
 pub(super) fn parse_range(header: &str, size: u64) -> Option<(u64, u64)> {
     let (first_text, last_text) = header.strip_prefix("bytes=")?.split_once('-')?;
     let first: u64 = first_text.parse().ok()?;
-    let requested_last = if last_text.is_empty() { u64::MAX } else { last_text.parse().ok()? };
+    let requested_last = if last_text.is_empty() {
+        u64::MAX
+    } else {
+        last_text.parse().ok()?
+    };
 
     let last = requested_last.min(size.checked_sub(1)?);
     if first <= last { Some((first, last)) } else { None }

@@ -80,8 +80,9 @@ impl CopyRunner {
             Err(first_error.unwrap_or_else(unreachable_source))
         };
 
-        let record =
-            timeout(CHECK_TIMEOUT, Box::pin(search)).await.map_err(|_| unreachable_source())??;
+        let record = timeout(CHECK_TIMEOUT, Box::pin(search))
+            .await
+            .map_err(|_| unreachable_source())??;
         self.queue.add(record).await
     }
 
@@ -226,7 +227,9 @@ impl CopyRunner {
                 let download =
                     GgufDownload { reader, folder, drafts: &drafts, verified, progress: &progress };
                 download.run(files).await?;
-                Ok(files.first().map(|file| folder.join(&file.name).display().to_string()))
+                Ok(files
+                    .first()
+                    .map(|file| folder.join(&file.name).display().to_string()))
             }
         }
     }

@@ -46,10 +46,13 @@ impl ServerClient {
     pub(super) fn all(host: &Host) -> Vec<(Name, Self)> {
         let mut servers = Vec::new();
         for agent in host.active_agents() {
-            let Some(ports) = host.ports(&agent.name, agent.epoch) else { continue };
+            let Some(ports) = host.ports(&agent.name, agent.epoch) else {
+                continue;
+            };
 
-            let model_port =
-                ports.into_iter().find(|(_, protocol)| *protocol == PortProtocol::Openai);
+            let model_port = ports
+                .into_iter()
+                .find(|(_, protocol)| *protocol == PortProtocol::Openai);
             if let Some((port, _)) = model_port {
                 servers.push((agent.name, Self { port }));
             }
@@ -72,7 +75,11 @@ impl ServerClient {
         body: Option<Value>,
     ) -> Result<Value, CopyError> {
         let (status, reply) = self.exchange(method, path, body).await?;
-        if status.is_success() { Ok(reply) } else { Err(refusal(status, &reply)) }
+        if status.is_success() {
+            Ok(reply)
+        } else {
+            Err(refusal(status, &reply))
+        }
     }
 
     /// Sends a request, and returns its response; a body that is not JSON becomes `null`.
@@ -88,7 +95,9 @@ impl ServerClient {
         };
 
         let exchange = async { self.send(method, path, body).await?.json().await };
-        timeout(RESPONSE_TIMEOUT, exchange).await.map_err(|_| silent_server())?
+        timeout(RESPONSE_TIMEOUT, exchange)
+            .await
+            .map_err(|_| silent_server())?
     }
 
     /// Sends a request, and waits without a timeout for the head of the response.
@@ -108,8 +117,9 @@ impl ServerClient {
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port))
             .await
             .map_err(|_| silent_server())?;
-        let (mut sender, connection) =
-            http1::handshake::<_, Body>(TokioIo::new(stream)).await.map_err(|_| silent_server())?;
+        let (mut sender, connection) = http1::handshake::<_, Body>(TokioIo::new(stream))
+            .await
+            .map_err(|_| silent_server())?;
         // An error of the connection reaches the caller through the response or its body.
         let connection = Task::spawn(connection.map(drop));
 

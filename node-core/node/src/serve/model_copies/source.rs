@@ -117,7 +117,11 @@ async fn send_bytes(
     file.seek(SeekFrom::Start(offset)).await?;
     let mut bytes = BufReader::with_capacity(gguf::BUFFER_LEN, file.take(length));
     let sent = copy_buf(&mut bytes, tunnel).await?;
-    if sent == length { Ok(()) } else { Err(ErrorKind::UnexpectedEof.into()) }
+    if sent == length {
+        Ok(())
+    } else {
+        Err(ErrorKind::UnexpectedEof.into())
+    }
 }
 
 /// Asks the server of `agent` where it keeps `model`, and opens the files.
@@ -138,8 +142,13 @@ async fn open_served(host: &Host, agent: &Name, model: String) -> Result<OpenMod
 
 /// Opens an Ollama model. Its Modelfile reveals the *store*, the folder where Ollama keeps models.
 async fn open_from_ollama(server: ServerClient, model: &str) -> Result<OpenModel, CopyError> {
-    let shown = server.call(Method::POST, "/api/show", Some(json!({ "model": model }))).await?;
-    let store = shown.get("modelfile").and_then(Value::as_str).and_then(layers::store_of);
+    let shown = server
+        .call(Method::POST, "/api/show", Some(json!({ "model": model })))
+        .await?;
+    let store = shown
+        .get("modelfile")
+        .and_then(Value::as_str)
+        .and_then(layers::store_of);
     let (Some(store), Some(manifest)) = (store, layers::manifest_path(model)) else {
         return Err(CopyError::refused(
             "Ollama has no GGUF weights for the model on the sending computer",
@@ -156,7 +165,10 @@ async fn open_from_llama_cpp(server: ServerClient, agent: &Name) -> Result<OpenM
         return Err(CopyError::Interrupted(format!("{agent} is loading its model")));
     }
 
-    let reported = properties.get("model_path").and_then(Value::as_str).unwrap_or_default();
+    let reported = properties
+        .get("model_path")
+        .and_then(Value::as_str)
+        .unwrap_or_default();
     let path = PathBuf::from(reported);
     if !path.is_absolute() {
         return Err(CopyError::Refused(format!(
@@ -178,7 +190,10 @@ pub(super) fn open_layers(store: &Path, manifest: &Path) -> Result<OpenModel, Co
 
     let mut text = String::new();
     let manifest_file = open_regular(&store.join(manifest)).map_err(unreadable)?;
-    manifest_file.take(MAX_MANIFEST_LEN).read_to_string(&mut text).map_err(unreadable)?;
+    manifest_file
+        .take(MAX_MANIFEST_LEN)
+        .read_to_string(&mut text)
+        .map_err(unreadable)?;
 
     // `Dir` refuses every path and link that leads out of the folder.
     let blobs =

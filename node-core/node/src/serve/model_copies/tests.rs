@@ -267,7 +267,9 @@ impl Folders {
         let (folder, drafts) = (self.target(""), self.target("drafts"));
         let download = async {
             let (reader, listing) = SourceReader::start(Box::new(receiver_end)).await?;
-            let ModelListing::Gguf(files) = listing else { panic!("{listing:?}") };
+            let ModelListing::Gguf(files) = listing else {
+                panic!("{listing:?}")
+            };
             let progress = |_: u64| {};
             let (folder, drafts) = (folder.as_path(), drafts.as_path());
             GgufDownload { reader, folder, drafts, verified: 0, progress: &progress }

@@ -123,7 +123,9 @@ where
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
         let this = self.get_mut();
-        let Some(body) = &mut this.body else { return Poll::Ready(None) };
+        let Some(body) = &mut this.body else {
+            return Poll::Ready(None);
+        };
 
         let frame = ready!(Pin::new(body).poll_frame(context));
         match &frame {
@@ -264,7 +266,9 @@ mod tests {
         content_type: &'static str,
         parts: Vec<io::Result<&'static str>>,
     ) -> io::Result<String> {
-        let frames = parts.into_iter().map(|part| part.map(|text| Frame::data(Bytes::from(text))));
+        let frames = parts
+            .into_iter()
+            .map(|part| part.map(|text| Frame::data(Bytes::from(text))));
         let headers = [(header::CONTENT_TYPE, HeaderValue::from_static(content_type))];
         let request = Models::default().begin(&"ollama".parse().unwrap(), "m", "curl");
         let body = MeteredBody::new(
@@ -287,11 +291,17 @@ mod tests {
             assert!(text.starts_with(&format!("{EVENT}data: {{\"error\":{{")), "{text}");
             assert!(text.contains("server_lost") && text.ends_with("\n\n"), "{text}");
         }
-        let text = client_body("text/event-stream", vec![Ok("da"), broken()]).await.unwrap();
+        let text = client_body("text/event-stream", vec![Ok("da"), broken()])
+            .await
+            .unwrap();
         assert!(text.starts_with("da\n\ndata: {\"error\":{"), "{text}");
         let parts = vec![Ok(EVENT), Ok("data: [DONE]\n\n")];
         let text = client_body("text/event-stream", parts).await.unwrap();
         assert!(text.ends_with("[DONE]\n\n"), "{text}");
-        assert!(client_body("application/json", vec![Ok("{"), broken()]).await.is_err());
+        assert!(
+            client_body("application/json", vec![Ok("{"), broken()])
+                .await
+                .is_err()
+        );
     }
 }

@@ -128,8 +128,12 @@ impl Routing {
         let mut speeds = Vec::new();
         for (agent, records) in &self.speeds {
             for (id, record) in records {
-                let Some(token_time) = record.settled_token_time() else { continue };
-                let Ok(token_us) = u64::try_from(token_time.as_micros()) else { continue };
+                let Some(token_time) = record.settled_token_time() else {
+                    continue;
+                };
+                let Ok(token_us) = u64::try_from(token_time.as_micros()) else {
+                    continue;
+                };
 
                 speeds.push(ModelSpeed { agent: agent.clone(), model: id.clone(), token_us });
                 if speeds.len() == MAX_REPORTED_SPEEDS {
@@ -164,7 +168,10 @@ impl ModelTable {
             let age = arrived_at.elapsed();
             report.servers.iter().flat_map(move |server| {
                 let agent = &server.agent;
-                server.models.iter().map(move |model| Candidate { agent, model, node, age })
+                server
+                    .models
+                    .iter()
+                    .map(move |model| Candidate { agent, model, node, age })
             })
         });
 
@@ -180,8 +187,10 @@ impl ModelTable {
         // Look for the alias's targets first, then for the name itself. Each comes with a flag that
         // says whether a hosted API may serve it. The targets were chosen explicitly, so it may.
         // But an alias must not select a hosted model that merely happens to share its name.
-        let wanted_models =
-            targets.iter().map(|target| (target.as_str(), true)).chain(once((name, !is_alias)));
+        let wanted_models = targets
+            .iter()
+            .map(|target| (target.as_str(), true))
+            .chain(once((name, !is_alias)));
 
         let mut candidates = Vec::<Candidate<'_>>::new();
         for (wanted, may_be_hosted) in wanted_models {
@@ -218,8 +227,10 @@ impl ModelTable {
             .filter(|it| !it.model.facts.is_hosted)
             .map(|it| it.model.id.as_str());
         let remembered_here = self.routing.local_names.ids();
-        let remembered_by_members =
-            self.fresh_reports().flat_map(|report| &report.local_names).map(String::as_str);
+        let remembered_by_members = self
+            .fresh_reports()
+            .flat_map(|report| &report.local_names)
+            .map(String::as_str);
 
         in_model_lists
             .chain(remembered_here)
@@ -253,8 +264,10 @@ impl ModelTable {
         // Use our own measurements once we have several. A single one may include the time to load
         // the model, so it is used only if no other member reports a speed.
         let token_time = record.settled_token_time().or(reported_time).or(record.token_time());
-        let in_flight =
-            self.uses_of(agent).map(|(_, usage)| usage.in_flight).fold(0, u32::saturating_add);
+        let in_flight = self
+            .uses_of(agent)
+            .map(|(_, usage)| usage.in_flight)
+            .fold(0, u32::saturating_add);
 
         ModelHost {
             agent: agent.clone(),
@@ -317,7 +330,9 @@ fn selects(names: &Names, agent: &Name) -> bool {
         return true;
     }
 
-    let Some((parent, suffix)) = agent.as_str().rsplit_once('.') else { return false };
+    let Some((parent, suffix)) = agent.as_str().rsplit_once('.') else {
+        return false;
+    };
     let is_replica = suffix.parse::<u32>().is_ok();
     is_replica && Name::new(parent).is_ok_and(|parent| names.has(&parent))
 }

@@ -109,9 +109,10 @@ impl ApiDialect {
                 tail.contains(r#""type":"response."#) && !has_any(&ends)
             }
             Self::Anthropic => !has_any(&["message_stop", r#""error""#]),
-            Self::Ollama => {
-                tail.lines().last().is_some_and(|line| line.contains(r#""done":false"#))
-            }
+            Self::Ollama => tail
+                .lines()
+                .last()
+                .is_some_and(|line| line.contains(r#""done":false"#)),
         }
     }
 

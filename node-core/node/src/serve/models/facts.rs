@@ -53,8 +53,9 @@ impl ModelFacts {
     /// Reads the facts from the non-standard fields of an entry in `/v1/models`.
     pub(super) fn from_fields(fields: Map<String, Value>) -> Self {
         let mut entry = Value::Object(fields);
-        let context_tokens =
-            CONTEXT_POINTERS.iter().find_map(|at| positive_number(entry.pointer(at)?));
+        let context_tokens = CONTEXT_POINTERS
+            .iter()
+            .find_map(|at| positive_number(entry.pointer(at)?));
         let is_loaded = entry
             .pointer("/status/value")
             .and_then(Value::as_str)
@@ -125,7 +126,9 @@ async fn fetch(port: u16, path: &str) -> Option<Value> {
 fn add_ollama_facts(models: &mut [ServedModel], stored: &Value, running: Option<&Value>) {
     for ServedModel { id, facts, .. } in models {
         facts.is_ollama = true;
-        let Some(entry) = find_entry(stored, "name", id) else { continue };
+        let Some(entry) = find_entry(stored, "name", id) else {
+            continue;
+        };
 
         // A cloud model runs elsewhere, so the remaining facts do not apply to it.
         let remote_host = entry.get("remote_host").and_then(Value::as_str);
@@ -135,7 +138,11 @@ fn add_ollama_facts(models: &mut [ServedModel], stored: &Value, running: Option<
         }
 
         let loaded = running.and_then(|list| find_entry(list, "name", id));
-        facts.is_loaded = if running.is_some() { Some(loaded.is_some()) } else { None };
+        facts.is_loaded = if running.is_some() {
+            Some(loaded.is_some())
+        } else {
+            None
+        };
         facts.context_tokens =
             loaded.and_then(|loaded| positive_number(loaded.get("context_length")?));
 
@@ -148,7 +155,9 @@ fn add_ollama_facts(models: &mut [ServedModel], stored: &Value, running: Option<
 
 fn add_lm_studio_facts(models: &mut [ServedModel], list: &Value) {
     for ServedModel { id, facts, .. } in models {
-        let Some(entry) = find_entry(list, "id", id) else { continue };
+        let Some(entry) = find_entry(list, "id", id) else {
+            continue;
+        };
 
         facts.is_loaded = entry.get("state").map(|state| state != "not-loaded");
         if let Some(tokens) = entry.get("loaded_context_length").and_then(positive_number) {
@@ -159,7 +168,9 @@ fn add_lm_studio_facts(models: &mut [ServedModel], list: &Value) {
 
 /// Returns the element of a JSON array whose field `key` has the value `id`.
 fn find_entry<'a>(list: &'a Value, key: &str, id: &str) -> Option<&'a Value> {
-    list.as_array()?.iter().find(|entry| entry.get(key).and_then(Value::as_str) == Some(id))
+    list.as_array()?
+        .iter()
+        .find(|entry| entry.get(key).and_then(Value::as_str) == Some(id))
 }
 
 /// Reads a positive number.

@@ -87,8 +87,13 @@ impl KeyMeter {
 impl KeyCharge {
     /// Counts a response with the tokens that its server reported.
     pub(super) fn settle(&self, input_tokens: u64, output_tokens: u64) {
-        let input_tokens = if input_tokens == 0 { self.estimated_input } else { input_tokens };
-        self.meter.add(self.key, KeyUsage::of_request(input_tokens.saturating_add(output_tokens)));
+        let input_tokens = if input_tokens == 0 {
+            self.estimated_input
+        } else {
+            input_tokens
+        };
+        self.meter
+            .add(self.key, KeyUsage::of_request(input_tokens.saturating_add(output_tokens)));
     }
 }
 
@@ -170,8 +175,10 @@ pub(crate) fn today() -> UsageDate {
 }
 
 fn date_of(time: Wall) -> UsageDate {
-    let utc =
-        i64::try_from(time.0).ok().and_then(DateTime::from_timestamp_millis).unwrap_or_default();
+    let utc = i64::try_from(time.0)
+        .ok()
+        .and_then(DateTime::from_timestamp_millis)
+        .unwrap_or_default();
     UsageDate { month: utc.year().unsigned_abs() * 12 + utc.month0(), day: utc.day() }
 }
 

@@ -52,8 +52,10 @@ impl Models {
     /// Returns the state of the model `id` on a server; `None` if the server lacks the model.
     pub(crate) fn standing(&self, agent: &Name, id: &str) -> Option<ModelStanding> {
         let table = self.table.lock();
-        let copies: Vec<Candidate<'_>> =
-            table.served_models().filter(|it| it.model.id == id && !it.is_expired()).collect();
+        let copies: Vec<Candidate<'_>> = table
+            .served_models()
+            .filter(|it| it.model.id == id && !it.is_expired())
+            .collect();
 
         // An agent that has moved appears in the reports of both nodes. The newer one wins.
         let candidate = copies.iter().filter(|it| it.agent == agent).min_by_key(|it| it.age)?;
@@ -96,7 +98,9 @@ impl Models {
     pub(crate) fn aliases(&self) -> Vec<(String, Vec<String>)> {
         let table = self.table.lock();
         let aliases = table.routing.settings.model_aliases.iter();
-        aliases.map(|(alias, models)| (alias.to_owned(), models.to_vec())).collect()
+        aliases
+            .map(|(alias, models)| (alias.to_owned(), models.to_vec()))
+            .collect()
     }
 
     /// Returns the entries of `/v1/models` by id: the models and aliases with a reachable server.
@@ -119,7 +123,12 @@ impl Models {
 
     /// Returns the name of a member.
     pub(crate) fn computer_name(&self, node: NodeId) -> Option<String> {
-        self.table.lock().routing.computers.get(&node).map(|computer| computer.name.clone())
+        self.table
+            .lock()
+            .routing
+            .computers
+            .get(&node)
+            .map(|computer| computer.name.clone())
     }
 }
 

@@ -70,7 +70,9 @@ impl Models {
             }
 
             let own_models = models.iter().filter(|model| !model.facts.is_hosted);
-            names.0.insert(agent.clone(), own_models.map(|model| model.id.clone()).collect());
+            names
+                .0
+                .insert(agent.clone(), own_models.map(|model| model.id.clone()).collect());
         }
         names.0.retain(|agent, ids| is_server(agent) && !ids.is_empty());
         table.routing.local_names = names.clone();

@@ -22,7 +22,11 @@ impl Models {
     /// Returns the models of own servers that may answer a request for the model or alias `name`.
     pub(crate) fn own_candidates(&self, name: &str) -> Vec<OwnModel> {
         let table = self.table.lock();
-        table.candidates(name).into_iter().filter_map(OwnModel::from_candidate).collect()
+        table
+            .candidates(name)
+            .into_iter()
+            .filter_map(OwnModel::from_candidate)
+            .collect()
     }
 }
 

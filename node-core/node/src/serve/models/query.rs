@@ -61,8 +61,9 @@ impl ModelQuery {
             None => serde_json::from_slice(body).ok()?,
         };
 
-        let conversation =
-            messages.or(input).and_then(|messages| read_conversation(&model, messages));
+        let conversation = messages
+            .or(input)
+            .and_then(|messages| read_conversation(&model, messages));
 
         Some(Self {
             model,

@@ -72,10 +72,14 @@ async fn follow(base: Base, models: Models, rpc: NodeRpc, settings: NodeSettings
         models.table.lock().routing.settings = settings.values();
 
         if round.is_multiple_of(REPORTS_PER_PROBE) {
-            let Ok(budgets) = requests.read(budgets_of_servers).await else { return };
+            let Ok(budgets) = requests.read(budgets_of_servers).await else {
+                return;
+            };
             has_servers = !budgets.is_empty();
             if has_servers {
-                let Ok((own_node, computers)) = requests.read(read_computers).await else { return };
+                let Ok((own_node, computers)) = requests.read(read_computers).await else {
+                    return;
+                };
                 let mut table = models.table.lock();
                 table.routing.own_node = Some(own_node);
                 table.routing.computers = computers;
@@ -138,8 +142,10 @@ fn read_computers(node: &Node) -> (NodeId, BTreeMap<NodeId, Computer>) {
 /// previous round ended.
 async fn poll_members(models: &Models, rpc: &NodeRpc, round: usize) {
     let peers = rpc.peers();
-    let offset =
-        round.wrapping_mul(MAX_POLLED_MEMBERS).checked_rem(peers.len()).unwrap_or_default();
+    let offset = round
+        .wrapping_mul(MAX_POLLED_MEMBERS)
+        .checked_rem(peers.len())
+        .unwrap_or_default();
     let polled_peers: Vec<NodeId> = peers
         .iter()
         .copied()

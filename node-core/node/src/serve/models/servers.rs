@@ -105,7 +105,9 @@ impl LocalServers {
             .into_iter()
             .filter_map(|(port, agent)| Some((port, agent?)))
             .collect();
-        let probes = agent_ports.keys().map(|port| probe_port(*port, self.last_response(*port)));
+        let probes = agent_ports
+            .keys()
+            .map(|port| probe_port(*port, self.last_response(*port)));
         let responses = join_all(probes).await;
 
         self.0.clear();
@@ -189,7 +191,10 @@ impl ForeignProbe {
     /// Returns `true` if the program need not be probed again: the probe is recent, or the same
     /// socket still belongs to a program that serves no models.
     fn is_valid(&self) -> bool {
-        let serves_none = self.response.as_ref().is_some_and(|response| response.models.is_none());
+        let serves_none = self
+            .response
+            .as_ref()
+            .is_some_and(|response| response.models.is_none());
         let is_recent = self.probed_at.elapsed() < REFRESH_INTERVAL;
         is_recent || (self.socket.is_some() && serves_none)
     }
@@ -222,7 +227,10 @@ pub(super) fn common_ports(host: &Host, agents: &[AgentView]) -> Vec<(&'static s
         taken.extend(port.published);
     }
 
-    COMMON_PORTS.into_iter().filter(|(_, port)| !taken.contains(port)).collect()
+    COMMON_PORTS
+        .into_iter()
+        .filter(|(_, port)| !taken.contains(port))
+        .collect()
 }
 
 /// Returns all ports that agents on this node use. A port maps to its agent's name if it serves
@@ -231,7 +239,11 @@ fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
     let mut ports = BTreeMap::new();
     for AgentIdentity { name, epoch, .. } in host.active_agents() {
         for (number, protocol) in host.ports(&name, epoch).unwrap_or_default() {
-            let server = if protocol == PortProtocol::Openai { Some(name.clone()) } else { None };
+            let server = if protocol == PortProtocol::Openai {
+                Some(name.clone())
+            } else {
+                None
+            };
             ports.insert(number, server);
         }
     }
@@ -244,8 +256,12 @@ fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
 fn url_servers(host: &Host) -> Vec<ModelServer> {
     let mut servers = Vec::new();
     for AgentIdentity { name, epoch, .. } in host.active_agents() {
-        let Some(list) = host.models_of_api(&name, epoch) else { continue };
-        let Some(mut models) = parse_models(&list) else { continue };
+        let Some(list) = host.models_of_api(&name, epoch) else {
+            continue;
+        };
+        let Some(mut models) = parse_models(&list) else {
+            continue;
+        };
 
         // Not every URL is a hosted API: a server on this computer that demands a key is shared by
         // its URL too.
@@ -342,14 +358,19 @@ mod tests {
         let server_task = spawn_blocking(move || {
             let (mut stream, _) = listener.accept().unwrap();
             assert_ne!(stream.read(&mut [0; 1_024]).unwrap(), 0);
-            stream.write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n").unwrap();
+            stream
+                .write_all(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
+                .unwrap();
         });
         let mut servers = ForeignServers::default();
 
         assert_eq!(servers.probe(&ports).await, []);
         server_task.await.unwrap();
         // Waits longer than a list of models would stay valid.
-        servers.0.values_mut().for_each(|probe| probe.probed_at -= REFRESH_INTERVAL);
+        servers
+            .0
+            .values_mut()
+            .for_each(|probe| probe.probed_at -= REFRESH_INTERVAL);
         assert_eq!(servers.probe(&ports).await, []);
 
         program.set_nonblocking(true).unwrap();

@@ -69,7 +69,9 @@ impl SpeedRecord {
         self.answered_at = self.used_at;
 
         // A single token, such as the event of an error, shows no speed.
-        let Ok(tokens @ 2..) = u32::try_from(output_tokens) else { return };
+        let Ok(tokens @ 2..) = u32::try_from(output_tokens) else {
+            return;
+        };
 
         self.token_times.push_back(duration / tokens);
         if self.token_times.len() > WINDOW_LEN {
@@ -84,7 +86,11 @@ impl SpeedRecord {
 
     /// Like `token_time`, but `None` until at least two answers have been measured.
     pub(super) fn settled_token_time(&self) -> Option<Duration> {
-        if self.token_times.len() > 1 { self.token_time() } else { None }
+        if self.token_times.len() > 1 {
+            self.token_time()
+        } else {
+            None
+        }
     }
 
     /// Returns the reason to measure the server, if any. The first trials are skipped if the speed

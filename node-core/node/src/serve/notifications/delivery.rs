@@ -51,7 +51,9 @@ pub(crate) async fn deliver(
     message: &OutgoingMessage,
 ) -> Result<(), DeliveryError> {
     let attempt = send(requests, target, mail_server, message);
-    timeout(TIMEOUT, attempt).await.unwrap_or(Err(DeliveryError::TimedOut))
+    timeout(TIMEOUT, attempt)
+        .await
+        .unwrap_or(Err(DeliveryError::TimedOut))
 }
 
 /// Fills in the secrets of a destination, and sends the message in the destination's format.
@@ -103,7 +105,9 @@ async fn decrypt_secret(
     let Some(name) = secret else { return Ok(None) };
 
     let result = requests.read(move |node| node.open_secrets(&[name])).await;
-    let Ok(Ok(mut values)) = result else { return Err(DeliveryError::Secret) };
+    let Ok(Ok(mut values)) = result else {
+        return Err(DeliveryError::Secret);
+    };
 
     Ok(values.pop().map(|(_, value)| value))
 }

@@ -77,8 +77,11 @@ impl OutgoingMessage {
         let message = match content {
             NotificationContent::Problem { key, episode, problem } => {
                 let is_critical = problem.severity == ProblemSeverity::Critical;
-                let level =
-                    if is_critical { MessageLevel::Critical } else { MessageLevel::Warning };
+                let level = if is_critical {
+                    MessageLevel::Critical
+                } else {
+                    MessageLevel::Warning
+                };
                 Self::new(format!("{episode}/open"), level, &problem.text, &problem.detail)
                     .about_problem(key, node, panels)
             }
@@ -115,7 +118,11 @@ impl OutgoingMessage {
 
     /// Returns the text below the title, which is never empty.
     pub(super) fn body(&self) -> &str {
-        if self.detail.is_empty() { &self.text } else { &self.detail }
+        if self.detail.is_empty() {
+            &self.text
+        } else {
+            &self.detail
+        }
     }
 
     /// Returns the title as the value of an HTTP header, if necessary encoded as in RFC 2047.

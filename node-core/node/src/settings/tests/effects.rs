@@ -150,7 +150,11 @@ async fn check_alert_threshold(node: &TestNode, key: &str) {
 /// Checks that a user's rule raises an alert. Relies on every machine using some memory.
 async fn check_user_rule(node: &TestNode, key: &str) {
     let find_rule = |rows: &Value| {
-        rows.as_array().unwrap().iter().find(|row| row["rule"]["own"] == "used").cloned()
+        rows.as_array()
+            .unwrap()
+            .iter()
+            .find(|row| row["rule"]["own"] == "used")
+            .cloned()
     };
     node.set(key, "used: node * memory_share > 0 for 1s").await;
     let rules = node.call("problem.rules", json!({})).await.unwrap();
@@ -171,7 +175,11 @@ async fn threshold_of_this_machine_opens_and_ends_a_problem() {
     let node = TestNode::start().await;
     let is_open = async || {
         let status = node.call("status.get", json!({})).await.unwrap();
-        status["problems"].as_array().unwrap().iter().any(|problem| problem["rule"] == "memory")
+        status["problems"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|problem| problem["rule"] == "memory")
     };
     for (key, value) in
         [("alerts.after", "1s"), ("alerts.clear_after", "1s"), ("alerts.memory", "1")]
@@ -191,9 +199,15 @@ async fn threshold_of_this_machine_opens_and_ends_a_problem() {
 async fn check_monitor_exclusion(node: &TestNode) {
     let measured_agents = async || -> Vec<String> {
         let metrics = node.call("metrics.now", json!({})).await.unwrap();
-        let names =
-            metrics.as_array().unwrap().iter().filter_map(|row| row["subject"]["agent"].as_str());
-        names.filter(|name| ["loud", "quiet"].contains(name)).map(str::to_owned).collect()
+        let names = metrics
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter_map(|row| row["subject"]["agent"].as_str());
+        names
+            .filter(|name| ["loud", "quiet"].contains(name))
+            .map(str::to_owned)
+            .collect()
     };
     for name in ["loud", "quiet"] {
         node.call("agent.start", echo_spec(name)).await.unwrap();
@@ -227,26 +241,34 @@ async fn check_drain_deadline(node: &TestNode) {
     node.set("drains.deadline", "5m").await;
     let before = covey_os::clock::wall().0;
 
-    node.call("node.drain", json!({ "node": node.node.id() })).await.unwrap();
+    node.call("node.drain", json!({ "node": node.node.id() }))
+        .await
+        .unwrap();
 
     let query = json!({ "kinds": ["drain_requested"] });
     let events = node.call("event.query", query).await.unwrap();
     let until = events["events"][0]["payload"]["until"].as_u64().unwrap();
     assert!((290_000..=310_000).contains(&(until - before)), "{} ms", until - before);
-    node.call("node.cordon", json!({ "node": node.node.id(), "on": false })).await.unwrap();
+    node.call("node.cordon", json!({ "node": node.node.id(), "on": false }))
+        .await
+        .unwrap();
 }
 
 async fn check_max_agents(node: &TestNode) {
     let phase = async |name: &str| {
         let agents = node.call("agent.list", json!({})).await.unwrap();
         let agents = agents.as_array().unwrap().clone();
-        agents.into_iter().find(|agent| agent["id"] == name).map(|agent| agent["phase"].clone())
+        agents
+            .into_iter()
+            .find(|agent| agent["id"] == name)
+            .map(|agent| agent["phase"].clone())
     };
     node.set("placement.max_agents", "0").await;
 
     node.call("agent.start", echo_spec("late")).await.unwrap();
     let initial_phase = phase("late").await;
-    node.change(json!([{ "key": "placement.max_agents", "value": null }])).await;
+    node.change(json!([{ "key": "placement.max_agents", "value": null }]))
+        .await;
 
     assert_eq!(initial_phase, Some(Value::Null));
     eventually("it runs", async || (phase("late").await == Some(json!("running"))).then_some(()))
@@ -256,7 +278,9 @@ async fn check_max_agents(node: &TestNode) {
 async fn check_event_size_limit(node: &TestNode, key: &str) {
     let event = json!({ "type": "shop.order", "body": { "text": "x".repeat(60_000) } });
     for _ in 0..4 {
-        node.call("event.append", json!({ "events": vec![event.clone(); 10] })).await.unwrap();
+        node.call("event.append", json!({ "events": vec![event.clone(); 10] }))
+            .await
+            .unwrap();
     }
     let bytes = async || event_statistics(node).await["bytes"].as_u64().unwrap();
     assert!(bytes().await > 2 << 20);
@@ -285,7 +309,9 @@ async fn event_statistics(node: &TestNode) -> Value {
 }
 
 async fn invite(node: &TestNode, arguments: Value) -> Result<Value, ErrorCode> {
-    node.call("invite.create", arguments).await.map_err(|error| error.cause)
+    node.call("invite.create", arguments)
+        .await
+        .map_err(|error| error.cause)
 }
 
 pub(super) fn echo_spec(name: &str) -> Value {

@@ -30,8 +30,10 @@ pub(super) async fn observe(node: &TestNode, key: &str) -> bool {
         "rates.rules" => case.rates().await,
         other => panic!("no test covers the effect of {other}"),
     };
-    let resets: Vec<_> =
-        changed_keys.iter().map(|key| json!({ "key": key, "value": null })).collect();
+    let resets: Vec<_> = changed_keys
+        .iter()
+        .map(|key| json!({ "key": key, "value": null }))
+        .collect();
     node.change(json!(resets)).await;
     true
 }
@@ -229,13 +231,20 @@ impl Case<'_> {
     /// Makes a call that must be refused, and returns the name of the guard that refused it.
     async fn refusing_guard(&self) -> String {
         let error = json!(self.call_echo().await.unwrap_err());
-        error["reason"]["guard"].as_str().unwrap_or_else(|| panic!("{error}")).to_owned()
+        error["reason"]["guard"]
+            .as_str()
+            .unwrap_or_else(|| panic!("{error}"))
+            .to_owned()
     }
 
     /// Returns the guard state of the agent.
     async fn gate(&self) -> Value {
         let view = self.node.call("guard.get", json!({})).await.unwrap();
         let gates = view["gates"].as_array().unwrap();
-        gates.iter().find(|gate| gate["name"] == self.agent).cloned().unwrap_or_default()
+        gates
+            .iter()
+            .find(|gate| gate["name"] == self.agent)
+            .cloned()
+            .unwrap_or_default()
     }
 }

@@ -36,7 +36,9 @@ async fn cluster_setting_survives_a_restart_and_local_override_does_not() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_layer_overrides_the_file() {
     let configure = |options: &mut crate::StartOptions| {
-        options.settings.insert("logs.lines".parse().unwrap(), "50".to_owned());
+        options
+            .settings
+            .insert("logs.lines".parse().unwrap(), "50".to_owned());
         options.weight = std::num::NonZeroU8::new(20).unwrap();
     };
     let node = TestNode::start_with(configure).await;
@@ -117,7 +119,9 @@ async fn invalid_change_is_refused_with_its_reason_and_changes_nothing() {
     let rejection_reason = async |changes: Value| {
         let arguments = json!({ "changes": changes, "queue": true });
         let error = node.call("setting.change", arguments).await.unwrap_err();
-        let ErrorCode::SettingsRejected { reason } = error.cause else { panic!("{error}") };
+        let ErrorCode::SettingsRejected { reason } = error.cause else {
+            panic!("{error}")
+        };
         reason.to_string()
     };
 
@@ -218,7 +222,10 @@ async fn node_that_joins_another_cluster_adopts_its_settings() {
     let folder = tempfile::tempdir().unwrap();
     let (file, stored) = SettingsFile::open(folder.path().join("settings")).unwrap();
     let settings = NodeSettings::new(me, Default::default(), file, stored);
-    settings.queue(SettingsCommand::Reset { expected: None }, None).await.unwrap();
+    settings
+        .queue(SettingsCommand::Reset { expected: None }, None)
+        .await
+        .unwrap();
 
     settings.adopt(ClusterId([1; 32]), cluster_settings(7));
     let in_first_cluster = (settings.values().log_lines, settings.view().pending.len());
@@ -252,6 +259,8 @@ fn cluster_settings(version: u64) -> Settings {
     let changes =
         vec![SettingChange { key, target: SettingTarget::Cluster, value: Some("20".to_owned()) }];
     let origin = ChangeOrigin { version, by: NodeId([2; 32]), at: Wall(7) };
-    settings.apply(origin, SettingsCommand::Change { changes, expected: None }).unwrap();
+    settings
+        .apply(origin, SettingsCommand::Change { changes, expected: None })
+        .unwrap();
     settings
 }

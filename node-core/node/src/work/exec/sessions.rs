@@ -140,7 +140,8 @@ impl ExecSessions {
     ) -> io::Result<(Tunnel, Option<String>)> {
         let mut tunnel: Tunnel = if node == self.net.node() {
             let (near_end, far_end) = duplex(2 * ExecCommand::MAX_CHUNK_LEN);
-            self.tasks.spawn(self.service.clone().serve(node, request, Box::new(far_end)));
+            self.tasks
+                .spawn(self.service.clone().serve(node, request, Box::new(far_end)));
             Box::new(near_end)
         } else {
             open(&self.net, node, &request).await?
@@ -152,8 +153,12 @@ impl ExecSessions {
 
     /// Queues input. With `None`, only keeps the session open.
     pub(crate) async fn write(&self, id: &str, input: Option<ExecInput>) -> InputOutcome {
-        let Some(session) = self.find(id) else { return InputOutcome::Closed };
-        let Some(input) = input else { return InputOutcome::Accepted };
+        let Some(session) = self.find(id) else {
+            return InputOutcome::Closed;
+        };
+        let Some(input) = input else {
+            return InputOutcome::Accepted;
+        };
 
         let result = timeout(MAX_WAIT, session.input.send(input)).await;
         match result {
@@ -165,11 +170,18 @@ impl ExecSessions {
 
     /// Removes and returns the queued output; empty if none has arrived within [`MAX_WAIT`].
     pub(crate) async fn read(&self, id: &str) -> Vec<ExecOutput> {
-        let Some(session) = self.find(id) else { return vec![ExecOutput::aborted(SESSION_CLOSED)] };
+        let Some(session) = self.find(id) else {
+            return vec![ExecOutput::aborted(SESSION_CLOSED)];
+        };
 
         let mut pieces = Vec::new();
         let receive = async {
-            session.output.lock().await.recv_many(&mut pieces, ExecStreams::CAPACITY).await
+            session
+                .output
+                .lock()
+                .await
+                .recv_many(&mut pieces, ExecStreams::CAPACITY)
+                .await
         };
         let count = timeout(MAX_WAIT, receive).await;
         if matches!(count, Ok(0)) {
@@ -244,7 +256,9 @@ async fn relay(
 
 /// Writes input to a tunnel, in pieces that fit into its messages.
 async fn write_input(writer: &mut (impl AsyncWrite + Unpin), input: &ExecInput) -> io::Result<()> {
-    let ExecInput::Stdin { base64 } = input else { return write(writer, input).await };
+    let ExecInput::Stdin { base64 } = input else {
+        return write(writer, input).await;
+    };
 
     for chunk in base64.chunks(ExecCommand::MAX_CHUNK_LEN) {
         write(writer, &ExecInput::Stdin { base64: chunk.into() }).await?;

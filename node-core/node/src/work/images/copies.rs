@@ -61,7 +61,9 @@ impl NodeImages {
 
     /// Returns `true` if the engine answers, and has all `images`.
     pub(super) async fn has_all(&self, images: &ServiceImages) -> bool {
-        let Ok(store) = self.host.images(None).await else { return false };
+        let Ok(store) = self.host.images(None).await else {
+            return false;
+        };
 
         for image in images.values() {
             if store.has(image).await != Ok(true) {
@@ -95,10 +97,13 @@ impl NodeImages {
     /// Streams the requested image to the member `to`, if that member is allowed to have it.
     pub(super) async fn send(self, to: NodeId, request: ImageCopyRequest, mut tunnel: Tunnel) {
         let image = request.image.clone();
-        let may_send =
-            self.requests.read(move |node| node.may_send_image(&request.agent, &request.image, to));
+        let may_send = self
+            .requests
+            .read(move |node| node.may_send_image(&request.agent, &request.image, to));
         let Ok(true) = may_send.await else { return };
-        let Ok(store) = self.host.images(None).await else { return };
+        let Ok(store) = self.host.images(None).await else {
+            return;
+        };
 
         let has_image = store.has(&image).await == Ok(true);
         if tunnel::write(&mut tunnel, &has_image).await.is_err() || !has_image {

@@ -90,7 +90,11 @@ pub(super) async fn answer(
     query: ImageQuery,
 ) -> Option<Result<ServiceImages, String>> {
     let name = query.agent.clone();
-    let version = if let ImageAction::Fetch(number) = query.action { Some(number) } else { None };
+    let version = if let ImageAction::Fetch(number) = query.action {
+        Some(number)
+    } else {
+        None
+    };
 
     let request = images.requests.read(move |node| {
         // The rights are checked against the current version, even if another one is fetched.
@@ -112,14 +116,23 @@ async fn execute(
     query: ImageQuery,
 ) -> Result<ServiceImages, String> {
     let mut pins = ServiceImages::new();
-    let Runtime::Project(project) = &spec.runtime else { return Ok(pins) };
+    let Runtime::Project(project) = &spec.runtime else {
+        return Ok(pins);
+    };
 
-    let store = images.host.images(Some(&query.agent)).await.map_err(|error| error.to_string())?;
+    let store = images
+        .host
+        .images(Some(&query.agent))
+        .await
+        .map_err(|error| error.to_string())?;
     let mut spec_images = spec.runtime.images();
 
     match query.action {
         ImageAction::Pin => {
-            pins = store.running(&query.agent, project).await.map_err(|error| error.to_string())?;
+            pins = store
+                .running(&query.agent, project)
+                .await
+                .map_err(|error| error.to_string())?;
         }
         ImageAction::Check => upkeep::check(images, &store, &spec.name, spec_images).await,
         ImageAction::Fetch(_) => images.fetch(&spec.name, &spec_images).await?,

@@ -37,7 +37,9 @@ pub(super) async fn pin_images(base: Base, rpc: NodeRpc) {
     let mut ticks = Ticks::new(ROUND_INTERVAL, &inputs);
 
     while ticks.next().await {
-        let Ok(mut versions) = requests.read(move |node| unpinned(node, me)).await else { return };
+        let Ok(mut versions) = requests.read(move |node| unpinned(node, me)).await else {
+            return;
+        };
         without_pins.retain(|_, asked| !has_passed(*asked, RETRY_INTERVAL));
         versions.retain(|version| !without_pins.contains_key(version));
 
@@ -66,7 +68,9 @@ fn unpinned(node: &Node, me: NodeId) -> Vec<(Name, Wall)> {
             continue;
         }
 
-        let Some(latest) = node.spec_versions(&spec.name).into_iter().next() else { continue };
+        let Some(latest) = node.spec_versions(&spec.name).into_iter().next() else {
+            continue;
+        };
         if latest.author == me && latest.state == SpecVersionState::Current {
             versions.push((spec.name.clone(), latest.at));
         }
@@ -81,11 +85,15 @@ pub(super) async fn update_at_night(base: Base, rpc: NodeRpc) {
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
 
     while ticks.next().await {
-        let Ok(mut due) = base.requests.read(Node::automatic_updates).await else { return };
+        let Ok(mut due) = base.requests.read(Node::automatic_updates).await else {
+            return;
+        };
         attempts.retain(|_, at| !has_passed(*at, ATTEMPT_INTERVAL));
         due.retain(|name, _| !attempts.contains_key(name));
 
-        let Some((name, services)) = due.pop_first() else { continue };
+        let Some((name, services)) = due.pop_first() else {
+            continue;
+        };
         if !is_night(clock::wall(), local_zone()) {
             continue;
         }
@@ -109,7 +117,10 @@ async fn update(
     let Ok(Some(spec)) = spec else { return Ok(()) };
 
     let command = Command::UpdateAgent { spec: Box::new(spec) };
-    base.requests.command(base.id, command).await.map_err(|error| error.to_string())?;
+    base.requests
+        .command(base.id, command)
+        .await
+        .map_err(|error| error.to_string())?;
     Ok(())
 }
 
@@ -122,7 +133,8 @@ fn updated_spec(node: &Node, name: &Name, mut pins: ServiceImages) -> Option<Age
         return None;
     }
     pins.retain(|service, pin| {
-        pin.hash().is_some_and(|hash| !node.skips_image(current, service, hash))
+        pin.hash()
+            .is_some_and(|hash| !node.skips_image(current, service, hash))
     });
 
     let mut spec = AgentSpec::clone(current);
@@ -138,7 +150,9 @@ fn local_zone() -> Tz {
         return zone;
     }
 
-    let Ok(name) = iana_time_zone::get_timezone() else { return Tz::UTC };
+    let Ok(name) = iana_time_zone::get_timezone() else {
+        return Tz::UTC;
+    };
     name.parse().unwrap_or(Tz::UTC)
 }
 

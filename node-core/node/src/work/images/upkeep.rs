@@ -45,7 +45,9 @@ pub(super) async fn keep_present(base: Base, node: NodeImages) {
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
 
     while ticks.next().await {
-        let Ok(mut watched) = base.requests.read(Node::watched_images).await else { return };
+        let Ok(mut watched) = base.requests.read(Node::watched_images).await else {
+            return;
+        };
 
         let dropped: Vec<Name> = next_checks
             .keys()
@@ -60,7 +62,9 @@ pub(super) async fn keep_present(base: Base, node: NodeImages) {
         // Handle only the agents whose images are pending, or whose next check is due.
         watched.retain(|each| {
             each.report.presence == ImagePresence::Pending
-                || next_checks.get(&each.agent).is_none_or(|next| next.at <= Instant::now())
+                || next_checks
+                    .get(&each.agent)
+                    .is_none_or(|next| next.at <= Instant::now())
         });
 
         for WatchedImages { agent, images, report, .. } in watched {
@@ -87,7 +91,11 @@ impl PresenceCheck {
     /// Schedules the next check, with exponential backoff after failed fetches.
     fn after(failures: u32) -> Self {
         let backoff = ROUND_INTERVAL.saturating_mul(2_u32.saturating_pow(failures));
-        let delay = if failures == 0 { PRESENCE_INTERVAL } else { backoff.min(MAX_FETCH_DELAY) };
+        let delay = if failures == 0 {
+            PRESENCE_INTERVAL
+        } else {
+            backoff.min(MAX_FETCH_DELAY)
+        };
         Self { at: Instant::now() + delay, failures }
     }
 }
@@ -96,11 +104,17 @@ impl PresenceCheck {
 pub(super) async fn check_daily(base: Base, node: NodeImages) {
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
     while ticks.next().await {
-        let Ok(watched) = base.requests.read(Node::watched_images).await else { return };
+        let Ok(watched) = base.requests.read(Node::watched_images).await else {
+            return;
+        };
 
         for WatchedImages { agent, images, checks_updates, report } in watched {
             let is_due = report.check.is_none_or(|check| {
-                let interval = if check.error.is_some() { RETRY_INTERVAL } else { CHECK_INTERVAL };
+                let interval = if check.error.is_some() {
+                    RETRY_INTERVAL
+                } else {
+                    CHECK_INTERVAL
+                };
                 has_passed(check.at, interval)
             });
             if !checks_updates || !is_due {
@@ -160,8 +174,12 @@ pub(super) async fn remove_unused(base: Base) {
         }
         last_search = clock::wall();
 
-        let Ok(kept) = base.requests.read(Node::kept_images).await else { return };
-        let Ok(store) = base.host.images(None).await else { continue };
+        let Ok(kept) = base.requests.read(Node::kept_images).await else {
+            return;
+        };
+        let Ok(store) = base.host.images(None).await else {
+            continue;
+        };
 
         let unused = store.unused(&kept).await.unwrap_or_default();
         let unused_twice = &unused & &unused_before;

@@ -237,7 +237,9 @@ impl JobExecution {
 
     /// Returns `true` if the run of a schedule is still assigned to this node.
     async fn confirm_lease(&self, id: u64, task: &Task) -> bool {
-        let Some(group) = self.jobs.consensus.group() else { return false };
+        let Some(group) = self.jobs.consensus.group() else {
+            return false;
+        };
         group.confirms_run(id, &task.spec.queue).await
     }
 
@@ -269,8 +271,9 @@ impl JobExecution {
                 return None;
             }
 
-            let has_alternative =
-                other_candidates.iter().any(|candidate| !unable.contains(&candidate.agent));
+            let has_alternative = other_candidates
+                .iter()
+                .any(|candidate| !unable.contains(&candidate.agent));
             Some((node.cluster(), has_alternative))
         });
         let Ok(Some((cluster, has_alternative))) = permission.await else {
@@ -379,7 +382,9 @@ impl JobExecution {
         let recording = spawn_blocking(move || starts.record(submitter, &terms)).await;
         // As in `prepare`, a full disk does not fail a job that has not begun.
         let count = recording.map_err(io::Error::other)?.map_err(io::Error::other)?;
-        let Some(count) = count else { return Err(ExecutionError::Replayed) };
+        let Some(count) = count else {
+            return Err(ExecutionError::Replayed);
+        };
 
         let result = Box::pin(self.execute(id, job, folder, stop)).await;
 
@@ -494,8 +499,10 @@ impl JobExecution {
     /// Adds a folder to the content store, and offers it to the other members.
     async fn store(&self, folder: PathBuf) -> Result<ContentId, ExecutionError> {
         let content = self.jobs.content();
-        let id =
-            content.run(move |store| store.put_tree(&folder)).await.map_err(store_error_to_io)?;
+        let id = content
+            .run(move |store| store.put_tree(&folder))
+            .await
+            .map_err(store_error_to_io)?;
         content.provide(id);
         Ok(id)
     }
@@ -675,7 +682,9 @@ fn set_aside_and_clear(
 /// Returns the path of a file relative to `folder`, if `error` reports that this file exists
 /// already.
 fn duplicate_file_name(error: &ContentFetchError, folder: &Path) -> Option<String> {
-    let ContentFetchError::Store(ContentError::Io(error)) = error else { return None };
+    let ContentFetchError::Store(ContentError::Io(error)) = error else {
+        return None;
+    };
     if error.kind() != ErrorKind::AlreadyExists {
         return None;
     }
@@ -745,8 +754,10 @@ pub(crate) fn matches_fetch(patterns: &[glob::Pattern], path: &Path) -> bool {
 ///
 /// I/O errors; `InvalidInput` for an invalid pattern, and for one that leads out of `from`.
 fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool> {
-    let patterns =
-        patterns.iter().map(|pattern| parse_pattern(pattern)).collect::<io::Result<Vec<_>>>()?;
+    let patterns = patterns
+        .iter()
+        .map(|pattern| parse_pattern(pattern))
+        .collect::<io::Result<Vec<_>>>()?;
 
     let from = match Dir::open_ambient_dir(from, ambient_authority()) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(false),
@@ -984,7 +995,9 @@ mod tests {
         for error in [io::Error::from(ErrorKind::StorageFull), store_error_to_io(no_space)] {
             let end = failure_end(&ExecutionError::Io(error));
 
-            let AttemptEnd::Failed { reason } = &end else { panic!("{end:?}") };
+            let AttemptEnd::Failed { reason } = &end else {
+                panic!("{end:?}")
+            };
             assert!(reason.contains("has no room for its output"), "{reason}");
         }
     }

@@ -75,7 +75,9 @@ pub(crate) async fn keep_inputs(
 /// their owners are offline. Returns the ids of the inputs that this node now has.
 async fn fetch_peer_inputs(jobs: &Jobs, group: &RaftGroup) -> Vec<ContentId> {
     let membership = jobs.consensus.membership().borrow().clone();
-    let Some((_, membership)) = membership else { return Vec::new() };
+    let Some((_, membership)) = membership else {
+        return Vec::new();
+    };
 
     // Only nodes that are eligible to vote keep these copies, which normally excludes laptops. The
     // exception is a laptop that is the *partner* of the only voter, and covers for its schedules.

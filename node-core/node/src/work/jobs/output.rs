@@ -171,8 +171,14 @@ impl Jobs {
     /// tunnel at once if the job does not run here.
     pub(super) async fn serve(self, request: JobOutputRequest, tunnel: Tunnel) {
         let JobOutputRequest { job, offset, part } = request;
-        let Some(spool) = self.spools.lock().get(&job).cloned() else { return };
-        let offset = if part == OutputPart::End { spool.end().await } else { offset };
+        let Some(spool) = self.spools.lock().get(&job).cloned() else {
+            return;
+        };
+        let offset = if part == OutputPart::End {
+            spool.end().await
+        } else {
+            offset
+        };
 
         let (mut reader, mut writer) = split(tunnel);
         let copy = async {
@@ -247,7 +253,11 @@ impl Jobs {
             let _ = sink.send(OutputFrame { stream: JobStream::Stdout, bytes }).await;
         }
 
-        if is_masked && form == OutputForm::Exact { Err(JobOutputError::Masked) } else { Ok(()) }
+        if is_masked && form == OutputForm::Exact {
+            Err(JobOutputError::Masked)
+        } else {
+            Ok(())
+        }
     }
 
     /// Decrypts a secret in the output of `job`, unless the cache `opened` has the result.
@@ -343,7 +353,9 @@ impl Jobs {
         }
 
         let request = JobOutputRequest { job, offset: position.offset, part };
-        let Some(mut tunnel) = self.open(node, request).await else { return false };
+        let Some(mut tunnel) = self.open(node, request).await else {
+            return false;
+        };
 
         loop {
             match OutputFrame::read(&mut tunnel).await {
@@ -381,8 +393,11 @@ impl Jobs {
     ) -> Result<(), JobOutputError> {
         // What the reader has seen of an attempt on another node is not part of this result.
         let is_same_node = position.node == Some(result.node);
-        let (stdout_skip, stderr_skip) =
-            if is_same_node { (position.stdout_read, position.stderr_read) } else { (0, 0) };
+        let (stdout_skip, stderr_skip) = if is_same_node {
+            (position.stdout_read, position.stderr_read)
+        } else {
+            (0, 0)
+        };
 
         if let Some(out) = result.out {
             let role = self.requests.read(|node| node.role_of(node.id())).await;
@@ -397,8 +412,11 @@ impl Jobs {
                 self.content.fetch(out, &[result.node]).await?;
             }
 
-            self.read_stored(out, part, JobStream::Stdout, stdout_skip, sink).await?;
-            return self.read_stored(out, part, JobStream::Stderr, stderr_skip, sink).await;
+            self.read_stored(out, part, JobStream::Stdout, stdout_skip, sink)
+                .await?;
+            return self
+                .read_stored(out, part, JobStream::Stderr, stderr_skip, sink)
+                .await;
         }
 
         for (stream, output, skip) in [
@@ -429,7 +447,11 @@ impl Jobs {
             .run(move |store| store.file_chunks(out, stream.name().as_ref()))
             .await
             .map_err(ContentFetchError::from)?;
-        let chunks = if part == OutputPart::End { last_chunks(&all_chunks) } else { &all_chunks };
+        let chunks = if part == OutputPart::End {
+            last_chunks(&all_chunks)
+        } else {
+            &all_chunks
+        };
 
         for chunk in chunks.iter().cloned() {
             let bytes = match chunk {
@@ -478,7 +500,9 @@ fn missing_end_objects(
 }
 
 fn last_chunks(chunks: &[FileChunk]) -> &[FileChunk] {
-    chunks.get(chunks.len().saturating_sub(END_CHUNKS)..).unwrap_or_default()
+    chunks
+        .get(chunks.len().saturating_sub(END_CHUNKS)..)
+        .unwrap_or_default()
 }
 
 impl OutputPosition {

@@ -29,7 +29,9 @@ impl Jobs {
     /// Returns the jobs whose result files are gone from this node, and from the nodes that ran and
     /// submitted them.
     pub(crate) async fn without_files(&self, jobs: Vec<u64>) -> BTreeSet<u64> {
-        let Some(group) = self.consensus.group() else { return BTreeSet::new() };
+        let Some(group) = self.consensus.group() else {
+            return BTreeSet::new();
+        };
         let mut files = group.read_tasks(|state| result_files(state, jobs));
 
         let ids: BTreeSet<ContentId> = files.iter().map(|file| file.id).collect();
@@ -70,7 +72,10 @@ impl Jobs {
 /// Lists the stored output and the fetched files of the jobs that have a result.
 fn result_files(state: &ClusterState, jobs: Vec<u64>) -> Vec<ResultFiles> {
     let mut files = Vec::new();
-    for job in jobs.into_iter().filter_map(|job| state.tasks().job(job, state.clock())) {
+    for job in jobs
+        .into_iter()
+        .filter_map(|job| state.tasks().job(job, state.clock()))
+    {
         let Some(result) = job.result else { continue };
 
         let nodes = [result.node, job.by];

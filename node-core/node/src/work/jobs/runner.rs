@@ -172,7 +172,11 @@ impl JobRunner {
         }
 
         let finished = self.stewardship.read_local(|state| {
-            self.interrupted.iter().copied().filter(|id| is_over(state, *id)).collect::<Vec<u64>>()
+            self.interrupted
+                .iter()
+                .copied()
+                .filter(|id| is_over(state, *id))
+                .collect::<Vec<u64>>()
         });
         for id in finished.unwrap_or_default() {
             self.interrupted.remove(&id);
@@ -208,7 +212,9 @@ impl JobRunner {
     /// reported as lost instead of being run again (invariant J3 in `work::jobs`).
     fn start(&mut self, id: u64, attempt: u32) {
         let Some(group) = self.stewardship.group() else { return };
-        let Some(task) = group.read_tasks(|state| state.tasks().get(id).cloned()) else { return };
+        let Some(task) = group.read_tasks(|state| state.tasks().get(id).cloned()) else {
+            return;
+        };
 
         // A job is withheld while it is unclear whether another node could run it too. It must not
         // start until a majority is back. Reporting an interrupted job starts nothing, so is safe.
@@ -228,13 +234,16 @@ impl JobRunner {
             (id, execution.run(id, &task, stopped).await)
         });
 
-        self.jobs.insert(id, AssignedJob { attempt, phase: JobPhase::Running { _stop: stop } });
+        self.jobs
+            .insert(id, AssignedJob { attempt, phase: JobPhase::Running { _stop: stop } });
     }
 
     /// Records and reports the end of a job. Returns `true` if the runner has to reconcile, because
     /// a job that it stopped may have been assigned to this node again.
     async fn on_end(&mut self, id: u64, end: AttemptEnd) -> bool {
-        let Some(job) = self.jobs.get_mut(&id) else { return false };
+        let Some(job) = self.jobs.get_mut(&id) else {
+            return false;
+        };
         if matches!(job.phase, JobPhase::Stopping) {
             self.jobs.remove(&id);
             self.execution.forget(id);

@@ -74,7 +74,9 @@ impl SegmentParser {
             rest = marked;
 
             // An incomplete marker or envelope is held back until more bytes arrive.
-            let Some(body) = marked.strip_prefix(self.marker.as_slice()) else { break };
+            let Some(body) = marked.strip_prefix(self.marker.as_slice()) else {
+                break;
+            };
             let end = memchr(0, body);
             if end.is_none() && body.len() < MAX_SEALED_LEN {
                 break;

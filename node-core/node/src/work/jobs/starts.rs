@@ -57,7 +57,9 @@ impl StartLog {
         terms: &JobTerms,
     ) -> io::Result<Option<StartCount>> {
         let mut file = self.0.lock();
-        let Some(count) = file.starts.next_count(submitter, terms) else { return Ok(None) };
+        let Some(count) = file.starts.next_count(submitter, terms) else {
+            return Ok(None);
+        };
 
         file.write(count)?;
         Ok(Some(count))
@@ -81,7 +83,10 @@ impl StartFile {
             self.rewrite(count)?;
             self.appends_left = JobStarts::CAPACITY;
         } else {
-            OpenOptions::new().append(true).open(&self.path)?.write_all(&encode(count))?;
+            OpenOptions::new()
+                .append(true)
+                .open(&self.path)?
+                .write_all(&encode(count))?;
             self.appends_left = appends_left - 1;
         }
 
@@ -136,7 +141,12 @@ mod tests {
         start(&log, 1).unwrap();
         start(&log, 2).unwrap();
         log.take_back(start(&log, 3).unwrap()).unwrap();
-        OpenOptions::new().append(true).open(&path).unwrap().write_all(&[7; 5]).unwrap();
+        OpenOptions::new()
+            .append(true)
+            .open(&path)
+            .unwrap()
+            .write_all(&[7; 5])
+            .unwrap();
 
         let log = open();
 

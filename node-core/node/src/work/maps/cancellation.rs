@@ -46,8 +46,9 @@ impl Maps {
     /// Stops the submission of further jobs of a map. The caller cancels the open jobs.
     pub(crate) async fn halt(&self, id: u64) -> Result<(), MapError> {
         // Another node has to be told only if it runs the map and still has jobs to submit.
-        let pending_submitter =
-            self.read(|maps| Some(maps.get(&id)?.pending_submitter()))?.ok_or(MapError::Unknown)?;
+        let pending_submitter = self
+            .read(|maps| Some(maps.get(&id)?.pending_submitter()))?
+            .ok_or(MapError::Unknown)?;
         let Some(submitter) = pending_submitter.filter(|node| *node != self.node) else {
             self.halt_local(id).await;
             return Ok(());

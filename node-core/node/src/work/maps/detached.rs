@@ -101,6 +101,10 @@ impl Maps {
         let count = files.len();
 
         let present_files = self.jobs.content().find(self.node, Vec::from_iter(files)).await;
-        if present_files.len() == count { Ok(()) } else { Err(MapError::FilesEvicted) }
+        if present_files.len() == count {
+            Ok(())
+        } else {
+            Err(MapError::FilesEvicted)
+        }
     }
 }

@@ -126,8 +126,9 @@ impl JobDownload {
     ) -> io::Result<Vec<String>> {
         for entry in fs::read_dir(staging_folder)?.collect::<io::Result<Vec<_>>>()? {
             let name = entry.file_name();
-            let matching_pattern =
-                patterns.iter().find(|pattern| pattern.begins_with(&name.to_string_lossy()));
+            let matching_pattern = patterns
+                .iter()
+                .find(|pattern| pattern.begins_with(&name.to_string_lossy()));
             if matching_pattern.is_none_or(|pattern| pattern.folder == folder) {
                 self.move_entry(&entry.path(), &folder.join(name))?;
             }
@@ -376,7 +377,9 @@ mod tests {
         symlink("missing", staged.path().join("out/link")).unwrap();
         let folder = folder_with(&[]);
 
-        download(&Downloads::begin(), 1).move_all(staged.path(), folder.path(), &[]).unwrap();
+        download(&Downloads::begin(), 1)
+            .move_all(staged.path(), folder.path(), &[])
+            .unwrap();
 
         assert_eq!(folder.path().join("out/locked").metadata().unwrap().len(), 4);
         assert!(folder.path().join("out/link").is_symlink());
@@ -416,7 +419,11 @@ mod tests {
         let names = |path: &str| {
             let entries = fs::read_dir(folder.path().join(path)).unwrap();
             let name = |entry: io::Result<fs::DirEntry>| entry.unwrap().file_name();
-            entries.map(name).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>()
+            entries
+                .map(name)
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .collect::<Vec<_>>()
         };
         assert_eq!(names("."), [".env", "a.png", "out"]);
         assert_eq!(names("out"), ["b", "good"]);
@@ -456,7 +463,10 @@ mod tests {
 
     /// Delivers the file `out/a`, and returns the number of conflicts.
     fn deliver(download: JobDownload, text: &str, folder: &Path) -> usize {
-        download.move_all(folder_with(&[("out/a", text)]).path(), folder, &[]).unwrap().len()
+        download
+            .move_all(folder_with(&[("out/a", text)]).path(), folder, &[])
+            .unwrap()
+            .len()
     }
 
     fn folder_with(files: &[(&str, &str)]) -> tempfile::TempDir {

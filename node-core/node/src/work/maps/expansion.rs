@@ -246,15 +246,26 @@ fn parse_templates(texts: &[String], list_count: usize) -> Result<Vec<Template>,
 /// Returns the values for the replacement strings of the job at `index`.
 fn job_values(arguments: &[OsString], index: usize) -> JobValues {
     JobValues {
-        arguments: arguments.iter().map(|argument| argument.as_encoded_bytes().to_vec()).collect(),
+        arguments: arguments
+            .iter()
+            .map(|argument| argument.as_encoded_bytes().to_vec())
+            .collect(),
         number: index + 1,
     }
 }
 
 /// Puts `./` before a path that is empty or starts with `-`, so that programs read it as a path.
 fn as_operand(path: &Path) -> OsString {
-    let is_plain = path.as_os_str().as_encoded_bytes().first().is_some_and(|first| *first != b'-');
-    if is_plain { path.into() } else { Path::new(".").join(path).into() }
+    let is_plain = path
+        .as_os_str()
+        .as_encoded_bytes()
+        .first()
+        .is_some_and(|first| *first != b'-');
+    if is_plain {
+        path.into()
+    } else {
+        Path::new(".").join(path).into()
+    }
 }
 
 fn os_string(bytes: Vec<u8>) -> OsString {
@@ -304,7 +315,10 @@ mod tests {
 
     #[test]
     fn result_returns_to_the_folder_that_its_pattern_names() {
-        let job = map("gzip {} ::: /srv/a[1].md", "{}", "{.}.* {/}.log").unwrap().job(0).unwrap();
+        let job = map("gzip {} ::: /srv/a[1].md", "{}", "{.}.* {/}.log")
+            .unwrap()
+            .job(0)
+            .unwrap();
 
         let folders: Vec<_> = job.fetch.iter().map(|fetch| &*fetch.folder).collect();
         assert_eq!(folders, [Path::new("/srv"), Path::new(".")]);

@@ -229,7 +229,8 @@ pub(super) fn sent_name(path: &Path) -> PathBuf {
 
 /// Returns `true` for a path that stays in the current folder.
 pub(super) fn is_inside(path: &Path) -> bool {
-    path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
+    path.components()
+        .all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
 #[cfg(test)]
@@ -336,8 +337,9 @@ mod tests {
         let archive = archive.into_inner().unwrap();
         let mut archive = tar::Archive::new(&archive[..]);
         let entries = archive.entries().unwrap().take(2);
-        let names: Vec<PathBuf> =
-            entries.map(|entry| entry.unwrap().path().unwrap().into_owned()).collect();
+        let names: Vec<PathBuf> = entries
+            .map(|entry| entry.unwrap().path().unwrap().into_owned())
+            .collect();
         assert_eq!(names, [Path::new("longer"), Path::new("same")]);
     }
 }

@@ -203,7 +203,10 @@ pub(super) fn shell_line(job: &JobSpec) -> String {
 
 fn needs_shell(line: &str) -> bool {
     let has_shell_syntax = line.contains(|c| SHELL_CHARACTERS.contains(c));
-    let sets_variable = line.split_whitespace().next().is_some_and(|first| first.contains('='));
+    let sets_variable = line
+        .split_whitespace()
+        .next()
+        .is_some_and(|first| first.contains('='));
     has_shell_syntax || sets_variable
 }
 
@@ -225,7 +228,9 @@ pub(crate) fn find_inputs(
     }
 
     inputs.retain(|input| {
-        input.file_name().is_some_and(|name| pattern.matches_with(&name.to_string_lossy(), options))
+        input
+            .file_name()
+            .is_some_and(|name| pattern.matches_with(&name.to_string_lossy(), options))
     });
     inputs.sort();
     inputs.dedup();
@@ -285,7 +290,9 @@ mod tests {
         for line in [r#"python3 -c "print('{}')""#, r#"sh -c "wc < {}""#, "true|bash -c {}"] {
             assert!(plan(line).job(0).is_err(), "{line}");
         }
-        plan(r#"python3 -c "import sys; print(sys.argv[1])" {} > {.}.txt"#).job(0).unwrap();
+        plan(r#"python3 -c "import sys; print(sys.argv[1])" {} > {.}.txt"#)
+            .job(0)
+            .unwrap();
     }
 
     #[test]

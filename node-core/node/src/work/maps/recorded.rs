@@ -237,8 +237,10 @@ impl RecordedMap {
 
     /// Stores the files of an input, and returns its job.
     async fn store_input(&self, index: usize) -> Result<JobSpec, InputError> {
-        let MapJob { command, send: paths, .. } =
-            self.plan.job(index).map_err(|error| InputError::Unusable(error.to_string()))?;
+        let MapJob { command, send: paths, .. } = self
+            .plan
+            .job(index)
+            .map_err(|error| InputError::Unusable(error.to_string()))?;
 
         let content = self.maps.jobs.content();
         let stored = content.run(move |store| {
@@ -258,9 +260,15 @@ impl RecordedMap {
             content.provide(files);
         }
 
-        let command = command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-        let fetch =
-            if self.plan.results.is_some() { vec![ALL_RESULTS.to_owned()] } else { Vec::new() };
+        let command = command
+            .iter()
+            .map(|word| word.to_string_lossy().into_owned())
+            .collect();
+        let fetch = if self.plan.results.is_some() {
+            vec![ALL_RESULTS.to_owned()]
+        } else {
+            Vec::new()
+        };
         Ok(JobSpec { command, send, fetch, ..self.plan.common.clone() })
     }
 
@@ -293,8 +301,12 @@ impl RecordedMap {
 
     /// Writes the files that a job created or changed to the results folder. Returns the conflicts.
     async fn deliver(&self, index: usize, job: u64, result: &JobResult) -> io::Result<Vec<String>> {
-        let Some(folder) = self.plan.results.clone() else { return Ok(Vec::new()) };
-        let Some(files) = result.fetched else { return Ok(Vec::new()) };
+        let Some(folder) = self.plan.results.clone() else {
+            return Ok(Vec::new());
+        };
+        let Some(files) = result.fetched else {
+            return Ok(Vec::new());
+        };
 
         let sent_paths = self.plan.job(index).map_err(io::Error::other)?.send;
 

@@ -275,7 +275,10 @@ mod tests {
 
     fn expand(arguments: &[&str], text: &str) -> String {
         let template = Template::parse(text, arguments.len()).unwrap();
-        let arguments = arguments.iter().map(|argument| argument.as_bytes().to_vec()).collect();
+        let arguments = arguments
+            .iter()
+            .map(|argument| argument.as_bytes().to_vec())
+            .collect();
         String::from_utf8(template.apply(&JobValues { arguments, number: 7 }).unwrap()).unwrap()
     }
 }

@@ -29,7 +29,10 @@ struct Screening {
 /// anything but a requested file of the same job.
 pub(super) fn screen(staging_folder: &Path, patterns: &[FetchPattern]) -> io::Result<RefusedFiles> {
     let staged = Dir::open_ambient_dir(staging_folder, ambient_authority())?;
-    let patterns = patterns.iter().filter_map(|fetch| Pattern::new(&fetch.pattern).ok()).collect();
+    let patterns = patterns
+        .iter()
+        .filter_map(|fetch| Pattern::new(&fetch.pattern).ok())
+        .collect();
 
     let mut screening = Screening { staged, patterns, refused: RefusedFiles::new() };
     let top_level = Path::new("");
@@ -58,7 +61,8 @@ impl Screening {
             if !leads_to_results && !self.is_requested(&path) {
                 self.refused.insert(path, "it was not requested");
             } else if metadata.is_symlink() && !self.is_link_to_result(&path) {
-                self.refused.insert(path, "it is a link that leads out of the results");
+                self.refused
+                    .insert(path, "it is a link that leads out of the results");
             } else if metadata.is_file() && is_setuid_or_setgid(&metadata) {
                 self.refused.insert(path, "it would run with the rights of its owner");
             } else {
@@ -79,7 +83,9 @@ impl Screening {
     /// Whether `link` points to a requested file of the same job. Any other link could point to a
     /// private file on this computer, which would leak if the link were later sent to another job.
     fn is_link_to_result(&self, link: &Path) -> bool {
-        let Ok(target) = self.staged.read_link_contents(link) else { return false };
+        let Ok(target) = self.staged.read_link_contents(link) else {
+            return false;
+        };
 
         let mut resolved = link.parent().map(Path::to_owned).unwrap_or_default();
         let mut has_descended = false;

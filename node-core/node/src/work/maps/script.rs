@@ -82,8 +82,12 @@ pub(super) fn parse_command(
 
     for (index, word) in words.iter().enumerate() {
         let Some(letters) = code_options(word) else { continue };
-        let Some(code_index) = find_code(words, index + 1, letters) else { continue };
-        let Some(code) = templates.get_mut(code_index) else { continue };
+        let Some(code_index) = find_code(words, index + 1, letters) else {
+            continue;
+        };
+        let Some(code) = templates.get_mut(code_index) else {
+            continue;
+        };
 
         if SHELLS.contains(&program_name(word)) {
             *code = move_arguments_to_variables(code)?;
@@ -109,7 +113,9 @@ pub(super) fn check_nested_code(line: &str) -> Result<(), JobSetupError> {
 
     for (index, word) in words.iter().enumerate() {
         let Some(letters) = code_options(word) else { continue };
-        let Some(code_index) = find_code(&words, index + 1, letters) else { continue };
+        let Some(code_index) = find_code(&words, index + 1, letters) else {
+            continue;
+        };
         let Some(code) = words.get(code_index) else { continue };
 
         let list_count = 1;
@@ -209,7 +215,11 @@ fn powershell_takes_code(arguments: &[String]) -> Option<bool> {
 
 /// Returns the name of a program without its folder and its version.
 fn program_name(word: &str) -> &str {
-    let name = word.rsplit(['/', '\\']).next().unwrap_or(word).trim_end_matches(".exe");
+    let name = word
+        .rsplit(['/', '\\'])
+        .next()
+        .unwrap_or(word)
+        .trim_end_matches(".exe");
     name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.')
 }
 
@@ -221,7 +231,9 @@ fn code_options(word: &str) -> Option<&'static str> {
         return Some("c");
     }
 
-    let (_, letters) = INTERPRETERS.into_iter().find(|(interpreter, _)| *interpreter == name)?;
+    let (_, letters) = INTERPRETERS
+        .into_iter()
+        .find(|(interpreter, _)| *interpreter == name)?;
     Some(letters)
 }
 
@@ -296,8 +308,11 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
         // At the start of a word, a file name such as `-r` would be read as an option.
         if let Some(TemplatePart::Text(before)) = body.0.last() {
             let is_already_quoted = quote.is_empty();
-            let before_word =
-                if is_already_quoted { before.strip_suffix('"') } else { Some(before.as_str()) };
+            let before_word = if is_already_quoted {
+                before.strip_suffix('"')
+            } else {
+                Some(before.as_str())
+            };
             if before_word.is_some_and(|text| text.ends_with(char::is_whitespace)) {
                 placeholder.guard_against_options();
             }
@@ -307,7 +322,10 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
         if !variables.contains(&placeholder) {
             variables.push(placeholder);
         }
-        let number = 1 + variables.iter().take_while(|variable| **variable != placeholder).count();
+        let number = 1 + variables
+            .iter()
+            .take_while(|variable| **variable != placeholder)
+            .count();
         body.push_text(&format!("{quote}${{covey_{number}}}{quote}"));
     }
 
@@ -467,7 +485,9 @@ mod tests {
 
     fn run(words: &[&str], argument: &[u8]) -> Result<Vec<u8>, JobSetupError> {
         let job = JobValues { arguments: vec![argument.to_vec()], number: 1 };
-        let words = parse(words)?.into_iter().map(|word| word.apply(&job).map(OsString::from_vec));
+        let words = parse(words)?
+            .into_iter()
+            .map(|word| word.apply(&job).map(OsString::from_vec));
         let words = words.collect::<Result<Vec<_>, JobSetupError>>()?;
         let output = Command::new("env").args(words).output();
         Ok(output.map_err(|error| JobSetupError(error.to_string()))?.stdout)

@@ -112,7 +112,11 @@ pub(super) fn collect<'a>(
 ) -> BTreeMap<u64, MapJobs<'a>> {
     let mut maps = BTreeMap::new();
     for (id, record) in records {
-        let kind = if record.plan.is_single_job() { MapKind::Job } else { MapKind::Map };
+        let kind = if record.plan.is_single_job() {
+            MapKind::Job
+        } else {
+            MapKind::Map
+        };
         // The id of a map is the time at which it was started.
         maps.insert(
             *id,
@@ -122,8 +126,11 @@ pub(super) fn collect<'a>(
 
     let mut workflow_ids = BTreeMap::<&Name, u64>::new();
     for (job, task) in state.tasks().iter().filter(|(_, task)| task.spec.queue.is_job()) {
-        let workflow =
-            task.spec.session.as_ref().filter(|name| state.workflows().get(name).is_some());
+        let workflow = task
+            .spec
+            .session
+            .as_ref()
+            .filter(|name| state.workflows().get(name).is_some());
         let (id, kind) = match (task.spec.map, workflow) {
             (Some(position), _) if position.size > 1 => (position.id, MapKind::Map),
             (Some(position), _) => (position.id, MapKind::Job),
@@ -212,7 +219,11 @@ impl SubmittedJob<'_> {
 impl MapJobs<'_> {
     /// Returns the numbers of the jobs that have not ended.
     pub(super) fn open_jobs(&self) -> Vec<u64> {
-        self.jobs.values().filter(|job| !job.task.is_over()).map(|job| job.number).collect()
+        self.jobs
+            .values()
+            .filter(|job| !job.task.is_over())
+            .map(|job| job.number)
+            .collect()
     }
 
     /// Returns the node that started this map, if it may still have jobs to submit. Returns `None`
@@ -299,8 +310,12 @@ impl MapJobs<'_> {
             return 0;
         }
 
-        let Some(last_job) = self.jobs.values().next_back() else { return 0 };
-        let Some(position) = last_job.task.spec.map else { return 0 };
+        let Some(last_job) = self.jobs.values().next_back() else {
+            return 0;
+        };
+        let Some(position) = last_job.task.spec.map else {
+            return 0;
+        };
         position.size.saturating_sub(position.index).saturating_sub(1)
     }
 
@@ -410,7 +425,10 @@ fn command_line(task: &Task) -> String {
 fn program_name(line: &str) -> String {
     let words = shlex::split(line).unwrap_or_default();
     let program = words.iter().find(|word| !word.contains('=') && *word != "exec");
-    program.and_then(|path| path.rsplit('/').next()).unwrap_or("job").to_owned()
+    program
+        .and_then(|path| path.rsplit('/').next())
+        .unwrap_or("job")
+        .to_owned()
 }
 
 #[cfg(test)]
@@ -428,9 +446,14 @@ mod tests {
         let job = NewTask { map: Some(MapPosition { id: 7, index: 0, size: 40 }), ..job.unwrap() };
         let context = ApplyContext { clock: 1, by: node, at: Wall(7) };
         let mut tasks = Tasks::default();
-        tasks.apply(context, TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
-        let jobs =
-            tasks.iter().map(|(number, task)| SubmittedJob { number, task }).enumerate().collect();
+        tasks
+            .apply(context, TaskCommand::Submit(vec![job]), &mut Vec::new())
+            .unwrap();
+        let jobs = tasks
+            .iter()
+            .map(|(number, task)| SubmittedJob { number, task })
+            .enumerate()
+            .collect();
 
         let view = MapJobs { kind: MapKind::Map, at: Wall(7), jobs, record: None }.view(7);
 

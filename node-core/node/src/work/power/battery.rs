@@ -12,7 +12,9 @@ pub(crate) fn has_battery() -> bool {
 /// Mice and headsets have the scope `Device`, and an uninterruptible power supply has the type
 /// `UPS` or that scope. The battery of a laptop has the scope `System`, or none.
 fn has_battery_in(supplies: &Path) -> bool {
-    let Ok(entries) = fs::read_dir(supplies) else { return false };
+    let Ok(entries) = fs::read_dir(supplies) else {
+        return false;
+    };
 
     entries.flatten().any(|entry| {
         let supply = entry.path();

@@ -125,7 +125,8 @@ impl Logind {
     /// Takes a lock, which lasts until it is dropped; `None` if logind is missing or refuses.
     async fn inhibit(&self, what: &str, mode: &str, reason: &str) -> Option<OwnedFd> {
         let lock = self.manager.call("Inhibit", &(what, "Covey", reason, mode)).await;
-        lock.inspect_err(|error| tracing::info!(%error, what, "logind grants no lock")).ok()
+        lock.inspect_err(|error| tracing::info!(%error, what, "logind grants no lock"))
+            .ok()
     }
 }
 

@@ -38,7 +38,10 @@ pub(super) async fn hand_over(base: &Base, limit: Duration) {
     };
 
     // The computer sleeps whatever the outcome. Agents that remain fail over as usual.
-    if timeout(limit, futures::future::join(agent_hand_over, vote_hand_over)).await.is_err() {
+    if timeout(limit, futures::future::join(agent_hand_over, vote_hand_over))
+        .await
+        .is_err()
+    {
         tracing::warn!(?limit, "hand-over before sleep or shutdown timed out");
     }
 }

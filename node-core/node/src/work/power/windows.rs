@@ -78,7 +78,9 @@ async fn follow_announcements(base: &Base) {
     }
 
     transition::hand_over(base, SHUTDOWN_TIMEOUT).await;
-    base.requests.send(DriverRequest::Stop { reason: "the computer shuts down".to_owned() }).await;
+    base.requests
+        .send(DriverRequest::Stop { reason: "the computer shuts down".to_owned() })
+        .await;
 }
 
 /// Prevents the idle sleep of the computer while it runs a job.
@@ -111,8 +113,14 @@ fn run_window() {
     /// `WS_EX_NOACTIVATE | WS_EX_TOOLWINDOW`: no focus, and no entry in the taskbar.
     const EXTENDED_STYLE: u32 = 0x0800_0080;
 
-    let window = Window::new("Covey node").size(0, 0).style(STYLE).ex_style(EXTENDED_STYLE);
-    match window.on_message(|_, message, parameter, _| on_message(message, parameter)).create() {
+    let window = Window::new("Covey node")
+        .size(0, 0)
+        .style(STYLE)
+        .ex_style(EXTENDED_STYLE);
+    match window
+        .on_message(|_, message, parameter, _| on_message(message, parameter))
+        .create()
+    {
         Ok(_window) => windows_window::run(),
         Err(error) => tracing::warn!(%error, "sleep and shutdown are not announced"),
     }

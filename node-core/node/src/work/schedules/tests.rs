@@ -37,7 +37,9 @@ fn time_of_day_runs_once_a_day_over_both_changes_of_the_clock() {
     let changes = clock_changes();
     assert_eq!(changes.len(), 2 * ZONES.len());
     for change in changes {
-        let times = HOURS.into_iter().flat_map(|hour| [0, 15, 30, 45].map(|minute| (hour, minute)));
+        let times = HOURS
+            .into_iter()
+            .flat_map(|hour| [0, 15, 30, 45].map(|minute| (hour, minute)));
         for (hour, minute) in times {
             let (time, calendar) = change.daily(hour, minute);
             for days in change.planned(time).windows(2) {
@@ -50,7 +52,10 @@ fn time_of_day_runs_once_a_day_over_both_changes_of_the_clock() {
 
 #[test]
 fn interval_follows_the_clock() {
-    for change in clock_changes().into_iter().filter(|change| change.zone == "Europe/Berlin") {
+    for change in clock_changes()
+        .into_iter()
+        .filter(|change| change.zone == "Europe/Berlin")
+    {
         let half_hours = Calendar::new("*/30 * * * *", change.zone).unwrap();
         let until = |time: &Wall| time.0 <= change.start + 3 * DAY_MS;
         let runs = successors(Some(Wall(change.start)), |time| half_hours.next(*time).ok());
@@ -95,7 +100,12 @@ fn invalid_lines_and_zones_are_refused_with_an_example() {
         let message = Calendar::new(line, zone).unwrap_err().to_string();
         assert!(message.contains("such as") || message.contains("examples"), "{message}");
     }
-    assert!(Calendar::new("0 0 30 2 *", "UTC").unwrap().next(Wall(YEAR_START_MS)).is_err());
+    assert!(
+        Calendar::new("0 0 30 2 *", "UTC")
+            .unwrap()
+            .next(Wall(YEAR_START_MS))
+            .is_err()
+    );
 }
 
 /// Each steward may lag behind the log, and has its own skewed clock. At times, none of them acts
@@ -109,7 +119,11 @@ fn each_planned_time_is_decided_once_for_every_seed() {
         let mut rng = SimRng::new(seed, 0);
         let change = &changes[rng.index(changes.len())];
         let (time, calendar) = change.daily(HOURS[rng.index(HOURS.len())], 30);
-        let rule = if rng.chance(500) { MissedRule::Run } else { MissedRule::Skip };
+        let rule = if rng.chance(500) {
+            MissedRule::Run
+        } else {
+            MissedRule::Skip
+        };
         let mut log = ScheduleLog::new(change.planned(time), rule);
         let mut now = log.planned[0].0;
         let end = change.start + (DAYS - 2) * DAY_MS;
@@ -153,8 +167,9 @@ fn clock_changes() -> Vec<ClockChange> {
         let tz: Tz = zone.parse().unwrap();
         let start: u64 = YEAR_START_MS + day * DAY_MS - DAY_MS;
         let quarters = (0..DAYS * 96).map(|quarter| start + quarter * HOUR_MS / 4);
-        let quarters =
-            quarters.map(|time| (Wall(time), to_local(time, tz).naive_local())).collect();
+        let quarters = quarters
+            .map(|time| (Wall(time), to_local(time, tz).naive_local()))
+            .collect();
         ClockChange { zone, start, quarters }
     };
     let days = |zone: &'static str| {
@@ -163,9 +178,15 @@ fn clock_changes() -> Vec<ClockChange> {
             let time = to_local(YEAR_START_MS + day * DAY_MS, tz);
             time.naive_local() - time.naive_utc()
         };
-        (1..364).filter(move |day| offset(*day) != offset(day + 1)).map(move |day| (zone, day))
+        (1..364)
+            .filter(move |day| offset(*day) != offset(day + 1))
+            .map(move |day| (zone, day))
     };
-    ZONES.into_iter().flat_map(days).map(|(zone, day)| change(zone, day)).collect()
+    ZONES
+        .into_iter()
+        .flat_map(days)
+        .map(|(zone, day)| change(zone, day))
+        .collect()
 }
 
 #[test]
@@ -176,7 +197,8 @@ fn schedule_follows_a_corrected_clock() {
     let realign = |log: &mut ScheduleLog, now: Wall| {
         let after = log.schedule().last;
         let last = calendar.realigned(log.schedule(), now)?;
-        log.apply(ScheduleCommand::Realign { name: name(), after, last }).unwrap();
+        log.apply(ScheduleCommand::Realign { name: name(), after, last })
+            .unwrap();
         Some(last)
     };
     assert_eq!(log.step_steward(&calendar, night(0), night(1)), Some(true));

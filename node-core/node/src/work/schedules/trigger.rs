@@ -80,7 +80,9 @@ async fn run_steward(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRp
 /// peers' time, because a planned time may have passed if either clock is past it.
 async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
     let now = clock::wall().max(monitor.time_of_others().unwrap_or_default());
-    let commands = stewardship.read_local(|state| corrections(state, now)).unwrap_or_default();
+    let commands = stewardship
+        .read_local(|state| corrections(state, now))
+        .unwrap_or_default();
 
     let results =
         join_all(commands.into_iter().map(|command| stewardship.propose(command, None))).await;
@@ -111,7 +113,9 @@ fn corrections(state: &ClusterState, now: Wall) -> Vec<ScheduleCommand> {
 
 /// Proposes what is due at `now`, and returns the time from `now` to the next round.
 async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
-    let steps = stewardship.read_local(|state| next_steps(state, now)).unwrap_or_default();
+    let steps = stewardship
+        .read_local(|state| next_steps(state, now))
+        .unwrap_or_default();
 
     let mut pause = CHECK_INTERVAL;
     let mut proposals = Vec::new();
@@ -141,8 +145,12 @@ fn next_steps(state: &ClusterState, now: Wall) -> Vec<ScheduleStep> {
     for (name, schedule) in state.schedules().iter() {
         let plan = &schedule.plan;
         // Only a later version of Covey stores a plan that this version cannot read.
-        let Ok(calendar) = Calendar::new(&plan.cron, &plan.zone) else { continue };
-        let Ok(due) = calendar.due(plan.missed, schedule.last, now) else { continue };
+        let Ok(calendar) = Calendar::new(&plan.cron, &plan.zone) else {
+            continue;
+        };
+        let Ok(due) = calendar.due(plan.missed, schedule.last, now) else {
+            continue;
+        };
 
         steps.push(ScheduleStep { name: name.clone(), after: schedule.last, due });
     }

@@ -49,7 +49,9 @@ impl Journal {
         let path = self.folder.clone();
         spawn_blocking(move || {
             // The folder does not exist until the first entry is written.
-            let Ok(files) = fs::read_dir(path) else { return Vec::new() };
+            let Ok(files) = fs::read_dir(path) else {
+                return Vec::new();
+            };
             files.flatten().filter_map(|file| stack_name(&file)).collect()
         })
         .await

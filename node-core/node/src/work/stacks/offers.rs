@@ -22,7 +22,9 @@ impl Stacks {
 
     /// Withdraws the offered grants that a stack does not use, unless a request holds them.
     pub(crate) async fn withdraw_unused_offers(&self, name: &Name) {
-        let Ok(_no_request) = self.offer_lock(name).try_write_owned() else { return };
+        let Ok(_no_request) = self.offer_lock(name).try_write_owned() else {
+            return;
+        };
 
         if let Err(error) = self.narrow_offers(name).await {
             tracing::debug!(stack = %name, %error, "unused grants are kept for now");

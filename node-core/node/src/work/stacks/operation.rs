@@ -155,8 +155,11 @@ impl Stacks {
         let mut progress = Vec::new();
         for (name, RunningOperation { step, copy }) in &state.running {
             let is_copying = *step == StackStep::Copying && copy.total_bytes() > 0;
-            let bytes =
-                if is_copying { Some((copy.done_bytes(), copy.total_bytes())) } else { None };
+            let bytes = if is_copying {
+                Some((copy.done_bytes(), copy.total_bytes()))
+            } else {
+                None
+            };
             progress.push(StackProgress {
                 name: name.clone(),
                 step: *step,
@@ -186,7 +189,9 @@ impl Stacks {
         }
 
         let copy = Arc::<CopyProgress>::default();
-        state.running.insert(name.clone(), RunningOperation { step, copy: Arc::clone(&copy) });
+        state
+            .running
+            .insert(name.clone(), RunningOperation { step, copy: Arc::clone(&copy) });
         Some(StackOperation { stacks: self.clone(), name: name.clone(), copy })
     }
 
@@ -207,7 +212,12 @@ impl StackOperation {
     /// first snapshot is quick. Then enters the step `next`, from which on the user can no longer
     /// cancel.
     pub(crate) async fn precopy(&self, next: StackStep) -> io::Result<()> {
-        let result = self.stacks.base.host.precopy(&self.name, Arc::clone(&self.copy)).await;
+        let result = self
+            .stacks
+            .base
+            .host
+            .precopy(&self.name, Arc::clone(&self.copy))
+            .await;
         self.enter(if result.is_ok() { next } else { StackStep::Undoing });
 
         // Checked after the step has changed, so that a last-moment cancellation is not missed.
@@ -225,7 +235,11 @@ impl StackOperation {
     /// Executes a command as if this node's user had given it.
     pub(crate) async fn execute(&self, command: Command) -> io::Result<()> {
         let Base { id, requests, .. } = &*self.stacks.base;
-        requests.command(*id, command).await.map(drop).map_err(io::Error::other)
+        requests
+            .command(*id, command)
+            .await
+            .map(drop)
+            .map_err(io::Error::other)
     }
 
     /// Calls `read` with the node's state machine and the stack's name, and returns its result.

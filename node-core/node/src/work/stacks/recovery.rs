@@ -174,8 +174,9 @@ impl StackOperation {
 
             // If no service has crashed in this round, the stack is stable and `?` returns `None`.
             let (name, _) = after.into_iter().find(|(name, status)| {
-                let has_restarted =
-                    before.get(name).is_some_and(|earlier| earlier.restarts != status.restarts);
+                let has_restarted = before
+                    .get(name)
+                    .is_some_and(|earlier| earlier.restarts != status.restarts);
                 status.phase == ServicePhase::BackingOff || has_restarted
             })?;
             failure = Some(format!("the service {name} keeps crashing"));
@@ -221,7 +222,10 @@ impl StackOperation {
             "Its containers did not come back ({}). Run `docker compose up -d` in its folder.",
             refusals.join("; ")
         );
-        Ok(Some(self.problem(format!("{} was not adopted: {reason}", self.name)).detail(detail)))
+        Ok(Some(
+            self.problem(format!("{} was not adopted: {reason}", self.name))
+                .detail(detail),
+        ))
     }
 
     /// Removes what a failed release has prepared for Compose: the placeholder containers, and the

@@ -90,7 +90,9 @@ pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
             stacks.set_foreign_containers(Vec::new());
             continue;
         }
-        let Ok(engine) = ComposeEngine::find().await else { continue };
+        let Ok(engine) = ComposeEngine::find().await else {
+            continue;
+        };
 
         let search = async {
             let mut problems = Vec::new();

@@ -41,7 +41,9 @@ pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settl
 /// Turns a result that does not match the schema of the task into a failure.
 async fn validate_result(end: AttemptEnd, schema_json: Option<String>) -> AttemptEnd {
     let Some(schema_json) = schema_json else { return end };
-    let AttemptEnd::Done { value: TaskValue::Response(value), .. } = &end else { return end };
+    let AttemptEnd::Done { value: TaskValue::Response(value), .. } = &end else {
+        return end;
+    };
     let value = value.clone();
 
     // Schema compilation and validation of large results may block.

@@ -194,7 +194,11 @@ impl TaskSteward {
     fn lost_jobs(&self, queues: &[Queue]) -> Vec<Settlement> {
         let stewardship = &self.handles.stewardship;
         // Other members cannot report to an overlay.
-        let only_node = if stewardship.has_overlay() { Some(stewardship.node()) } else { None };
+        let only_node = if stewardship.has_overlay() {
+            Some(stewardship.node())
+        } else {
+            None
+        };
 
         let lost = stewardship.read_local(|state| {
             let tasks = state.tasks();
@@ -219,7 +223,9 @@ impl TaskSteward {
         only_node: Option<NodeId>,
     ) -> Option<Settlement> {
         let task = tasks.get(id)?;
-        let TaskState::Running { agent, .. } = &task.state else { return None };
+        let TaskState::Running { agent, .. } = &task.state else {
+            return None;
+        };
 
         // A job is assigned to a node, whose id takes the place of the agent's name.
         let node = agent.as_str().parse::<NodeId>().ok()?;
@@ -255,10 +261,15 @@ impl TaskSteward {
 
         if !stale_queues.is_empty() {
             // A stopping node returns no candidates.
-            let found =
-                self.handles.messages.task_candidates(stale_queues).await.unwrap_or_default();
+            let found = self
+                .handles
+                .messages
+                .task_candidates(stale_queues)
+                .await
+                .unwrap_or_default();
             for (queue, candidates) in found {
-                self.candidates.insert(queue, CachedCandidates { found_at: now, candidates });
+                self.candidates
+                    .insert(queue, CachedCandidates { found_at: now, candidates });
             }
         }
 
@@ -324,8 +335,9 @@ impl TaskSteward {
 /// `None` if it may sleep until something changes.
 fn pause_after(round: &DispatchRound, clock: u64) -> Option<Duration> {
     let has_stuck_tasks = !round.stuck.is_empty();
-    let until_deadline =
-        round.next_round_at.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
+    let until_deadline = round
+        .next_round_at
+        .map(|at| Duration::from_nanos(at.saturating_sub(clock)));
 
     // While a task waits for an agent, the steward polls for new candidates.
     let pause = match until_deadline {

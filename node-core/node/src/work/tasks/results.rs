@@ -112,7 +112,9 @@ async fn propose_as_former_steward(consensus: ConsensusHandle, settlements: Vec<
     while propose(&consensus, &settlements).await.is_err() {
         if let Some(group) = consensus.group() {
             let is_any_pending = group.read_tasks(|state| {
-                settlements.iter().any(|settlement| is_pending(state.tasks(), settlement))
+                settlements
+                    .iter()
+                    .any(|settlement| is_pending(state.tasks(), settlement))
             });
             if !is_any_pending {
                 return;
@@ -127,7 +129,9 @@ async fn propose_as_former_steward(consensus: ConsensusHandle, settlements: Vec<
 /// Returns `true` if the cluster state would accept `settlement`: any end of the running attempt,
 /// or a successful result of an earlier attempt.
 fn is_pending(tasks: &Tasks, settlement: &Settlement) -> bool {
-    let Some(task) = tasks.get(settlement.task) else { return false };
+    let Some(task) = tasks.get(settlement.task) else {
+        return false;
+    };
 
     let is_running = matches!(task.state, TaskState::Running { .. });
     if is_running && task.attempt == settlement.attempt {
@@ -143,7 +147,9 @@ fn is_pending(tasks: &Tasks, settlement: &Settlement) -> bool {
 async fn propose(consensus: &ConsensusHandle, batch: &[Settlement]) -> Result<(), ProposeError> {
     let group = consensus.group().ok_or(ProposeError::NoLeader)?;
     let idempotency_key = None;
-    match group.propose(TaskCommand::Settle(batch.to_vec()), idempotency_key, PROPOSE_TIMEOUT).await
+    match group
+        .propose(TaskCommand::Settle(batch.to_vec()), idempotency_key, PROPOSE_TIMEOUT)
+        .await
     {
         Err(error @ (ProposeError::Refused(_) | ProposeError::TooLarge { .. })) => {
             tracing::warn!(%error, "task results were rejected");
@@ -167,7 +173,9 @@ fn group_by_queue(
 }
 
 fn queue_of(consensus: &ConsensusHandle, task: u64) -> Option<Queue> {
-    consensus.group()?.read_tasks(|state| Some(state.tasks().get(task)?.spec.queue.clone()))
+    consensus
+        .group()?
+        .read_tasks(|state| Some(state.tasks().get(task)?.spec.queue.clone()))
 }
 
 /// Returns the approximate size in the log, in bytes.

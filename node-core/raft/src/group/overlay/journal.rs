@@ -125,7 +125,9 @@ impl Journal {
     }
 
     fn path(&self) -> io::Result<&PathBuf> {
-        self.path.as_ref().ok_or_else(|| io::Error::other("the Raft group is closed"))
+        self.path
+            .as_ref()
+            .ok_or_else(|| io::Error::other("the Raft group is closed"))
     }
 }
 
@@ -175,7 +177,9 @@ fn take_record<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
 
 /// Returns `true` if an intact entry follows the first record of `bytes`.
 fn has_later_entry(bytes: &[u8]) -> bool {
-    let Some(RawRecord { mut rest, .. }) = split_record(bytes) else { return false };
+    let Some(RawRecord { mut rest, .. }) = split_record(bytes) else {
+        return false;
+    };
 
     take_record::<ProposalEntry>(&mut rest).is_some()
 }

@@ -88,7 +88,11 @@ impl Client {
 
     fn counter_op(&mut self) -> CounterOp {
         let by = i64::try_from(self.rng.below(9)).unwrap() + 1;
-        if self.rng.chance(400) { CounterOp::Read } else { CounterOp::Add(by) }
+        if self.rng.chance(400) {
+            CounterOp::Read
+        } else {
+            CounterOp::Add(by)
+        }
     }
 
     fn variable_op(&mut self, object: u8) -> VariableOp {
@@ -107,7 +111,10 @@ impl Client {
     async fn execute(&mut self, object: u8, operation: &Operation) {
         let timeout = Duration::from_millis(self.rng.micros(200, 3_000));
         let name = name_of(object);
-        let call = self.history.lock().begin(self.clock.now(), &name.to_string(), operation);
+        let call = self
+            .history
+            .lock()
+            .begin(self.clock.now(), &name.to_string(), operation);
         let result = match self.command_for(&name, operation) {
             Some(command) => self.propose(operation, command, timeout).await,
             None => self.read(&name, operation, timeout).await,
@@ -202,7 +209,9 @@ impl Client {
         let is_leader = self.group.view().role == RaftRole::Leader;
         if self.planted == Some(Planted::StaleLeader) && is_leader {
             return Some(
-                self.group.read_local(|cluster_state| read_state(cluster_state.coordination())).0,
+                self.group
+                    .read_local(|cluster_state| read_state(cluster_state.coordination()))
+                    .0,
             );
         }
         let read_result = self
@@ -268,8 +277,9 @@ fn result_of_error(operation: &Operation, error: &CoordinationError) -> OpResult
 fn result_of_read(name: &Name, operation: &Operation, state: &Coordination) -> OpResult {
     match operation {
         Operation::Lock(_) => {
-            let lease =
-                state.lock_state(&lock(name)).and_then(|lock_state| lock_state.leases.first());
+            let lease = state
+                .lock_state(&lock(name))
+                .and_then(|lock_state| lock_state.leases.first());
             let holder =
                 lease.map(|lease| (number(lease.holder.node).try_into().unwrap(), lease.token));
             OpResult::Lock(LockRet::Read(holder))

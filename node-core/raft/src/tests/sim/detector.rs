@@ -51,8 +51,9 @@ impl Detector {
             Reach::Refused => Self::REFUSED_DELAY,
             Reach::Silent => Self::SILENT_DELAY,
         };
-        let flips_at =
-            *view.flips_at.get_or_insert_with(|| now + self.rng.micros(min_delay, max_delay));
+        let flips_at = *view
+            .flips_at
+            .get_or_insert_with(|| now + self.rng.micros(min_delay, max_delay));
         if flips_at <= now {
             *view = PeerView { is_up: !view.is_up, flips_at: None };
         }
@@ -65,8 +66,10 @@ impl Detector {
 
     /// Returns the peers that a machine considers alive.
     pub(super) fn alive(&self, machine: usize) -> BTreeSet<usize> {
-        let live_views =
-            self.views.iter().filter(|((observer, _), view)| *observer == machine && view.is_up);
+        let live_views = self
+            .views
+            .iter()
+            .filter(|((observer, _), view)| *observer == machine && view.is_up);
         live_views.map(|((_, peer), _)| *peer).collect()
     }
 }

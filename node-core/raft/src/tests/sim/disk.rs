@@ -106,8 +106,9 @@ impl SimDisk {
 
     /// Completes the writes that are due.
     fn complete_due_writes(&self, now: u64) {
-        let (due, in_flight): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut self.state().in_flight).into_iter().partition(|(at, _)| *at <= now);
+        let (due, in_flight): (Vec<_>, Vec<_>) = std::mem::take(&mut self.state().in_flight)
+            .into_iter()
+            .partition(|(at, _)| *at <= now);
         self.state().in_flight = in_flight;
         for (_, writes) in due {
             self.persist(writes);
@@ -155,7 +156,9 @@ impl CommitTarget for SimDisk {
             let acks_early = self.planted == Some(Planted::EarlyAcknowledgement);
             let time_to_durable = if acks_early { 20 * wait } else { wait };
             let due = now + u64::try_from(time_to_durable.as_micros()).unwrap();
-            state.in_flight.extend(batch.iter().map(|job| (due, job.writes.clone())));
+            state
+                .in_flight
+                .extend(batch.iter().map(|job| (due, job.writes.clone())));
             if acks_early { Duration::ZERO } else { wait }
         };
         if !wait.is_zero() {

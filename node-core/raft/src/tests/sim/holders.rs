@@ -95,12 +95,20 @@ impl Caller {
 
     async fn acquire(&mut self, primitive: usize) {
         self.sessions += 1;
-        let session = if self.is_agent { number_of_agent(self.node) } else { self.session() };
+        let session = if self.is_agent {
+            number_of_agent(self.node)
+        } else {
+            self.session()
+        };
         let key = self
             .rng
             .chance(500)
             .then(|| IdempotencyKey::new(&format!("k{}", self.session())).unwrap());
-        let wait = if self.rng.chance(500) { self.rng.micros(100, 2_000) } else { 0 };
+        let wait = if self.rng.chance(500) {
+            self.rng.micros(100, 2_000)
+        } else {
+            0
+        };
         let request = Request { session, key, wait: Duration::from_millis(wait) };
         let operation = self.acquire_op(primitive, &request);
         let mut pending = self.begin(primitive, operation);
@@ -133,8 +141,14 @@ impl Caller {
 
     /// Sends a request under the key of another client.
     async fn use_foreign_key(&mut self, primitive: usize) {
-        let Some(foreign_request) = self.granted.lock().get(&primitive).cloned() else { return };
-        let session = if self.is_agent { number_of_agent(self.node) } else { self.session() };
+        let Some(foreign_request) = self.granted.lock().get(&primitive).cloned() else {
+            return;
+        };
+        let session = if self.is_agent {
+            number_of_agent(self.node)
+        } else {
+            self.session()
+        };
         if foreign_request.session == session {
             return;
         }
@@ -194,7 +208,10 @@ impl Caller {
         let lock = lock_key(primitive);
         let read = self.primitives.lock_state(&lock, Freshness::Linearizable);
         let result = self.with_timeout(async {
-            Ok(read.await?.0.and_then(|lock_state| lock_state.leases.first().cloned()))
+            Ok(read
+                .await?
+                .0
+                .and_then(|lock_state| lock_state.leases.first().cloned()))
         });
         let result = result.await;
         pending.add(result.clone().map(|first| {
@@ -210,7 +227,11 @@ impl Caller {
         let Request { session, key, wait } = request.clone();
         let session = Name::new(&format!("s{session}")).unwrap();
         let shares_session = self.planted == Some(Planted::OneSession);
-        let session = if shares_session { Name::new("s9").unwrap() } else { session };
+        let session = if shares_session {
+            Name::new("s9").unwrap()
+        } else {
+            session
+        };
         let lock = lock_key(primitive);
         let permits = u32::try_from(permits(primitive)).unwrap();
         let operation = Acquire { lock, session, permits, lease: Self::LEASE, wait, key };
@@ -251,8 +272,14 @@ impl Caller {
     fn end(&self, pending: Pending) -> Option<LockRet> {
         let Pending { operation, handle, result, .. } = pending;
         let result = result?;
-        self.history.lock().end(self.clock.now(), &handle, &operation, result.clone());
-        if let OpResult::Lock(ret) = result { Some(ret) } else { None }
+        self.history
+            .lock()
+            .end(self.clock.now(), &handle, &operation, result.clone());
+        if let OpResult::Lock(ret) = result {
+            Some(ret)
+        } else {
+            None
+        }
     }
 
     /// Records the outcome, and usually forgets the lease if it has ended.
@@ -265,7 +292,11 @@ impl Caller {
     }
 
     fn acquire_op(&self, primitive: usize, request: &Request) -> LockOp {
-        let holder = if self.is_agent { number_of_agent(self.node) } else { request.session };
+        let holder = if self.is_agent {
+            number_of_agent(self.node)
+        } else {
+            request.session
+        };
         LockOp::Acquire { holder, lease: lease_micros(), permits: permits(primitive) }
     }
 

@@ -137,8 +137,11 @@ impl Machine {
 
     /// Returns the product's configuration, with the limits that keep a run short.
     fn config(&self) -> Config {
-        let (snapshot_interval, entries_to_keep) =
-            if self.site.seed.is_multiple_of(2) { (40, 10) } else { (5_000, 1_000) };
+        let (snapshot_interval, entries_to_keep) = if self.site.seed.is_multiple_of(2) {
+            (40, 10)
+        } else {
+            (5_000, 1_000)
+        };
         Config {
             snapshot_policy: SnapshotPolicy::LogsSinceLast(snapshot_interval),
             max_in_snapshot_log_to_keep: entries_to_keep,
@@ -224,7 +227,11 @@ impl Machine {
                 let add = CoordinationCommand::Add { counter: Name::new("hits").unwrap(), by: 1 };
                 let add_result = group.propose(add, None, PROPOSE_TIMEOUT).await.map(drop);
                 let read_result = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.map(drop);
-                outcomes.lock().entry(number).or_default().extend([add_result, read_result]);
+                outcomes
+                    .lock()
+                    .entry(number)
+                    .or_default()
+                    .extend([add_result, read_result]);
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
         }));

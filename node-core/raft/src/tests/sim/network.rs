@@ -81,12 +81,16 @@ impl Network {
     }
 
     fn deliver(&mut self, now: u64, from: usize, to: usize, bytes: &Bytes) {
-        let max_latency =
-            if self.rng.chance(Self::DELAYED_PERMILLE) { 40 * STEP } else { 2 * STEP };
+        let max_latency = if self.rng.chance(Self::DELAYED_PERMILLE) {
+            40 * STEP
+        } else {
+            2 * STEP
+        };
         // The message arrives no earlier than the receiver's next step.
         let due = now + self.delay + self.rng.micros(STEP, max_latency);
         self.sent_count += 1;
-        self.in_flight.insert((due, self.sent_count), Message { from, to, bytes: bytes.clone() });
+        self.in_flight
+            .insert((due, self.sent_count), Message { from, to, bytes: bytes.clone() });
     }
 
     /// Returns the messages that arrive at a machine before `end`, in order.
@@ -97,7 +101,9 @@ impl Network {
             .filter(|(_, message)| message.to == machine)
             .map(|(key, _)| *key)
             .collect();
-        due.into_iter().map(|key| (key.0, self.in_flight.remove(&key).unwrap())).collect()
+        due.into_iter()
+            .map(|key| (key.0, self.in_flight.remove(&key).unwrap()))
+            .collect()
     }
 
     pub(super) fn power(&mut self, machine: usize, on: bool) {
@@ -112,7 +118,8 @@ impl Network {
     /// Drops all messages from `from` to `to`, including those in flight.
     pub(super) fn cut(&mut self, from: usize, to: usize) {
         self.cut.insert((from, to));
-        self.in_flight.retain(|_, message| (message.from, message.to) != (from, to));
+        self.in_flight
+            .retain(|_, message| (message.from, message.to) != (from, to));
     }
 
     pub(super) fn heal(&mut self) {
@@ -170,6 +177,8 @@ impl RaftTransport for Port {
 
 impl fmt::Debug for Port {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Port").field("machine", &self.machine).finish_non_exhaustive()
+        f.debug_struct("Port")
+            .field("machine", &self.machine)
+            .finish_non_exhaustive()
     }
 }

@@ -124,7 +124,9 @@ impl Rules {
             return;
         }
         self.trace(|| format!("n{machine} leads as {vote}"));
-        let Some(log) = self.logs.get(&machine).cloned() else { return };
+        let Some(log) = self.logs.get(&machine).cloned() else {
+            return;
+        };
         let log_hashes: BTreeMap<u64, u64> = read(&log, 0..=u64::MAX)
             .iter()
             .map(|entry| (entry.log_id.index, hash_entry(entry)))
@@ -147,16 +149,22 @@ impl Rules {
         indices: RangeInclusive<u64>,
         state: impl FnOnce() -> Vec<u8>,
     ) {
-        let Some(log) = self.logs.get(&machine).cloned() else { return };
+        let Some(log) = self.logs.get(&machine).cloned() else {
+            return;
+        };
         self.trace(|| format!("n{machine} applied {indices:?}"));
         let last = *indices.end();
         let entries = read(&log, indices);
-        let Some(committer) = entries.last().map(|entry| entry.log_id.leader_id) else { return };
+        let Some(committer) = entries.last().map(|entry| entry.log_id.leader_id) else {
+            return;
+        };
         for entry in &entries {
             let index = entry.log_id.index;
             let hash = hash_entry(entry);
-            let (first, _) =
-                *self.applied.entry(index).or_insert((hash, (committer.term, committer.node_id)));
+            let (first, _) = *self
+                .applied
+                .entry(index)
+                .or_insert((hash, (committer.term, committer.node_id)));
             self.require(first == hash, || format!("n{machine} applied a different entry {index}"));
         }
         let hash = hash(&state());
@@ -166,7 +174,11 @@ impl Rules {
 }
 
 fn read(log: &RaftLog, indices: RangeInclusive<u64>) -> Vec<LogEntry> {
-    log.clone().try_get_log_entries(indices).now_or_never().unwrap().unwrap()
+    log.clone()
+        .try_get_log_entries(indices)
+        .now_or_never()
+        .unwrap()
+        .unwrap()
 }
 
 fn hash_entry(entry: &LogEntry) -> u64 {

@@ -112,7 +112,9 @@ impl World {
         let after = leadership(&world);
         let outcomes_by_machine = outcomes_by_machine.lock();
         let is_served = outcomes_by_machine.len() == world.machines.len()
-            && outcomes_by_machine.values().all(|outcomes| outcomes.iter().all(Result::is_ok));
+            && outcomes_by_machine
+                .values()
+                .all(|outcomes| outcomes.iter().all(Result::is_ok));
         if before == after && is_served {
             return Ok(());
         }
@@ -129,7 +131,12 @@ impl World {
         world.inject(Fault::Stop { machine, span: Duration::from_mins(1) });
         world.wait_until("another leads", |world| {
             // The frozen leader still reports itself as the leader.
-            world.views().flatten().filter(|view| view.role == RaftRole::Leader).count() == 2
+            world
+                .views()
+                .flatten()
+                .filter(|view| view.role == RaftRole::Leader)
+                .count()
+                == 2
         })?;
         Ok(world.now - since)
     }
@@ -138,7 +145,9 @@ impl World {
         let end = self.now + span;
         while self.now < end {
             let machine = self.faults.index(self.machines.len());
-            let span = self.faults.duration(Duration::from_millis(50), Duration::from_millis(800));
+            let span = self
+                .faults
+                .duration(Duration::from_millis(50), Duration::from_millis(800));
             self.inject(Fault::Stop { machine, span });
             for _ in 0..1_000_000 / STEP {
                 self.step()?;
@@ -191,7 +200,9 @@ impl World {
         }
         let voters = voters_for(self.machines.len());
         self.wait_until("the group is formed", |world| {
-            world.views().all(|view| view.is_some_and(|view| voter_count(&view) == voters))
+            world
+                .views()
+                .all(|view| view.is_some_and(|view| voter_count(&view) == voters))
         })
     }
 
@@ -279,8 +290,12 @@ impl World {
     /// Advances all machines by the minimum latency of a message.
     fn step(&mut self) -> Result<(), String> {
         let now = self.now;
-        let due: Vec<usize> =
-            self.power.iter().filter(|(_, at)| **at <= now).map(|(machine, _)| *machine).collect();
+        let due: Vec<usize> = self
+            .power
+            .iter()
+            .filter(|(_, at)| **at <= now)
+            .map(|(machine, _)| *machine)
+            .collect();
         for machine in due {
             self.power.remove(&machine);
             self.start(machine);
@@ -315,7 +330,10 @@ impl World {
         for number in 0..self.machines.len() {
             let machine = &mut self.machines[number];
             if !self.refusing.contains_key(&number)
-                && machine.running.as_ref().is_some_and(|running| running.group.has_stopped())
+                && machine
+                    .running
+                    .as_ref()
+                    .is_some_and(|running| running.group.has_stopped())
             {
                 machine.cut(self.now);
                 machine.start(self.now);
@@ -326,7 +344,8 @@ impl World {
     }
 
     fn leader(&self) -> Option<usize> {
-        self.views().position(|view| view.is_some_and(|view| view.role == RaftRole::Leader))
+        self.views()
+            .position(|view| view.is_some_and(|view| view.role == RaftRole::Leader))
     }
 
     fn start(&mut self, machine: usize) {
@@ -376,7 +395,8 @@ impl World {
             Fault::Slow { machine, by } => self.machines[machine].disk.slow_by(by),
             Fault::Refuse { machine, span } => {
                 self.machines[machine].disk.refuse(true);
-                self.refusing.insert(machine, now + u64::try_from(span.as_micros()).unwrap());
+                self.refusing
+                    .insert(machine, now + u64::try_from(span.as_micros()).unwrap());
             }
             Fault::Heal => self.site.network.lock().heal(),
         }
@@ -420,8 +440,12 @@ impl World {
                 self.detector.observe(now, (observer, peer), reach);
             }
             let machine = &self.machines[observer];
-            let (Some(running), None) = (&machine.running, machine.frozen) else { continue };
-            let members = (0..self.machines.len()).map(|node| (id(node), Role::Worker)).collect();
+            let (Some(running), None) = (&machine.running, machine.frozen) else {
+                continue;
+            };
+            let members = (0..self.machines.len())
+                .map(|node| (id(node), Role::Worker))
+                .collect();
             let alive = self.detector.alive(observer).into_iter().map(id).collect();
             let is_resuming = now < machine.waking_until;
             let next = MembershipSnapshot {
@@ -429,7 +453,11 @@ impl World {
                 alive,
                 portable: std::collections::BTreeSet::new(),
                 founder: observer == 0,
-                progress: if is_resuming { PeerProgress::Resuming } else { PeerProgress::Compared },
+                progress: if is_resuming {
+                    PeerProgress::Resuming
+                } else {
+                    PeerProgress::Compared
+                },
                 ..MembershipSnapshot::default()
             };
             running.membership_sender.send_if_modified(|membership| {

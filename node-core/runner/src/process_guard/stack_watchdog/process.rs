@@ -58,7 +58,9 @@ pub(in crate::process_guard) fn run(folder: &Path) -> io::Result<()> {
 /// Forwards the renewals from the standard input, and skips lines that cannot be parsed.
 fn read_renewals(sender: &SyncSender<Renewal>) {
     for line in io::stdin().lock().lines().map_while(Result::ok) {
-        let Ok(renewal) = serde_json::from_str(&line) else { continue };
+        let Ok(renewal) = serde_json::from_str(&line) else {
+            continue;
+        };
         if sender.send(renewal).is_err() {
             return;
         }
@@ -122,7 +124,9 @@ fn stop_expired<'a>(scope: &'a Scope<'a, '_>, renewal: &mut Renewal) {
     let now = clock::uptime();
     for WatchedStack { socket, containers, marker, stop } in &mut renewal.stacks {
         // Taking the lease out ensures that the stack is stopped only once.
-        let Some((_, grace)) = stop.take_if(|(lease_end, _)| *lease_end <= now) else { continue };
+        let Some((_, grace)) = stop.take_if(|(lease_end, _)| *lease_end <= now) else {
+            continue;
+        };
 
         // The marker tells the node that the watchdog stopped the stack. Another thread creates
         // it, because the node may be silent due to a hanging disk, which must not delay the stop.

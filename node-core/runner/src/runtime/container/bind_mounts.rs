@@ -46,16 +46,25 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
     for (name, service) in &old.services {
         for text in &service.volumes {
             let mount = Mount::parse(text);
-            let Some(UnprotectedPlace::Path(folder)) = old.local_place(mount) else { continue };
+            let Some(UnprotectedPlace::Path(folder)) = old.local_place(mount) else {
+                continue;
+            };
 
             // The files stay reachable if the folder, or a folder above it, is still mounted.
-            let Some(mounts) = mounts_after_update(old, new, name) else { continue };
-            if mounts.iter().any(|later| Path::new(&folder).starts_with(later.source)) {
+            let Some(mounts) = mounts_after_update(old, new, name) else {
+                continue;
+            };
+            if mounts
+                .iter()
+                .any(|later| Path::new(&folder).starts_with(later.source))
+            {
                 continue;
             }
 
             let Mount { source, target, .. } = mount;
-            let later = mounts.iter().find(|later| Path::new(later.target) == Path::new(target));
+            let later = mounts
+                .iter()
+                .find(|later| Path::new(later.target) == Path::new(target));
             let starts_empty = if let Some(later) = later {
                 later.source.starts_with('/') && !has_files_async(later.source).await
             } else {
@@ -88,8 +97,12 @@ pub(crate) async fn covered_files(
     let containers: Vec<RunningContainer> = engine.get("/containers/json").await.ok()?;
 
     for container in &containers {
-        let Some(name) = container.service_of(instances) else { continue };
-        let Some(service) = new.services.get(name) else { continue };
+        let Some(name) = container.service_of(instances) else {
+            continue;
+        };
+        let Some(service) = new.services.get(name) else {
+            continue;
+        };
 
         for text in &service.volumes {
             let Mount { source, target, is_read_only, .. } = Mount::parse(text);
@@ -176,7 +189,9 @@ pub(super) fn has_files(path: &Path) -> bool {
 /// Runs `has_files` on a blocking thread, and assumes that there are files if that thread fails.
 async fn has_files_async(path: &str) -> bool {
     let path = path.to_owned();
-    spawn_blocking(move || has_files(Path::new(&path))).await.unwrap_or(true)
+    spawn_blocking(move || has_files(Path::new(&path)))
+        .await
+        .unwrap_or(true)
 }
 
 /// Returns the mounts that `service` has in `new`; `None` if the update removes the service.

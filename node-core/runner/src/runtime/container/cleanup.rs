@@ -62,7 +62,9 @@ async fn end_orphans(ended: &EndedInstances, node: NodeId) -> Result<(), Program
         }
 
         if let Some(instance) = container.instance() {
-            engine.end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
+            engine
+                .end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT)
+                .await?;
             instances.entry(instance).or_default().push(container.id);
         } else {
             // A helper container of the node has no files worth keeping.
@@ -91,7 +93,9 @@ pub(super) async fn retire_stack(
         if let Some((owner, _)) = container.instance()
             && owner == *agent
         {
-            engine.end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
+            engine
+                .end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT)
+                .await?;
             ids.push(container.id);
         }
     }
@@ -153,7 +157,9 @@ pub(crate) async fn run(ended: Arc<EndedInstances>, node: NodeId, leftovers: Lef
 
     // Once this task holds the only reference, the host is gone.
     while Arc::strong_count(&ended) > 1 {
-        let Ok(instance) = timeout(CHECK_INTERVAL, ended.first()).await else { continue };
+        let Ok(instance) = timeout(CHECK_INTERVAL, ended.first()).await else {
+            continue;
+        };
         let Ok(engine) = Engine::find().await else {
             sleep(CHECK_INTERVAL).await;
             continue;
@@ -193,7 +199,10 @@ async fn remove(
     leftovers: &Leftovers,
 ) -> io::Result<()> {
     for name in &instance.unconfirmed {
-        engine.end(name, Instant::now() + CHECK_INTERVAL).await.map_err(io::Error::other)?;
+        engine
+            .end(name, Instant::now() + CHECK_INTERVAL)
+            .await
+            .map_err(io::Error::other)?;
     }
 
     let mut containers = engine.containers_of(node).await.map_err(io::Error::other)?;
@@ -211,7 +220,10 @@ async fn remove(
         let _tried_again = engine.remove_keeping_volumes(&container.id).await;
     }
     for container in &containers {
-        engine.remove_keeping_volumes(&container.id).await.map_err(io::Error::other)?;
+        engine
+            .remove_keeping_volumes(&container.id)
+            .await
+            .map_err(io::Error::other)?;
     }
 
     engine.clear_networks(node).await.map_err(io::Error::other)
@@ -272,7 +284,9 @@ impl OwnContainer {
             return true;
         }
 
-        let Some((agent, epoch)) = self.instance() else { return false };
+        let Some((agent, epoch)) = self.instance() else {
+            return false;
+        };
         agent == ended.agent && Some(epoch) == ended.epoch
     }
 }
@@ -301,7 +315,10 @@ impl Engine {
     /// Removes a container, if it exists. Its anonymous volumes stay, because they may hold the
     /// data of a stack that was adopted from Compose.
     async fn remove_keeping_volumes(&self, id: &str) -> Result<(), EngineError> {
-        match self.call(Method::DELETE, &format!("/containers/{id}?force=true"), None).await {
+        match self
+            .call(Method::DELETE, &format!("/containers/{id}?force=true"), None)
+            .await
+        {
             Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
             Err(error) => Err(error),
         }

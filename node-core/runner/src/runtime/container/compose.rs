@@ -52,7 +52,9 @@ impl ComposeEngine {
 
     /// Returns the time at which a container last started; `None` if the engine does not tell.
     pub async fn start_time(&self, container: &str) -> Option<Wall> {
-        let Ok(Some(found)) = self.0.find_container(container).await else { return None };
+        let Ok(Some(found)) = self.0.find_container(container).await else {
+            return None;
+        };
         let started_ms = found.started_ns()? / 1_000_000;
         u64::try_from(started_ms).ok().map(Wall)
     }

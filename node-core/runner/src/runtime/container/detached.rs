@@ -69,7 +69,9 @@ async fn is_up(record: &StackRecord) -> bool {
 /// Containers may still run.
 pub(crate) async fn stop(host: &HostInner, name: &Name) -> Result<(), ProgramStartError> {
     let programs = &host.programs;
-    let Some(record) = programs.stacks.get(name) else { return Ok(()) };
+    let Some(record) = programs.stacks.get(name) else {
+        return Ok(());
+    };
     programs.stacks.mark_ended(name).await;
 
     let engine = Engine::find().await?;
@@ -87,8 +89,10 @@ pub(super) async fn stop_services(
     let Some(project) = record.project() else { return Ok(()) };
 
     for stage in project.stages().into_iter().rev() {
-        let stops: Vec<_> =
-            stage.into_iter().map(|name| stop_service(engine, stacks, record, name, log)).collect();
+        let stops: Vec<_> = stage
+            .into_iter()
+            .map(|name| stop_service(engine, stacks, record, name, log))
+            .collect();
         for result in join_all(stops).await {
             result?;
         }
@@ -106,9 +110,15 @@ async fn stop_service(
     log: &InstanceLog,
 ) -> Result<(), EngineError> {
     let Some(project) = record.project() else { return Ok(()) };
-    let Some(service) = project.services.get(name) else { return Ok(()) };
-    let Some(entry) = record.services.get(name) else { return Ok(()) };
-    let Some(found) = engine.find_container(&entry.id).await? else { return Ok(()) };
+    let Some(service) = project.services.get(name) else {
+        return Ok(());
+    };
+    let Some(entry) = record.services.get(name) else {
+        return Ok(());
+    };
+    let Some(found) = engine.find_container(&entry.id).await? else {
+        return Ok(());
+    };
     let log = log.masking(&found.secrets(&service.secrets)).for_service(name);
 
     let container = InstanceContainer::new(engine, &entry.id);

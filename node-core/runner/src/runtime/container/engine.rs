@@ -144,7 +144,9 @@ impl Engine {
     }
 
     pub(super) async fn start(&self, name: &str) -> Result<(), EngineError> {
-        self.call(Method::POST, &format!("/containers/{name}/start"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/start"), None)
+            .await
+            .map(drop)
     }
 
     /// Requests a graceful stop. The engine kills the container after `grace`, which is rounded up
@@ -154,22 +156,30 @@ impl Engine {
         let path = format!("/containers/{name}/stop?t={seconds}");
 
         let request = self.request(Method::POST, &path, None);
-        timeout(grace + REQUEST_TIMEOUT, request).await.map_err(no_response)??;
+        timeout(grace + REQUEST_TIMEOUT, request)
+            .await
+            .map_err(no_response)??;
         Ok(())
     }
 
     /// Freezes all processes of a container.
     pub(super) async fn pause(&self, name: &str) -> Result<(), EngineError> {
-        self.call(Method::POST, &format!("/containers/{name}/pause"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/pause"), None)
+            .await
+            .map(drop)
     }
 
     pub(super) async fn resume(&self, name: &str) -> Result<(), EngineError> {
-        self.call(Method::POST, &format!("/containers/{name}/unpause"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/unpause"), None)
+            .await
+            .map(drop)
     }
 
     /// Kills a running container.
     pub(super) async fn kill(&self, name: &str) -> Result<(), EngineError> {
-        self.call(Method::POST, &format!("/containers/{name}/kill"), None).await.map(drop)
+        self.call(Method::POST, &format!("/containers/{name}/kill"), None)
+            .await
+            .map(drop)
     }
 
     /// Removes a container with its unnamed volumes, if it exists. Podman first requests a graceful
@@ -187,7 +197,11 @@ impl Engine {
     pub(super) async fn clear(&self, name: &str) -> Result<(), EngineError> {
         let _ended_already = self.kill(name).await;
         let result = self.remove(name).await;
-        if result.is_err() && self.has_ended(name).await { Ok(()) } else { result }
+        if result.is_err() && self.has_ended(name).await {
+            Ok(())
+        } else {
+            result
+        }
     }
 
     pub(super) async fn state(&self, name: &str) -> Result<ContainerState, EngineError> {
@@ -238,7 +252,9 @@ impl Engine {
         &self,
         node: Option<NodeId>,
     ) -> Result<Vec<T>, EngineError> {
-        let filter = node.map(|node| format!("&filters={}", node_filter(node))).unwrap_or_default();
+        let filter = node
+            .map(|node| format!("&filters={}", node_filter(node)))
+            .unwrap_or_default();
         let mut entries: Vec<Value> =
             self.get(&format!("/containers/json?all=true{filter}")).await?;
 
@@ -278,7 +294,10 @@ impl Engine {
     ) -> Result<(), EngineError> {
         let request = self.send(method, path, "application/x-tar", archive);
         let response = async { read(request.await?).await };
-        timeout(REQUEST_TIMEOUT, response).await.map_err(no_response)?.map(drop)
+        timeout(REQUEST_TIMEOUT, response)
+            .await
+            .map_err(no_response)?
+            .map(drop)
     }
 
     async fn send(
@@ -289,7 +308,8 @@ impl Engine {
         body: Bytes,
     ) -> Result<Response<Incoming>, EngineError> {
         let request = Request::builder().method(method).uri(path);
-        self.exchange(request.header(CONTENT_TYPE, content_type), Full::new(body)).await
+        self.exchange(request.header(CONTENT_TYPE, content_type), Full::new(body))
+            .await
     }
 
     /// Like [`Self::request`], with any headers and body.

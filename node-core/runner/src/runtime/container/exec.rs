@@ -193,9 +193,14 @@ impl InstanceContainer {
 
     /// Ends the processes in the container that have `mark` in their environment.
     async fn kill_marked(&self, mark: &str) -> Result<(), EngineError> {
-        let id = self.create_exec(&json!({ "Cmd": ["sh", "-c", KILL_SCRIPT, mark] })).await?;
+        let id = self
+            .create_exec(&json!({ "Cmd": ["sh", "-c", KILL_SCRIPT, mark] }))
+            .await?;
         let body = json!({ "Detach": true });
-        self.engine.call(Method::POST, &format!("/exec/{id}/start"), Some(&body)).await.map(drop)
+        self.engine
+            .call(Method::POST, &format!("/exec/{id}/start"), Some(&body))
+            .await
+            .map(drop)
     }
 }
 
@@ -227,7 +232,11 @@ async fn copy_frames(
     while !reader.fill_buf().await?.is_empty() {
         let [number, ..] = reader.read_u32().await?.to_be_bytes();
         let length = reader.read_u32().await?;
-        let stream = if number == STDERR { JobStream::Stderr } else { JobStream::Stdout };
+        let stream = if number == STDERR {
+            JobStream::Stderr
+        } else {
+            JobStream::Stdout
+        };
 
         let mut frame = (&mut reader).take(length.into());
         copy_output(&mut frame, stream, output.clone()).await?;

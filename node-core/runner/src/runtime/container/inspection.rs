@@ -62,7 +62,9 @@ impl Inspection {
 
     /// Returns the time of the last start in nanoseconds since 1970; `None` before the first one.
     pub(super) fn started_ns(&self) -> Option<i64> {
-        DateTime::parse_from_rfc3339(&self.state.started_at).ok()?.timestamp_nanos_opt()
+        DateTime::parse_from_rfc3339(&self.state.started_at)
+            .ok()?
+            .timestamp_nanos_opt()
     }
 
     pub(super) fn label(&self, name: &str) -> Option<&str> {
@@ -71,7 +73,10 @@ impl Inspection {
 
     /// Returns the values that the secrets `names` had when the container was created.
     pub(super) fn secrets(&self, names: &[SecretName]) -> AgentSecrets {
-        names.iter().filter_map(|name| Some((name.clone(), self.secret(name)?))).collect()
+        names
+            .iter()
+            .filter_map(|name| Some((name.clone(), self.secret(name)?)))
+            .collect()
     }
 
     /// Reads the value of a secret from the environment of the container.
@@ -106,7 +111,10 @@ impl Engine {
         // From version 4.7 on, Podman records who stopped a container. Docker lacks this route.
         let path = format!("/v4.0.0/libpod/containers/{}/json", container.id);
         let description: serde_json::Value = self.get(&path).await.unwrap_or_default();
-        if description.pointer("/State/StoppedByUser").is_some_and(|it| it == true) {
+        if description
+            .pointer("/State/StoppedByUser")
+            .is_some_and(|it| it == true)
+        {
             return true;
         }
 
@@ -139,7 +147,9 @@ async fn has_stop_event(mut events: Incoming, started_ns: i64, is_podman: bool) 
 
         while let Some(end) = pending.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = pending.drain(..=end).collect();
-            let Ok(event) = serde_json::from_slice::<TimedEvent>(&line) else { continue };
+            let Ok(event) = serde_json::from_slice::<TimedEvent>(&line) else {
+                continue;
+            };
             if event.time_ns <= started_ns {
                 continue;
             }

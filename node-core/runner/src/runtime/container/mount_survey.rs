@@ -65,7 +65,9 @@ impl MountSurvey {
     ///
     /// The engine does not answer.
     pub async fn take() -> io::Result<Self> {
-        let Ok(engine) = Engine::find().await else { return Ok(Self::default()) };
+        let Ok(engine) = Engine::find().await else {
+            return Ok(Self::default());
+        };
 
         let containers = engine.containers(None).await.map_err(io::Error::other)?;
         let list: SurveyedVolumes = engine.get("/volumes").await.map_err(io::Error::other)?;
@@ -96,9 +98,15 @@ impl SurveyedVolume {
             return Err(&self.driver);
         }
 
-        let Some(device) = self.option("device") else { return Ok(&self.mountpoint) };
+        let Some(device) = self.option("device") else {
+            return Ok(&self.mountpoint);
+        };
         let is_bind = self.option("o").is_some_and(|flags| flags.contains("bind"));
-        if is_bind { Ok(device) } else { Err(self.option("type").unwrap_or(device)) }
+        if is_bind {
+            Ok(device)
+        } else {
+            Err(self.option("type").unwrap_or(device))
+        }
     }
 
     /// Returns an option of the volume's driver.
@@ -132,7 +140,11 @@ fn check_mounted(requirement: &Requirement) -> Option<String> {
     match requirement {
         Requirement::Disk { point, .. } => {
             let is_mounted = mount_table_after_opening(point).has(Path::new(point));
-            if is_mounted { None } else { Some(format!("the disk at {point} is not mounted")) }
+            if is_mounted {
+                None
+            } else {
+                Some(format!("the disk at {point} is not mounted"))
+            }
         }
         Requirement::Share { path, address } => {
             let table = mount_table_after_opening(path);
@@ -159,7 +171,9 @@ impl Engine {
     /// Creates the missing volumes that a project defines by `driver_opts`.
     pub(super) async fn create_share_volumes(&self, project: &Project) -> Result<(), EngineError> {
         for (name, record) in &project.mounts {
-            let Some(options) = &record.driver_options else { continue };
+            let Some(options) = &record.driver_options else {
+                continue;
+            };
 
             // Only volumes for network shares are created. Other driver options could bind any
             // folder, and so bypass this computer's policy on what agents may mount.

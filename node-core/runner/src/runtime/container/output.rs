@@ -224,7 +224,11 @@ impl ContainerOutput {
         }
 
         if self.position > self.logged {
-            let line = if stream == STDERR { &mut self.stderr } else { &mut self.stdout };
+            let line = if stream == STDERR {
+                &mut self.stderr
+            } else {
+                &mut self.stdout
+            };
             line.append(text, log);
         }
     }

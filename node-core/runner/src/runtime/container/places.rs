@@ -96,7 +96,10 @@ pub(crate) async fn recreate_volume(grant: &PlaceGrant) -> io::Result<()> {
 
     let volume = json!({ "Name": name, "Labels": labels });
     let engine = find_engine().await?;
-    engine.call(Method::POST, "/volumes/create", Some(&volume)).await.map_err(io::Error::other)?;
+    engine
+        .call(Method::POST, "/volumes/create", Some(&volume))
+        .await
+        .map_err(io::Error::other)?;
     Ok(())
 }
 
@@ -111,7 +114,9 @@ pub(crate) fn check_no_container(paths: &[PathBuf]) -> io::Result<()> {
 }
 
 async fn find_engine() -> io::Result<Engine> {
-    Engine::find().await.map_err(|error| io::Error::other(ExitReason::from(error).to_string()))
+    Engine::find()
+        .await
+        .map_err(|error| io::Error::other(ExitReason::from(error).to_string()))
 }
 
 /// Returns `true` if a mount source is a volume that has a name in the engine.
@@ -124,8 +129,9 @@ impl VolumeLocation {
     /// Returns the folder with the files of the volume. `name` is only used for the error.
     fn folder(self, name: &str) -> io::Result<PathBuf> {
         let options = self.options.unwrap_or_default();
-        let is_bind =
-            options.get("o").is_some_and(|list| list.split(',').any(|it| it.ends_with("bind")));
+        let is_bind = options
+            .get("o")
+            .is_some_and(|list| list.split(',').any(|it| it.ends_with("bind")));
 
         match (self.driver.as_str(), options.get("device")) {
             ("local", None) => Ok(self.mountpoint),

@@ -109,7 +109,9 @@ async fn run(
 ) -> Result<ExitReason, ProgramStartError> {
     // Names from the specification end up in file paths, so they must be valid. The node that wrote
     // the specification may not have checked them.
-    project.check(context.spec).map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
+    project
+        .check(context.spec)
+        .map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
 
     let engine = Engine::find().await?;
     let containers = &Arc::new(ProjectContainers::new(programs, engine, context, project));
@@ -148,7 +150,9 @@ async fn run(
     }
 
     context.instance.set_ports(ports.clone());
-    context.instance.set_project(Arc::<ProjectContainers>::clone(containers));
+    context
+        .instance
+        .set_project(Arc::<ProjectContainers>::clone(containers));
     context.attach(workload);
 
     let instance = RunningProject { programs, context, project, containers, ports, kept };
@@ -280,7 +284,9 @@ impl RunningProject<'_> {
         // Readiness is awaited only once for a set of containers. Otherwise a service that has
         // become unhealthy later would fail the start of an instance that merely attaches.
         if !containers.record().has_started {
-            containers.until_all(|phase| phase.meets(ServiceCondition::Healthy)).await;
+            containers
+                .until_all(|phase| phase.meets(ServiceCondition::Healthy))
+                .await;
             tokio::select! {
                 () = ports::wait_for_start(&ports) => {}
                 () = containers.until_any_stops() => {}
@@ -307,7 +313,11 @@ impl RunningProject<'_> {
         // The engine may be restarting. It is worth waiting for, so that no container writes during
         // the last snapshot. An agent that has no state and cannot run here moves on without delay.
         let is_given_up = matches!(reason, ExitReason::CannotRun { .. }) && !spec.keeps_state();
-        let patience = if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
+        let patience = if is_given_up {
+            Duration::ZERO
+        } else {
+            ENGINE_RESTART_TIMEOUT
+        };
         let deadline = Instant::now() + patience;
 
         let ends: Vec<_> = self
@@ -330,7 +340,11 @@ impl RunningProject<'_> {
     /// Returns the log of a service. In a stack, each line is prefixed with the service's name.
     fn log_of(&self, service: &str) -> InstanceLog {
         let log = self.context.log;
-        if self.project.standalone { log.clone() } else { log.for_service(service) }
+        if self.project.standalone {
+            log.clone()
+        } else {
+            log.for_service(service)
+        }
     }
 
     /// Stops the services for `reason`, within `grace` in total. Returns the exit reason.
@@ -374,7 +388,11 @@ impl RunningProject<'_> {
     async fn stop_service(&self, name: &str, total_grace: Duration) -> Option<ExitReason> {
         let service = self.project.services.get(name)?;
         let inherits_grace = self.project.standalone && service.stop_ms.is_none();
-        let grace = if inherits_grace { total_grace } else { service.stop_grace() };
+        let grace = if inherits_grace {
+            total_grace
+        } else {
+            service.stop_grace()
+        };
 
         let container = self.containers.container(name);
         if container.engine.has_ended(&container.name).await || container.stop(grace).await {
@@ -383,6 +401,10 @@ impl RunningProject<'_> {
 
         let reason = ExitReason::stop_timeout(grace);
         self.log_of(name).write(LogStream::Host, reason.to_string());
-        if self.containers.is_writer(name) { Some(reason) } else { None }
+        if self.containers.is_writer(name) {
+            Some(reason)
+        } else {
+            None
+        }
     }
 }

@@ -69,7 +69,11 @@ impl ProxyContainer {
         #[cfg(not(target_os = "linux"))]
         let is_needed = false;
 
-        if is_needed { Some(Self { node, guard, ended, proxy: Mutex::default() }) } else { None }
+        if is_needed {
+            Some(Self { node, guard, ended, proxy: Mutex::default() })
+        } else {
+            None
+        }
     }
 
     /// Starts the container for the data folders in `root`, and connects to the proxy in it.
@@ -155,10 +159,14 @@ impl ProxySource for ProxyContainer {
 impl Engine {
     /// Creates the image without files, unless the engine has it.
     pub(super) async fn ensure_empty_image(&self) -> Result<(), EngineError> {
-        match self.call(Method::GET, &format!("/images/{EMPTY_IMAGE}/json"), None).await {
+        match self
+            .call(Method::GET, &format!("/images/{EMPTY_IMAGE}/json"), None)
+            .await
+        {
             Err(EngineError::Missing(_)) => {
                 let path = format!("/images/create?fromSrc=-&repo={EMPTY_IMAGE}");
-                self.upload(Method::POST, &path, bytes::Bytes::from_static(EMPTY_ARCHIVE)).await
+                self.upload(Method::POST, &path, bytes::Bytes::from_static(EMPTY_ARCHIVE))
+                    .await
             }
             result => result.map(drop),
         }

@@ -126,7 +126,8 @@ impl ReservedPorts {
     /// Returns the ports of all containers, and stores the foreign ports if they have changed.
     async fn scan(&mut self, engine: &Engine) -> Result<BTreeSet<u16>, EngineError> {
         let containers: Vec<ListedPublisher> = engine.containers(None).await?;
-        self.configured.retain(|id, _| containers.iter().any(|container| container.id == *id));
+        self.configured
+            .retain(|id, _| containers.iter().any(|container| container.id == *id));
 
         let mut own = BTreeSet::new();
         for container in &containers {
@@ -157,8 +158,10 @@ impl ReservedPorts {
     /// Refreshes and returns the foreign ports. `own` has the ports of Covey's containers. These
     /// stop being foreign at once, as when Covey has taken over a project from Compose.
     fn update(&mut self, own: &BTreeSet<u16>, now: Instant) -> BTreeSet<u16> {
-        self.foreign.extend(self.configured.values().flatten().map(|number| (*number, now)));
-        self.foreign.retain(|number, seen| !own.contains(number) && now < *seen + RETENTION);
+        self.foreign
+            .extend(self.configured.values().flatten().map(|number| (*number, now)));
+        self.foreign
+            .retain(|number, seen| !own.contains(number) && now < *seen + RETENTION);
         self.foreign.keys().copied().collect()
     }
 }

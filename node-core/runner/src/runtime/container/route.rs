@@ -55,8 +55,10 @@ impl Engine {
         let ping = self.request(Method::GET, "/_ping", None);
         let response = timeout(PING_TIMEOUT, ping).await.map_err(no_response)??;
 
-        let podman_version =
-            response.headers().get(PODMAN_VERSION).and_then(|version| version.to_str().ok());
+        let podman_version = response
+            .headers()
+            .get(PODMAN_VERSION)
+            .and_then(|version| version.to_str().ok());
 
         Ok(podman_version.map(str::to_owned))
     }
@@ -83,7 +85,9 @@ impl NodeRoute {
     /// Podman can map a special address to the loopback of the machine; the address depends on
     /// `podman_version`, which is `None` for Docker.
     fn for_rootless_engine(podman_version: Option<&str>) -> Self {
-        let Some(version) = podman_version else { return Self::via_host_gateway() };
+        let Some(version) = podman_version else {
+            return Self::via_host_gateway();
+        };
 
         let major = version.split('.').next().and_then(|major| major.parse::<u32>().ok());
         let (address, mode) = if major.is_some_and(|major| major < 5) {
@@ -140,8 +144,11 @@ mod tests {
 
     #[test]
     fn podman_without_root_needs_a_network_that_reaches_loopback() {
-        let mode =
-            |version| NodeRoute::for_rootless_engine(version).network_mode.unwrap_or_default();
+        let mode = |version| {
+            NodeRoute::for_rootless_engine(version)
+                .network_mode
+                .unwrap_or_default()
+        };
 
         assert!(mode(Some("4.9.3")).starts_with("slirp4netns:"));
         assert!(mode(Some("5.4.2")).starts_with("pasta:"));

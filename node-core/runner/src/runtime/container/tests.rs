@@ -28,8 +28,11 @@ fn engine<const COUNT: usize>(
             let (mut client, _) = listener.accept().await.unwrap();
             let mut request = vec![0; 1 << 10];
             let length = client.read(&mut request).await.unwrap();
-            let line =
-                String::from_utf8_lossy(&request[..length]).lines().next().unwrap().to_owned();
+            let line = String::from_utf8_lossy(&request[..length])
+                .lines()
+                .next()
+                .unwrap()
+                .to_owned();
             requests.push(line);
             let length = body.len();
             let response = format!("HTTP/1.1 {status}\r\nContent-Length: {length}\r\n\r\n{body}");
@@ -133,8 +136,9 @@ async fn exit_during_an_outage_of_the_engine_is_not_clean() {
 async fn digest_of_a_pin_is_that_of_all_architectures() {
     let [own, index] = ["a", "b"].map(|digit| format!("sha256:{}", digit.repeat(64)));
     let names = [&own, &index].map(|digest| format!("docker.io/library/nginx@{digest}"));
-    let description: &str =
-        serde_json::json!({ "Id": own, "RepoDigests": names }).to_string().leak();
+    let description: &str = serde_json::json!({ "Id": own, "RepoDigests": names })
+        .to_string()
+        .leak();
     let podman = ("200 OK\r\nLibpod-Api-Version: 4", "");
     let [image, single, list] = [description, r#"{"manifests":null}"#, r#"{"manifests":[{}]}"#]
         .map(|body| ("200 OK", body));

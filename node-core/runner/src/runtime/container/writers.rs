@@ -57,7 +57,9 @@ impl WriterScope {
     /// Returns the scope of an agent on `node`.
     #[must_use]
     pub fn of(spec: &AgentSpec, node: NodeId) -> Self {
-        let is_home = spec.compose_project().is_some_and(|project| project.home == Some(node));
+        let is_home = spec
+            .compose_project()
+            .is_some_and(|project| project.home == Some(node));
         if is_home { Self::Home } else { Self::Away }
     }
 }
@@ -105,7 +107,9 @@ pub async fn other_writer(spec: &AgentSpec, scope: WriterScope) -> Option<String
 /// Returns a message about a running container that can write to one of `paths`, if there is one.
 /// Containers that are allowed to share the files are ignored.
 pub(crate) async fn writer_of(paths: &[PathBuf]) -> Result<Option<String>, String> {
-    let engine = Engine::find().await.map_err(|_| "the container engine does not answer")?;
+    let engine = Engine::find()
+        .await
+        .map_err(|_| "the container engine does not answer")?;
     let mut containers = engine.listed_containers().await.map_err(|error| error.to_string())?;
     containers.retain(ListedContainer::is_active);
 
@@ -135,7 +139,9 @@ impl Engine {
         spec: &AgentSpec,
         scope: WriterScope,
     ) -> Result<Option<OtherWriter>, EngineError> {
-        let Runtime::Project(project) = &spec.runtime else { return Ok(None) };
+        let Runtime::Project(project) = &spec.runtime else {
+            return Ok(None);
+        };
         if project.compose_name.is_none() && spec.local_places().is_empty() {
             return Ok(None);
         }
@@ -147,7 +153,9 @@ impl Engine {
 
         let spec = spec.clone();
         let search = spawn_blocking(move || {
-            let text = containers.iter().find_map(|container| container.conflict(&spec, scope))?;
+            let text = containers
+                .iter()
+                .find_map(|container| container.conflict(&spec, scope))?;
             let duplicates = containers
                 .iter()
                 .filter_map(|container| container.duplicated_service(&spec, scope))
@@ -191,8 +199,9 @@ impl Engine {
         let Some(mounts) = &mut container.mounts else { return };
         for mount in mounts {
             if mount.driver == "local"
-                && let Ok(volume) =
-                    self.get::<serde_json::Value>(&format!("/volumes/{}", mount.name)).await
+                && let Ok(volume) = self
+                    .get::<serde_json::Value>(&format!("/volumes/{}", mount.name))
+                    .await
                 && let Some(device) = volume.pointer("/Options/device").and_then(|it| it.as_str())
             {
                 device.clone_into(&mut mount.source);
@@ -208,7 +217,9 @@ impl ListedContainer {
     /// Agents and [tools](Self::is_tool) may share files with a service, unless they
     /// are a second copy of that service.
     fn conflict(&self, spec: &AgentSpec, scope: WriterScope) -> Option<String> {
-        let Runtime::Project(project) = &spec.runtime else { return None };
+        let Runtime::Project(project) = &spec.runtime else {
+            return None;
+        };
         let name = self.name();
 
         // A container that Compose created conflicts even when it is stopped: it occupies the name
@@ -234,20 +245,27 @@ impl ListedContainer {
             return None;
         }
 
-        let copied_service =
-            project.services.values().find(|service| self.is_copy_of(project, service, scope));
+        let copied_service = project
+            .services
+            .values()
+            .find(|service| self.is_copy_of(project, service, scope));
         let may_share = agent.is_some() || self.is_tool();
 
         // Collect the places that this container must not write to, and see whether it does.
         let mut forbidden = Vec::new();
         if let Some(service) = copied_service {
-            forbidden
-                .extend(local_mounts(project, service, scope).into_iter().map(|(place, _)| place));
+            forbidden.extend(
+                local_mounts(project, service, scope)
+                    .into_iter()
+                    .map(|(place, _)| place),
+            );
         }
         if !may_share {
             forbidden.extend(exclusive_places(project, scope));
         }
-        let place = forbidden.into_iter().find(|place| self.writers_of(place).next().is_some())?;
+        let place = forbidden
+            .into_iter()
+            .find(|place| self.writers_of(place).next().is_some())?;
 
         let command = match (&agent, self.label(Project::COMPOSE_LABEL)) {
             (Some(agent), _) => format!("covey stop {agent}"),
@@ -285,7 +303,9 @@ impl ListedContainer {
     ///
     /// A one-off command, such as `docker compose run db psql`, does not count as a copy.
     fn duplicated_service(&self, spec: &AgentSpec, scope: WriterScope) -> Option<String> {
-        let Runtime::Project(project) = &spec.runtime else { return None };
+        let Runtime::Project(project) = &spec.runtime else {
+            return None;
+        };
         let name = self.label(SERVICE_LABEL)?;
 
         let is_run_by_compose = self.is_active()
@@ -308,24 +328,30 @@ impl ListedContainer {
         }
 
         mounts.iter().all(|(place, target)| {
-            self.writers_of(place).any(|mount| Path::new(&mount.destination) == Path::new(target))
+            self.writers_of(place)
+                .any(|mount| Path::new(&mount.destination) == Path::new(target))
         })
     }
 
     /// Iterates over the mounts through which the container can change files of `place`.
     fn writers_of(&self, place: &UnprotectedPlace) -> impl Iterator<Item = &ListedMount> {
-        self.mounts().iter().filter(|mount| mount.is_writable).filter(move |mount| match place {
-            UnprotectedPlace::Path(path) => overlaps(path, &mount.source),
-            UnprotectedPlace::Volume(name) => *name == mount.name,
-            UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_) => false,
-        })
+        self.mounts()
+            .iter()
+            .filter(|mount| mount.is_writable)
+            .filter(move |mount| match place {
+                UnprotectedPlace::Path(path) => overlaps(path, &mount.source),
+                UnprotectedPlace::Volume(name) => *name == mount.name,
+                UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_) => false,
+            })
     }
 
     /// Returns `true` if Compose has created the container for a service of `project`.
     fn is_service_of(&self, project: &Project) -> bool {
         project.compose_name.is_some()
             && self.label(Project::COMPOSE_LABEL) == project.compose_name.as_deref()
-            && self.label(SERVICE_LABEL).is_some_and(|name| project.services.contains_key(name))
+            && self
+                .label(SERVICE_LABEL)
+                .is_some_and(|name| project.services.contains_key(name))
             && self.label(ONE_OFF_LABEL) != Some("True")
             && self.label(NODE_LABEL).is_none()
             && self.label(PLACEHOLDER_LABEL).is_none()
@@ -337,7 +363,9 @@ impl ListedContainer {
             return true;
         }
 
-        self.mounts().iter().any(|mount| SystemPath::of(&mount.source) == Some(SystemPath::Engine))
+        self.mounts()
+            .iter()
+            .any(|mount| SystemPath::of(&mount.source) == Some(SystemPath::Engine))
     }
 
     fn mounts(&self) -> &[ListedMount] {

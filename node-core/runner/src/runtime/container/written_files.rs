@@ -90,8 +90,9 @@ impl Engine {
     pub(super) async fn written_paths(&self, id: &str) -> Result<BTreeSet<PathBuf>, EngineError> {
         let description: Value = self.get(&format!("/containers/{id}/json")).await?;
 
-        let response =
-            self.request(Method::GET, &format!("/containers/{id}/changes"), None).await?;
+        let response = self
+            .request(Method::GET, &format!("/containers/{id}/changes"), None)
+            .await?;
         let body = Limited::new(response.into_body(), MAX_CHANGES_LEN).collect().await;
         let changes: Option<Vec<PathChange>> =
             serde_json::from_slice(&body.map_err(no_response)?.to_bytes()).map_err(no_response)?;
@@ -116,7 +117,9 @@ impl Engine {
         let mut body = self.request(Method::GET, &path, None).await?.into_body();
 
         while let Some(frame) = body.frame().await {
-            let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
+            let Ok(bytes) = frame.map_err(no_response)?.into_data() else {
+                continue;
+            };
             if sender.send(bytes).await.is_err() {
                 break;
             }
@@ -157,7 +160,9 @@ fn files_worth_saving(changes: &[PathChange], mounts: &[&str]) -> BTreeSet<PathB
 
 fn is_temporary(path: &Path) -> bool {
     TEMPORARY_PATHS.iter().any(|temporary| path.starts_with(temporary))
-        || path.iter().any(|part| TEMPORARY_NAMES.iter().any(|name| part == *name))
+        || path
+            .iter()
+            .any(|part| TEMPORARY_NAMES.iter().any(|name| part == *name))
 }
 
 /// Returns how many bytes may be copied to `target`. A part of the disk, its *reserve*, has to stay

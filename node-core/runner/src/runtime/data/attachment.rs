@@ -77,7 +77,8 @@ impl InstanceFolder {
         }
 
         let node = host.node;
-        host.update_catalog(name.clone(), move |catalog| catalog.open(node, &start)).await?;
+        host.update_catalog(name.clone(), move |catalog| catalog.open(node, &start))
+            .await?;
         host.report_data(name, DataOutcome::Verified).await;
         Ok(())
     }

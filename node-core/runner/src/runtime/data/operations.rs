@@ -98,7 +98,9 @@ impl HostInner {
         operation: impl FnOnce(&DataFolders) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         let folders = Arc::clone(&self.programs.folders);
-        tokio::task::spawn_blocking(move || operation(&folders)).await.map_err(io::Error::other)?
+        tokio::task::spawn_blocking(move || operation(&folders))
+            .await
+            .map_err(io::Error::other)?
     }
 
     /// Fetches a snapshot and reports the outcome. The standby, the node on which the agent would
@@ -132,6 +134,7 @@ impl HostInner {
         name: Name,
         change: impl FnOnce(&mut Catalog) + Send + 'static,
     ) -> io::Result<()> {
-        self.on_disk(move |folders| folders.update(&name, change).map(drop)).await
+        self.on_disk(move |folders| folders.update(&name, change).map(drop))
+            .await
     }
 }

@@ -37,7 +37,11 @@ pub(super) async fn check_return(
     let agent = name.clone();
     let check = host.on_disk(move |folders| {
         // Only a stack with grants (permissions to use the user's folders) has original folders.
-        if folders.has_grants(&agent) { folders.check_return(&agent) } else { Ok(()) }
+        if folders.has_grants(&agent) {
+            folders.check_return(&agent)
+        } else {
+            Ok(())
+        }
     });
     let result = check.await;
     host.report_data(name, DataOutcome::Done).await;
@@ -64,8 +68,10 @@ pub(super) async fn check_return(
 /// the stack's own, and later ones are edits. T is shortly before another node could take over.
 pub(super) async fn expect_writes(host: &HostInner, name: &Name, folder: &DataFolder) {
     let agent = name.clone();
-    let has_originals =
-        host.on_disk(move |folders| Ok(folders.has_grants(&agent))).await.unwrap_or(false);
+    let has_originals = host
+        .on_disk(move |folders| Ok(folders.has_grants(&agent)))
+        .await
+        .unwrap_or(false);
     if !has_originals {
         return;
     }

@@ -71,7 +71,8 @@ async fn changed_paths(
     after: ContentId,
     paths: BTreeSet<String>,
 ) -> io::Result<BTreeSet<String>> {
-    host.on_disk(move |folders| Ok(folders.changed_paths(before, after, paths))).await
+    host.on_disk(move |folders| Ok(folders.changed_paths(before, after, paths)))
+        .await
 }
 
 /// Reads the files during a pause. Services that write only to the `idle` paths keep running.
@@ -114,6 +115,8 @@ async fn read_paused(
 
     // The rest of the work no longer needs the pause.
     let name = instance.name.clone();
-    let files = host.on_disk(move |folders| folders.store_frozen(&name, frozen)).await?;
+    let files = host
+        .on_disk(move |folders| folders.store_frozen(&name, frozen))
+        .await?;
     Ok(PausedFiles { files, paused_at, paused_for })
 }

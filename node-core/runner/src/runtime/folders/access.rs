@@ -109,14 +109,18 @@ impl DataFolders {
         content: Option<ContentId>,
         owners: FileOwners,
     ) -> io::Result<()> {
-        let Some(proxy) = self.proxy_for(name)? else { return Ok(()) };
+        let Some(proxy) = self.proxy_for(name)? else {
+            return Ok(());
+        };
 
         let staged = self.agent_path(name).join(STAGED);
         match (owners, content) {
             (FileOwners::Containers, Some(content)) => {
                 let _guard = self.guard();
                 let content = self.own_part(name, content)?;
-                proxy.restore_owners(&self.content, content, &staged).map_err(io::Error::other)
+                proxy
+                    .restore_owners(&self.content, content, &staged)
+                    .map_err(io::Error::other)
             }
             (FileOwners::Containers, None) => Ok(()),
             // Files of an earlier project of the same name may be among the staged files.

@@ -36,7 +36,10 @@ impl DataFolders {
         let path = self.path(name);
 
         let origin = LeftoverOrigin::Agent(name.clone());
-        let latest = leftovers.list().into_iter().rfind(|leftover| leftover.origin == origin);
+        let latest = leftovers
+            .list()
+            .into_iter()
+            .rfind(|leftover| leftover.origin == origin);
         let Some(leftover) = latest else { return Ok(()) };
         if leftover.at < since || path.try_exists()? {
             return Ok(());

@@ -34,7 +34,9 @@ impl DataFolders {
     /// The record is not synced: if it is lost, the last writes count as edits, and a person
     /// decides.
     pub(crate) fn expect_writes(&self, name: &Name, span: Duration) -> io::Result<()> {
-        let end = SystemTime::now().checked_add(span).ok_or(io::ErrorKind::InvalidInput)?;
+        let end = SystemTime::now()
+            .checked_add(span)
+            .ok_or(io::ErrorKind::InvalidInput)?;
         File::create(self.agent_path(name).join(WRITES_UNTIL))?.set_modified(end)
     }
 
@@ -46,7 +48,12 @@ impl DataFolders {
 
     /// Fails if the folder has edits that the user has neither accepted nor discarded yet.
     pub(crate) fn check_unedited(&self, name: &Name) -> io::Result<()> {
-        if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.has_edits) {
+        if self
+            .catalog(name)
+            .folder
+            .as_ref()
+            .is_some_and(|folder| folder.has_edits)
+        {
             return Err(io::Error::other(
                 "its original folders have changes to use or discard first; see `covey status`",
             ));
@@ -87,8 +94,11 @@ impl DataFolders {
 
         // If the folder is still marked as open (in use), its instance has crashed. Changes within
         // the crash window are then that instance's last writes, and not edits.
-        let crash =
-            if folder.is_open() { Some(self.crash_window(name, parent, capture)) } else { None };
+        let crash = if folder.is_open() {
+            Some(self.crash_window(name, parent, capture))
+        } else {
+            None
+        };
         if let Some(window) = crash
             && self.changed_only_within(window, before, after).unwrap_or(false)
         {

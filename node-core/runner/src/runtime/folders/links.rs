@@ -24,7 +24,11 @@ impl DataFolders {
         let agent_entry = self.agent_entry(name);
         let mut search = agent_entry.links.lock();
 
-        for snapshot in catalog.snapshots.iter_mut().filter(|snapshot| snapshot.node == self.node) {
+        for snapshot in catalog
+            .snapshots
+            .iter_mut()
+            .filter(|snapshot| snapshot.node == self.node)
+        {
             if old_catalog.snapshots.iter().any(|old| old.change == snapshot.change) {
                 continue;
             }
@@ -45,5 +49,9 @@ impl DataFolders {
 
 /// Returns a short and printable form of a path.
 fn short_label(path: &Path) -> String {
-    path.to_string_lossy().replace(char::is_control, "?").chars().take(MAX_PATH_LEN).collect()
+    path.to_string_lossy()
+        .replace(char::is_control, "?")
+        .chars()
+        .take(MAX_PATH_LEN)
+        .collect()
 }

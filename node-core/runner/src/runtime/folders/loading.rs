@@ -89,7 +89,9 @@ impl DataFolders {
 
     /// Reads the catalog of an agent, and corrects it for a folder or snapshots that have gone.
     fn load_catalog(&self, name: &Name) {
-        let Some(mut catalog) = self.read_catalog(name) else { return };
+        let Some(mut catalog) = self.read_catalog(name) else {
+            return;
+        };
 
         // A stack with grants keeps data in the user's own folders. That data is still there when
         // the node's folder is missing, and `repair_places` restores the rest.
@@ -128,7 +130,12 @@ impl DataFolders {
     /// Describes the trees that the store keeps for an agent, oldest first.
     fn stored_captures(&self, name: &Name) -> Option<Vec<Capture>> {
         let trees = self.content.owners().ok()?.remove(&owner_of(name))?;
-        Some(trees.into_iter().filter_map(|tree| self.stored_capture(tree)).collect())
+        Some(
+            trees
+                .into_iter()
+                .filter_map(|tree| self.stored_capture(tree))
+                .collect(),
+        )
     }
 
     /// Describes a stored tree, dated by its newest file; `None` if it is unreadable or empty.

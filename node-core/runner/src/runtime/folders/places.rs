@@ -129,7 +129,8 @@ impl PlaceGrant {
         let probe = files.probe(&self.path, COUNT_NO_FILES)?;
 
         self.check_path(&probe)?;
-        self.disk.check(&DiskIdentity::of(&probe, &MountTable::read()), &self.path)?;
+        self.disk
+            .check(&DiskIdentity::of(&probe, &MountTable::read()), &self.path)?;
         Ok(probe)
     }
 
@@ -247,7 +248,11 @@ impl DataFolders {
             .map(|place| place.path().to_owned())
             .collect();
 
-        if paths.is_empty() { Ok(()) } else { (self.container_check)(&paths) }
+        if paths.is_empty() {
+            Ok(())
+        } else {
+            (self.container_check)(&paths)
+        }
     }
 
     /// Checks and returns the places of `grants`.

@@ -70,11 +70,16 @@ impl DataFolders {
         if !is_open {
             return Ok(());
         }
-        let Some(last) = catalog.folder_snapshot() else { return Ok(()) };
+        let Some(last) = catalog.folder_snapshot() else {
+            return Ok(());
+        };
 
         // If only some paths are replaced, the rest of the result comes from the agent's own files.
-        let content =
-            if replacement.paths.is_empty() { replacement.content } else { last.files.content };
+        let content = if replacement.paths.is_empty() {
+            replacement.content
+        } else {
+            last.files.content
+        };
 
         let _guard = self.guard();
         let own_part = self.own_part(name, content)?;

@@ -125,7 +125,9 @@ impl DataFolders {
         let mut released_trees = Vec::new();
         // Each round removes one snapshot, so their number bounds the loop.
         for _ in &catalog.snapshots {
-            let Some(oldest) = remaining.expendable().cloned() else { break };
+            let Some(oldest) = remaining.expendable().cloned() else {
+                break;
+            };
 
             let mut trees = snapshot_trees(&remaining);
             remaining.forget(&[oldest.id()]);
@@ -138,8 +140,11 @@ impl DataFolders {
 
         let sizes = self.content.freed_by(&released_trees)?;
         let size = sizes.iter().sum();
-        let snapshots =
-            ids.into_iter().zip(sizes).map(|(id, size)| ExpendableSnapshot { id, size }).collect();
+        let snapshots = ids
+            .into_iter()
+            .zip(sizes)
+            .map(|(id, size)| ExpendableSnapshot { id, size })
+            .collect();
         Ok(ExpendableHistory { name, snapshots, size })
     }
 }

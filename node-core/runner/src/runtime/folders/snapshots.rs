@@ -69,14 +69,19 @@ impl DataFolders {
     /// permissions.
     fn has_only_new_modes(&self, name: &Name, files: SnapshotFiles) -> bool {
         let catalog = self.catalog(name);
-        let Some(snapshot) = catalog.folder_snapshot() else { return false };
+        let Some(snapshot) = catalog.folder_snapshot() else {
+            return false;
+        };
         let former = snapshot.files;
 
         // Windows does not keep the modes of a snapshot.
         cfg!(unix)
             && former.digest == files.digest
             && former.content != files.content
-            && self.content.differs_in_modes(former.content, files.content).unwrap_or(false)
+            && self
+                .content
+                .differs_in_modes(former.content, files.content)
+                .unwrap_or(false)
     }
 
     /// Records that the folder may have changes that are in no snapshot. This is best effort,
@@ -107,8 +112,11 @@ impl DataFolders {
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
 
-        let has_same_holder =
-            self.catalog(name).folder.as_ref().is_some_and(|record| record.holder == *holder);
+        let has_same_holder = self
+            .catalog(name)
+            .folder
+            .as_ref()
+            .is_some_and(|record| record.holder == *holder);
         if folder.has_instance || !has_same_holder {
             return Ok(false);
         }
@@ -133,8 +141,9 @@ impl DataFolders {
         }
 
         let _guard = self.guard();
-        let result =
-            self.scan_folder(name, folder).and_then(|files| self.record(name, files, context));
+        let result = self
+            .scan_folder(name, folder)
+            .and_then(|files| self.record(name, files, context));
         if result.is_err() {
             self.mark_behind(name);
         }
@@ -160,7 +169,8 @@ impl DataFolders {
         name: &Name,
         last: ContentId,
     ) -> io::Result<SnapshotFiles> {
-        self.read_folder(name, Some(last), ContentStore::scan_data).map(files_of)
+        self.read_folder(name, Some(last), ContentStore::scan_data)
+            .map(files_of)
     }
 
     /// Reads the folder into the store with `read`. While the store is full, deletes old snapshots

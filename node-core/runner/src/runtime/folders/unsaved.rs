@@ -91,7 +91,9 @@ impl DataFolders {
 
     /// Lists the stashes of an agent.
     pub(crate) fn stashes(&self, name: &Name) -> Vec<Leftover> {
-        let Ok(entries) = fs::read_dir(self.agent_path(name)) else { return Vec::new() };
+        let Ok(entries) = fs::read_dir(self.agent_path(name)) else {
+            return Vec::new();
+        };
 
         let mut stashes = Vec::new();
         for entry in entries.flatten() {
@@ -99,8 +101,10 @@ impl DataFolders {
                 continue;
             }
 
-            let modified =
-                entry.metadata().and_then(|stash| stash.modified()).unwrap_or(UNIX_EPOCH);
+            let modified = entry
+                .metadata()
+                .and_then(|stash| stash.modified())
+                .unwrap_or(UNIX_EPOCH);
             let since_epoch = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
             let stashed_at = Wall(since_epoch.saturating_millis());
             let origin = LeftoverOrigin::Agent(name.clone());
@@ -119,7 +123,9 @@ impl DataFolders {
             None => None,
         };
 
-        self.content.put_tree_through(proxy.as_ref(), &leftover.path).map_err(io::Error::other)
+        self.content
+            .put_tree_through(proxy.as_ref(), &leftover.path)
+            .map_err(io::Error::other)
     }
 
     /// Deletes a stash, unless a start takes its files first.

@@ -83,8 +83,12 @@ impl Approvals {
 
         let params: Members =
             serde_json::from_slice(request.params).map_err(|error| error.to_string())?;
-        let Some(question) = self.question_about(&params)? else { return Ok(()) };
-        let token = mcp::meta(&params).ok().and_then(|mut meta| meta.remove("progressToken"));
+        let Some(question) = self.question_about(&params)? else {
+            return Ok(());
+        };
+        let token = mcp::meta(&params)
+            .ok()
+            .and_then(|mut meta| meta.remove("progressToken"));
 
         let mut claim = ApprovalClaim { approvals: self, pending: None };
         let pending = claim.pending.insert(self.claim_or_ask(node, question));

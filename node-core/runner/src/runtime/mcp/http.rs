@@ -183,7 +183,10 @@ impl HttpSession {
             // new session is safe.
             tracing::debug!("MCP server has lost the session; opening a new one");
             // Discard the lost session, unless another request has already replaced it.
-            self.open.lock().await.take_if(|current| Arc::ptr_eq(current, &in_flight.session));
+            self.open
+                .lock()
+                .await
+                .take_if(|current| Arc::ptr_eq(current, &in_flight.session));
             in_flight.session = self.open(target).await?;
             (response, token) = in_flight.session.send(method, params, id).await?;
         }
@@ -245,8 +248,9 @@ impl OpenSession {
         let params =
             json!({ "protocolVersion": revision, "capabilities": {}, "clientInfo": client });
 
-        let (response, _) =
-            self.send("initialize", params.to_string().as_bytes(), OWN_REQUEST_ID).await?;
+        let (response, _) = self
+            .send("initialize", params.to_string().as_bytes(), OWN_REQUEST_ID)
+            .await?;
         let id = response.headers().get(SESSION_HEADER).cloned();
         let description = self.read(response, OWN_REQUEST_ID, None).await?;
 
@@ -268,8 +272,9 @@ impl OpenSession {
 
         for _ in 0..mcp::MAX_PAGES {
             let encoded_params = mcp::encode(&params);
-            let (response, _) =
-                self.send("tools/list", encoded_params.get().as_bytes(), OWN_REQUEST_ID).await?;
+            let (response, _) = self
+                .send("tools/list", encoded_params.get().as_bytes(), OWN_REQUEST_ID)
+                .await?;
             let page = self.read(response, OWN_REQUEST_ID, None).await?;
             let ToolPage { tools, next_cursor } = serde_json::from_slice(&page)
                 .map_err(|error| failure(&format!("the server has no list of tools: {error}")))?;
@@ -374,7 +379,9 @@ impl OpenSession {
 
         let mut body = response.into_body();
         while let Some(frame) = body.frame().await {
-            let Ok(data) = frame.map_err(connection_lost)?.into_data() else { continue };
+            let Ok(data) = frame.map_err(connection_lost)?.into_data() else {
+                continue;
+            };
             for message in messages.add(&data)? {
                 if let Some(result) = self.handle(&message, id, progress.as_ref()).await {
                     return result;
@@ -564,14 +571,20 @@ mod tests {
             let mut call_stream = accept("\"id\":1}\n").await;
             let head = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n";
             let ping = r#"data: {"jsonrpc":"2.0","id":"p","method":"ping"}"#;
-            call_stream.write_all(format!("{head}{ping}\n\n").as_bytes()).await.unwrap();
+            call_stream
+                .write_all(format!("{head}{ping}\n\n").as_bytes())
+                .await
+                .unwrap();
             let mut pong_stream = accept("\"result\":{},\"id\":\"p\"}\n").await;
             pong_stream
                 .write_all(b"HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n")
                 .await
                 .unwrap();
             let result = r#"data: {"jsonrpc":"2.0","id":1,"result":"done"}"#;
-            call_stream.write_all(format!("{result}\n\n").as_bytes()).await.unwrap();
+            call_stream
+                .write_all(format!("{result}\n\n").as_bytes())
+                .await
+                .unwrap();
         };
         let call = async {
             let (response, _) = session.send("tools/call", b"", 1).await?;

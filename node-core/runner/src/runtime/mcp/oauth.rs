@@ -134,7 +134,9 @@ impl SignIn {
             resource: resource.resource,
             token_endpoint,
             id: registration.client_id,
-            secret: registration.client_secret.and_then(|secret| SecretValue::new(secret).ok()),
+            secret: registration
+                .client_secret
+                .and_then(|secret| SecretValue::new(secret).ok()),
         };
 
         let state = random_text()?;
@@ -163,8 +165,9 @@ impl SignIn {
     /// Completes the sign-in. `address` is the URL to which the browser was redirected, and
     /// contains the code that we exchange for tokens.
     pub(super) async fn finish(&self, address: &str) -> Result<OauthTokens, OauthError> {
-        let code =
-            self.code_in(address).map_err(|reason| OauthError::Refused(reason.to_owned()))?;
+        let code = self
+            .code_in(address)
+            .map_err(|reason| OauthError::Refused(reason.to_owned()))?;
         let grant = [
             ("grant_type", "authorization_code"),
             ("code", code.as_str()),
@@ -247,7 +250,10 @@ impl OauthClient {
             client: self.clone(),
             access: response.access_token,
             refresh: response.refresh_token.and_then(|token| SecretValue::new(token).ok()),
-            expires: response.expires_in.filter(|lifetime_s| *lifetime_s > 0).map(renewal_time),
+            expires: response
+                .expires_in
+                .filter(|lifetime_s| *lifetime_s > 0)
+                .map(renewal_time),
         })
     }
 }
@@ -314,7 +320,11 @@ async fn discover_issuer(
     if metadata.issuer.trim_end_matches('/') != issuer.trim_end_matches('/') {
         return Err(unsupported(&"its sign-in names a different issuer"));
     }
-    if !metadata.code_challenge_methods_supported.iter().any(|method| method == "S256") {
+    if !metadata
+        .code_challenge_methods_supported
+        .iter()
+        .any(|method| method == "S256")
+    {
         return Err(unsupported(&"its sign-in lacks PKCE"));
     }
 
@@ -325,7 +335,9 @@ async fn discover_issuer(
 async fn register(server: &Url, issuer: &IssuerMetadata) -> Result<ClientRegistration, OauthError> {
     const CLOSED: &str = "its sign-in admits only programs that its provider knows";
 
-    let Some(address) = &issuer.registration_endpoint else { return Err(unsupported(&CLOSED)) };
+    let Some(address) = &issuer.registration_endpoint else {
+        return Err(unsupported(&CLOSED));
+    };
     let endpoint = trusted_url(server, address)?;
 
     let request = json!({
@@ -337,7 +349,9 @@ async fn register(server: &Url, issuer: &IssuerMetadata) -> Result<ClientRegistr
         "token_endpoint_auth_method": "none",
     });
 
-    fetch(&endpoint, Some((JSON, request.to_string()))).await?.ok_or_else(|| unsupported(&CLOSED))
+    fetch(&endpoint, Some((JSON, request.to_string())))
+        .await?
+        .ok_or_else(|| unsupported(&CLOSED))
 }
 
 /// Returns the first of several documents that exists.
@@ -376,7 +390,9 @@ async fn fetch<T: DeserializeOwned>(
     let exchange = async {
         let response = http_client::send(method, url.as_str(), headers, body.into()).await?;
         let status = response.status();
-        http_client::read(response.into_body(), MAX_RESPONSE_LEN).await.map(|body| (status, body))
+        http_client::read(response.into_body(), MAX_RESPONSE_LEN)
+            .await
+            .map(|body| (status, body))
     };
     let (status, document) = match timeout(REQUEST_TIMEOUT, exchange).await {
         Ok(Ok(response)) => response,
@@ -408,7 +424,9 @@ fn trusted_url(server: &Url, address: &str) -> Result<Url, OauthError> {
 
 /// Returns `true` if `resource` is the URL of the server, or a folder above that URL.
 fn covers(resource: &str, server: &Url) -> bool {
-    let Ok(resource) = Url::parse(resource) else { return false };
+    let Ok(resource) = Url::parse(resource) else {
+        return false;
+    };
 
     // The final slash keeps `/api` from covering `/api2`.
     let resource_path = format!("{}/", resource.path().trim_end_matches('/'));

@@ -140,8 +140,10 @@ impl RemoteServer {
     ) -> Result<Response<Body>, NodeApiError> {
         for _ in 0..2 {
             let token = self.token().await?;
-            let credential =
-                self.credential(token.as_ref()).await.map_err(|reason| failure(&reason))?;
+            let credential = self
+                .credential(token.as_ref())
+                .await
+                .map_err(|reason| failure(&reason))?;
             let mut headers = headers.clone();
             headers.extend(credential);
 
@@ -166,7 +168,9 @@ impl RemoteServer {
     async fn reach(&self, server: &McpServer, instance: &Instance) -> Result<(), String> {
         let mut attempt = 1;
         loop {
-            let Err(error) = server.describe(instance).await else { return Ok(()) };
+            let Err(error) = server.describe(instance).await else {
+                return Ok(());
+            };
             if *self.access.borrow() == RemoteAccess::SigningIn {
                 return Ok(());
             }
@@ -208,7 +212,9 @@ impl RemoteServer {
             Some(name) => self.node.secrets(vec![name.clone()]).await?.pop().map(|(_, key)| key),
             None => None,
         };
-        let Some(secret) = key.as_ref().or(token) else { return Ok(None) };
+        let Some(secret) = key.as_ref().or(token) else {
+            return Ok(None);
+        };
         let secret = secret.reveal().trim();
 
         let (name, text) = match &self.header {
@@ -233,7 +239,9 @@ impl RemoteServer {
         is_stale: impl FnOnce(Option<&SecretValue>, Option<Wall>) -> bool,
     ) {
         self.access.send_if_modified(|access| {
-            let RemoteAccess::Open { token, expires } = &*access else { return false };
+            let RemoteAccess::Open { token, expires } = &*access else {
+                return false;
+            };
 
             let is_due = is_stale(token.as_ref(), *expires);
             if is_due {
@@ -263,8 +271,12 @@ impl RemoteServer {
     ) -> String {
         let url = &self.url;
         loop {
-            let due = self.wait_for(|access| matches!(access, RemoteAccess::Renewing { .. })).await;
-            let RemoteAccess::Renewing { challenge } = due else { continue };
+            let due = self
+                .wait_for(|access| matches!(access, RemoteAccess::Renewing { .. }))
+                .await;
+            let RemoteAccess::Renewing { challenge } = due else {
+                continue;
+            };
 
             // Unlike a token, a key cannot be renewed.
             if let Some(name) = &self.key {
@@ -421,7 +433,9 @@ mod tests {
             node.answer(|_| address("state=forged")).await;
             let question = node.answer(|question| address(question.link.as_ref().unwrap())).await;
             assert!(question.text.contains("does not belong to this sign-in"), "{question:?}");
-            first.wait_for(|access| matches!(access, RemoteAccess::Open { .. })).await;
+            first
+                .wait_for(|access| matches!(access, RemoteAccess::Open { .. }))
+                .await;
         };
         tokio::select! {
             reason = first.keep_tokens_fresh(None, &drop::<String>) => panic!("{reason}"),
@@ -448,7 +462,9 @@ mod tests {
 
     async fn status(server: &RemoteServer) -> Result<u16, String> {
         let result = server.post(HeaderMap::new(), Bytes::new()).await;
-        result.map(|response| response.status().as_u16()).map_err(|error| error.message)
+        result
+            .map(|response| response.status().as_u16())
+            .map_err(|error| error.message)
     }
 
     /// Starts a server that accepts a key in `X-Key`, or a renewed token. Returns its URL.

@@ -90,7 +90,9 @@ pub(crate) async fn read(
     log: InstanceLog,
     signals: mpsc::Sender<Signal>,
 ) {
-    let McpTransport::Stdio { session, mailbox } = &server.transport else { return };
+    let McpTransport::Stdio { session, mailbox } = &server.transport else {
+        return;
+    };
     mailbox.send_line(initialize());
 
     let mut lines = Lines::new(stdout, MAX_MESSAGE_LEN);
@@ -138,7 +140,9 @@ pub(crate) async fn read(
 /// Writes a log notification of the server to the agent's log. Data other than a string is logged
 /// as JSON.
 fn log_message(log: &InstanceLog, params: &[u8]) {
-    let Ok(LogMessage { data }) = serde_json::from_slice(params) else { return };
+    let Ok(LogMessage { data }) = serde_json::from_slice(params) else {
+        return;
+    };
 
     let text = serde_json::from_str(data.get()).unwrap_or_else(|_| data.get().to_owned());
     log.write(LogStream::Log, text);
@@ -229,13 +233,17 @@ impl StdioSession {
 
     /// Passes a response to the client of the request `id`, if that client still waits.
     fn answer(&self, id: u64, result: Result<Bytes, LocalCallError>) {
-        let Some(request) = self.0.lock().requests.remove(&id) else { return };
+        let Some(request) = self.0.lock().requests.remove(&id) else {
+            return;
+        };
         let _ = request.answer.send(result);
     }
 
     /// Forwards a progress notification to the client of its request.
     fn report_progress(&self, params: &[u8]) {
-        let Some((id, params)) = mcp::parse_progress(params) else { return };
+        let Some((id, params)) = mcp::parse_progress(params) else {
+            return;
+        };
 
         if let Some(request) = self.0.lock().requests.get(&id)
             && let Some(client) = &request.progress

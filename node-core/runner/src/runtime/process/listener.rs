@@ -59,7 +59,9 @@ fn owner_of(port: u16, group: i32) -> PortOwner {
     // the table of all processes.
     remove_held(&mut listeners, group);
     if !listeners.is_empty() {
-        let Ok(family) = tree::family(group) else { return PortOwner::Vacant };
+        let Ok(family) = tree::family(group) else {
+            return PortOwner::Vacant;
+        };
         for process in family.into_keys() {
             remove_held(&mut listeners, process);
         }
@@ -107,8 +109,12 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let mut command = Command::new("cat");
-        let program =
-            command.stdin(Stdio::piped()).process_group(0).kill_on_drop(true).spawn().unwrap();
+        let program = command
+            .stdin(Stdio::piped())
+            .process_group(0)
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
         let interval = Duration::from_millis(1);
 
         assert!(is_own_listener(port, rustix::process::getpid(), interval).await);

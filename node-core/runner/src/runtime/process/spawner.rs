@@ -83,14 +83,16 @@ impl Spawner {
         let (jobs, mut queue) = mpsc::channel(QUEUE_CAPACITY);
         let runtime = Handle::current();
 
-        thread::Builder::new().name("covey-spawner".to_owned()).spawn(move || {
-            // Tokio's `Command` can start a child only within a runtime.
-            let _context = runtime.enter();
-            let mut watch = GuardWatch::new(guard);
-            while let Some(job) = queue.blocking_recv() {
-                watch.handle(job);
-            }
-        })?;
+        thread::Builder::new()
+            .name("covey-spawner".to_owned())
+            .spawn(move || {
+                // Tokio's `Command` can start a child only within a runtime.
+                let _context = runtime.enter();
+                let mut watch = GuardWatch::new(guard);
+                while let Some(job) = queue.blocking_recv() {
+                    watch.handle(job);
+                }
+            })?;
 
         Ok(Self(jobs))
     }

@@ -158,8 +158,9 @@ pub(crate) async fn end_others(group: Pid) {
     let leader = group.as_raw_pid();
     let mut is_signalled = false;
     loop {
-        let survivors =
-            task::spawn_blocking(move || survivors_of(leader)).await.unwrap_or_default();
+        let survivors = task::spawn_blocking(move || survivors_of(leader))
+            .await
+            .unwrap_or_default();
         if survivors.is_empty() {
             return;
         }
@@ -304,7 +305,10 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
 /// Returns all processes of the system.
 #[cfg(target_os = "linux")]
 fn processes() -> io::Result<Vec<ProcessEntry>> {
-    Ok(std::fs::read_dir("/proc")?.flatten().filter_map(|file| read_process(&file)).collect())
+    Ok(std::fs::read_dir("/proc")?
+        .flatten()
+        .filter_map(|file| read_process(&file))
+        .collect())
 }
 
 /// Reads an entry of `/proc`; `None` if it is not a process, or the process has ended meanwhile.
@@ -342,7 +346,9 @@ fn is_stopped(process: i32) -> bool {
     const HALTED_STATES: &str = "TtZX";
 
     // A process or thread that cannot be read has ended.
-    let Ok(threads) = std::fs::read_dir(format!("/proc/{process}/task")) else { return true };
+    let Ok(threads) = std::fs::read_dir(format!("/proc/{process}/task")) else {
+        return true;
+    };
     for thread in threads.flatten() {
         if let Ok(text) = std::fs::read_to_string(thread.path().join("stat"))
             && let Some(stat) = state_in_stat(&text)

@@ -66,7 +66,9 @@ pub(super) async fn confine(
     prepared: &PreparedProgram,
     paths: RunPaths,
 ) -> Result<(), ProgramStartError> {
-    let Some(confinement) = program.confinement.clone() else { return Ok(()) };
+    let Some(confinement) = program.confinement.clone() else {
+        return Ok(());
+    };
     if !can_confine() {
         let error = "this computer cannot confine programs, which needs Linux 6.12 or later with \
                      Landlock";
@@ -106,8 +108,10 @@ fn plan(
     }
 
     check_no_devices(&paths.own)?;
-    let mut write: Vec<PathBuf> =
-        DEVICES.iter().filter_map(|device| Path::new(device).canonicalize().ok()).collect();
+    let mut write: Vec<PathBuf> = DEVICES
+        .iter()
+        .filter_map(|device| Path::new(device).canonicalize().ok())
+        .collect();
     for path in paths.own.iter().chain([&paths.scratch]) {
         write.push(path.canonicalize()?);
     }

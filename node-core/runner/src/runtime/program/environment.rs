@@ -25,7 +25,9 @@ const PROXY_SUFFIX: &str = "_proxy";
 fn account_variables(table: &str, user: u32) -> Vec<(&'static str, String)> {
     for line in table.lines() {
         let fields: Vec<&str> = line.split(':').collect();
-        let &[name, _, id, _, _, _, shell] = fields.as_slice() else { continue };
+        let &[name, _, id, _, _, _, shell] = fields.as_slice() else {
+            continue;
+        };
 
         if id.parse() == Ok(user) {
             return vec![

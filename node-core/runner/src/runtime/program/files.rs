@@ -53,7 +53,9 @@ pub(super) struct RunPaths {
 /// Returns the working folder of an instance. A `/` in the name becomes `+`, which no name
 /// contains, so the folder of `a/b` never lies inside that of `a`.
 pub(crate) fn folder_of(work_dir: &Path, name: &Name, epoch: Epoch) -> PathBuf {
-    work_dir.join(name.as_str().replace('/', "+")).join(epoch.0.to_string())
+    work_dir
+        .join(name.as_str().replace('/', "+"))
+        .join(epoch.0.to_string())
 }
 
 /// Creates an empty folder for an instance, writes `files` into it, and locates the program.
@@ -139,8 +141,12 @@ pub(crate) fn sweep(work_dir: &Path, leftovers: &Leftovers) {
     let Ok(agents) = fs::read_dir(work_dir) else { return };
 
     for agent in agents.flatten() {
-        let Some(name) = agent_of(&agent.file_name()) else { continue };
-        let Ok(instances) = fs::read_dir(agent.path()) else { continue };
+        let Some(name) = agent_of(&agent.file_name()) else {
+            continue;
+        };
+        let Ok(instances) = fs::read_dir(agent.path()) else {
+            continue;
+        };
         let origin = LeftoverOrigin::Agent(name);
 
         for instance in instances.flatten() {
@@ -171,7 +177,9 @@ fn agent_of(folder_name: &OsStr) -> Option<Name> {
 
 /// Returns `true` if `path` is named like the working folder or the scratch folder of an instance.
 fn is_instance_folder(path: &Path) -> bool {
-    let Some(stem) = path.file_stem().and_then(OsStr::to_str) else { return false };
+    let Some(stem) = path.file_stem().and_then(OsStr::to_str) else {
+        return false;
+    };
     let is_epoch = stem.parse::<u64>().is_ok();
     is_epoch && (path.extension().is_none() || scratch_of(path) == path)
 }
@@ -215,7 +223,9 @@ pub(crate) fn find(
     }
 
     if command.contains(std::path::is_separator) {
-        let path = format::candidates(folder, command).into_iter().find(|path| path.is_file());
+        let path = format::candidates(folder, command)
+            .into_iter()
+            .find(|path| path.is_file());
         return check_executable(path.unwrap_or_else(|| folder.join(command)), command);
     }
 

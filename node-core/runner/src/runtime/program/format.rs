@@ -20,7 +20,8 @@ pub(crate) fn candidates(folder: &Path, command: &str) -> Vec<PathBuf> {
 
 /// Returns `true` for a file whose mode permits its execution.
 pub(crate) fn may_execute(path: &Path) -> bool {
-    path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+    path.metadata()
+        .is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }
 
 /// Returns why the system cannot execute a file, and the remedy; `None` if the file is executable.
@@ -89,7 +90,11 @@ fn is_native(file: &[u8]) -> bool {
     }
 
     let own_head = head(Path::new("/proc/self/exe")).unwrap_or_default();
-    let machine_32_bit = if cfg!(target_arch = "x86_64") { INTEL_80386 } else { ARM_32_BIT };
+    let machine_32_bit = if cfg!(target_arch = "x86_64") {
+        INTEL_80386
+    } else {
+        ARM_32_BIT
+    };
     let target = class_and_machine(file);
     target == class_and_machine(&own_head) || target == Some((CLASS_32_BIT, machine_32_bit))
 }
@@ -110,7 +115,9 @@ fn is_native(file: &[u8]) -> bool {
 
 /// Returns `true` if an interpreter is registered for a file (`binfmt_misc`), as for emulators.
 fn is_registered(path: &Path, head: &[u8]) -> bool {
-    let Ok(entries) = std::fs::read_dir("/proc/sys/fs/binfmt_misc") else { return false };
+    let Ok(entries) = std::fs::read_dir("/proc/sys/fs/binfmt_misc") else {
+        return false;
+    };
 
     entries
         .flatten()
@@ -129,17 +136,27 @@ fn matches_format(format: &str, path: &Path, head: &[u8]) -> bool {
         return path.extension().is_some_and(|actual| actual == extension);
     }
 
-    let Some(offset) = field(format, "offset ") else { return false };
-    let Some(magic) = hex_field(format, "magic ") else { return false };
+    let Some(offset) = field(format, "offset ") else {
+        return false;
+    };
+    let Some(magic) = hex_field(format, "magic ") else {
+        return false;
+    };
     let mask = hex_field(format, "mask ").unwrap_or_else(|| vec![0xff; magic.len()]);
 
-    let file_bytes =
-        offset.parse().ok().and_then(|start: usize| head.get(start..)).unwrap_or_default();
+    let file_bytes = offset
+        .parse()
+        .ok()
+        .and_then(|start: usize| head.get(start..))
+        .unwrap_or_default();
     if file_bytes.len() < magic.len() {
         return false;
     }
 
-    let differing_bits = file_bytes.iter().zip(&magic).map(|(actual, expected)| actual ^ expected);
+    let differing_bits = file_bytes
+        .iter()
+        .zip(&magic)
+        .map(|(actual, expected)| actual ^ expected);
     differing_bits.zip(&mask).all(|(bits, mask)| bits & mask == 0)
 }
 

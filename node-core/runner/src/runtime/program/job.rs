@@ -93,7 +93,9 @@ pub(crate) async fn run(
         None => Ok(Stdio::null()),
     };
     let extra_arguments = split_arguments(&job.arguments)?;
-    let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
+    let token = programs
+        .tokens
+        .issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
 
     let setup =
         ProcessSetup { has_low_priority: true, has_terminal: false, cpu_percent: job.cpu_percent };
@@ -111,7 +113,11 @@ pub(crate) async fn run(
         home: programs.home.clone(),
         scratch: job.scratch,
         // The program may open its input again, as `/dev/stdin`.
-        own: job.stdin.into_iter().chain([prepared_program.folder.clone()]).collect(),
+        own: job
+            .stdin
+            .into_iter()
+            .chain([prepared_program.folder.clone()])
+            .collect(),
         stated_folder: None,
     };
     confine(&mut command, &job.program, &prepared_program, paths).await?;
@@ -153,10 +159,14 @@ pub(crate) async fn run(
 
 /// Splits arguments, each of which ends with a zero byte. On Windows, they must be UTF-8.
 fn split_arguments(bytes: &[u8]) -> Result<Vec<&OsStr>, JobError> {
-    let words = bytes.split_inclusive(|byte| *byte == 0).filter_map(|word| word.strip_suffix(&[0]));
+    let words = bytes
+        .split_inclusive(|byte| *byte == 0)
+        .filter_map(|word| word.strip_suffix(&[0]));
 
     #[cfg(unix)]
-    let arguments = words.map(<OsStr as std::os::unix::ffi::OsStrExt>::from_bytes).map(Some);
+    let arguments = words
+        .map(<OsStr as std::os::unix::ffi::OsStrExt>::from_bytes)
+        .map(Some);
     #[cfg(windows)]
     let arguments = words.map(|word| str::from_utf8(word).ok().map(OsStr::new));
 
@@ -176,7 +186,9 @@ async fn wait_for_end(
 ) -> Option<JobExit> {
     let end = watch_end(group);
     let memory_excess = async {
-        let Some(limit_mib) = memory_mib else { return pending().await };
+        let Some(limit_mib) = memory_mib else {
+            return pending().await;
+        };
         programs.wait_for_memory_excess(group.as_raw_pid(), limit_mib).await;
         JobExit::OverMemory(limit_mib)
     };

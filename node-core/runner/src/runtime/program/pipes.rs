@@ -72,7 +72,11 @@ pub(crate) async fn read(
 ) {
     let instance = Arc::clone(&node_requests.instance);
     let mailbox = node_requests.mailbox.clone();
-    let max_line_len = if instance.handoff.is_some() { MAX_STATE_LINE_LEN } else { MAX_LINE_LEN };
+    let max_line_len = if instance.handoff.is_some() {
+        MAX_STATE_LINE_LEN
+    } else {
+        MAX_LINE_LEN
+    };
     let mut lines = Lines::new(stdout, max_line_len);
 
     let mut is_ready = false;

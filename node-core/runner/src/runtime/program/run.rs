@@ -100,20 +100,28 @@ pub(crate) async fn run_to_end(
         order = orders.recv() => Err(ended_by(order)),
     };
     let started_program = match fetch_result {
-        Ok(()) => start(programs, context, mcp_server, &folder).await.map_err(ExitReason::from),
+        Ok(()) => start(programs, context, mcp_server, &folder)
+            .await
+            .map_err(ExitReason::from),
         Err(reason) => Err(reason),
     };
 
     let reason = match started_program {
         Ok(mut running) => {
-            context.log.write(LogStream::Host, format!("started as process {}", running.group));
+            context
+                .log
+                .write(LogStream::Host, format!("started as process {}", running.group));
             let end = ended(&mut running.child, running.end.as_ref());
             let verdict = running.supervisor.follow(context, orders, &mut on_started, end).await;
             let known_reason = running.carry_out(verdict, context, orders).await;
 
             let has_started = running.supervisor.has_started();
             let reason = running.clean_up(programs, context, known_reason).await;
-            if has_started { reason } else { classify_early_exit(reason, context.log) }
+            if has_started {
+                reason
+            } else {
+                classify_early_exit(reason, context.log)
+            }
         }
         Err(reason) => reason,
     };
@@ -137,7 +145,11 @@ async fn fetch_files(
         return Ok(());
     };
 
-    programs.agent_api.files(*tree, folder.sent.clone()).await.map_err(ProgramStartError::CannotRun)
+    programs
+        .agent_api
+        .files(*tree, folder.sent.clone())
+        .await
+        .map_err(ProgramStartError::CannotRun)
 }
 
 /// Gathers the program's secrets, folder and ports, and starts its process.
@@ -169,7 +181,11 @@ async fn start(
     register_group(programs, context, group).await?;
 
     // An MCP server may also be reached over HTTP, and then does not use the pipes.
-    let stdio_server = if program.stdio == ProgramStdio::Mcp { mcp_server } else { None };
+    let stdio_server = if program.stdio == ProgramStdio::Mcp {
+        mcp_server
+    } else {
+        None
+    };
     connect(programs, context, stdio_server, assigned_ports, token, child, group)
 }
 
@@ -184,7 +200,10 @@ fn connect(
     group: Pid,
 ) -> Result<RunningProgram, ProgramStartError> {
     let stdout = child.stdout.take().ok_or_else(|| missing_part_error("output"))?;
-    let stderr = child.stderr.take().ok_or_else(|| missing_part_error("error output"))?;
+    let stderr = child
+        .stderr
+        .take()
+        .ok_or_else(|| missing_part_error("error output"))?;
     let mut input = child.stdin.take();
 
     let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
@@ -197,7 +216,10 @@ fn connect(
         && let Some(stdin) = input.take()
     {
         // This program has started once it answers `initialize`, which its reader signals.
-        let lines = context.mailbox.take_lines().ok_or_else(|| missing_part_error("mailbox"))?;
+        let lines = context
+            .mailbox
+            .take_lines()
+            .ok_or_else(|| missing_part_error("mailbox"))?;
         tasks.push(Task::spawn(watch_if_own(ports, group, signal_sender.clone(), ports::watch)));
 
         // A write fails when the program has ended, which the supervisor notices by itself.
@@ -371,7 +393,13 @@ fn command(
     }
 
     command
-        .args(program.command.iter().skip(1).map(|word| ports::expand(word, &variables)))
+        .args(
+            program
+                .command
+                .iter()
+                .skip(1)
+                .map(|word| ports::expand(word, &variables)),
+        )
         .envs(context.variables(programs.node, &program.env, &variables))
         .stdin(Stdio::piped());
     command

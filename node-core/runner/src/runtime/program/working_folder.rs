@@ -70,7 +70,11 @@ impl WorkingFolder {
             (temporary.clone(), FolderKind::Temporary)
         };
 
-        let exclude = spec.data.as_ref().map(|data| data.exclude.clone()).unwrap_or_default();
+        let exclude = spec
+            .data
+            .as_ref()
+            .map(|data| data.exclude.clone())
+            .unwrap_or_default();
         Self { temporary, sent, path, kind, exclude }
     }
 

@@ -31,7 +31,8 @@ impl StackTable {
             })
             .collect();
 
-        self.renewals.send_replace(Renewal { at, is_decided: leases.is_decided, stacks });
+        self.renewals
+            .send_replace(Renewal { at, is_decided: leases.is_decided, stacks });
     }
 
     /// Returns the task that passes the renewals to a watchdog, until the table is dropped. It

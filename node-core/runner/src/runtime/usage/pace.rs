@@ -49,7 +49,9 @@ impl SamplePace {
             self.record(&BTreeMap::new());
             return false;
         }
-        let Some(earlier_checks) = self.idle_checks else { return true };
+        let Some(earlier_checks) = self.idle_checks else {
+            return true;
+        };
 
         let checks = earlier_checks + 1;
         let has_same_groups = self.last_sample.keys().eq(groups);
@@ -71,7 +73,9 @@ impl SamplePace {
 
     /// Returns `true` if a group has hardly run or grown since the last sample.
     fn is_idle(&self, group: i32, usage: &GroupUsage) -> bool {
-        let Some(last) = self.last_sample.get(&group) else { return false };
+        let Some(last) = self.last_sample.get(&group) else {
+            return false;
+        };
 
         let max_kib = last.kib + MAX_IDLE_GROWTH_KIB;
         let max_cpu = last.cpu.map(|cpu| cpu + MAX_IDLE_CPU);

@@ -50,8 +50,12 @@ impl AgentSpec {
     /// already had there.
     #[must_use]
     pub fn home_of_data(&self) -> Option<NodeId> {
-        let Runtime::Project(project) = &self.runtime else { return None };
-        let (Some(home), Some(_)) = (project.home, &self.data) else { return None };
+        let Runtime::Project(project) = &self.runtime else {
+            return None;
+        };
+        let (Some(home), Some(_)) = (project.home, &self.data) else {
+            return None;
+        };
 
         let is_adopted = project.services.values().any(|service| service.adopted.is_some());
         for root in project.data_roots() {
@@ -77,13 +81,17 @@ impl Catalog {
     /// has taken over, or the folder's contents have already been recorded as outside edits.
     #[must_use]
     pub fn is_folder_outdated(&self) -> bool {
-        let (Some(folder), Some(latest)) = (&self.folder, &self.holder) else { return false };
+        let (Some(folder), Some(latest)) = (&self.folder, &self.holder) else {
+            return false;
+        };
         if latest.set != folder.holder.set {
             return false;
         }
 
         let has_successor = latest.term > folder.holder.term;
-        let is_edited = self.folder_snapshot().is_some_and(|own| own.precedence.edits.is_some());
+        let is_edited = self
+            .folder_snapshot()
+            .is_some_and(|own| own.precedence.edits.is_some());
         has_successor || (is_edited && !folder.is_open())
     }
 
@@ -117,7 +125,9 @@ impl Catalog {
     /// Does nothing if the folder has no snapshot.
     pub fn capture_conflict(&mut self, capture: &Capture, edits: OutsideEdits) {
         let Some(mut folder) = self.folder.clone() else { return };
-        let Some(parent) = self.folder_snapshot().cloned() else { return };
+        let Some(parent) = self.folder_snapshot().cloned() else {
+            return;
+        };
 
         // The first edit branches off just before the parent. Clearing `last_change` gives the
         // branch its own entry in the version vector. Later edits extend that branch.

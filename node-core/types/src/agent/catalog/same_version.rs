@@ -64,7 +64,8 @@ impl Catalog {
             .filter(|snapshot| self.is_outdated_amendment(snapshot))
             .map(DataSnapshot::id)
             .collect();
-        self.snapshots.retain(|snapshot| !outdated_ids.contains(&snapshot.id()));
+        self.snapshots
+            .retain(|snapshot| !outdated_ids.contains(&snapshot.id()));
     }
 
     fn is_outdated_amendment(&self, snapshot: &DataSnapshot) -> bool {
@@ -88,6 +89,7 @@ impl Catalog {
     /// Inserts a snapshot before its amendments and descendants.
     pub(super) fn insert(&mut self, snapshot: DataSnapshot) {
         let descendant = self.snapshots.iter().position(|later| later.includes(&snapshot));
-        self.snapshots.insert(descendant.unwrap_or(self.snapshots.len()), snapshot);
+        self.snapshots
+            .insert(descendant.unwrap_or(self.snapshots.len()), snapshot);
     }
 }

@@ -19,7 +19,9 @@ fn restore_on_a_holder_that_started_alone_yields_to_its_successor() {
     server.catalog.copies.standby = Some(laptop.node);
     server.catalog.after_restart();
 
-    server.catalog.put(server.node, &start(Some(&common)), &server.capture(3, 0));
+    server
+        .catalog
+        .put(server.node, &start(Some(&common)), &server.capture(3, 0));
     let restored = server.catalog.snapshots.last().cloned().unwrap();
     server.start(Some(&restored));
 
@@ -53,7 +55,9 @@ fn empty_folder_has_a_snapshot_that_precedes_all_others() {
 fn changed_attributes_travel_without_a_new_version() {
     let mut desktop = Disk::open(1, None);
     let first = desktop.write(1, 0);
-    desktop.catalog.capture(&Capture { cause: SnapshotCause::Stopped, ..desktop.capture(1, 0) });
+    desktop
+        .catalog
+        .capture(&Capture { cause: SnapshotCause::Stopped, ..desktop.capture(1, 0) });
     let mut laptop = Disk::open(2, Some(&first));
 
     for mode in 1..=9 {
@@ -149,8 +153,12 @@ fn history_keeps_hourly_daily_and_weekly_snapshots() {
 
     (1..=end / MINUTE / 20).for_each(|step| drop(desktop.write(step, step * 20 * MINUTE)));
 
-    let ages: Vec<u64> =
-        desktop.catalog.snapshots.iter().map(|snapshot| end - snapshot.taken.0).collect();
+    let ages: Vec<u64> = desktop
+        .catalog
+        .snapshots
+        .iter()
+        .map(|snapshot| end - snapshot.taken.0)
+        .collect();
     let covers = |span: u64, count: u64| {
         (0..count).all(|nth| ages.iter().any(|age| (nth * span..(nth + 1) * span).contains(age)))
     };
@@ -204,7 +212,9 @@ fn series_of_restores_keeps_its_source_and_the_state_before_it() {
     let mut present = before.clone();
     for digest in 100..200 {
         let capture = Capture { cause: replacement.cause, ..desktop.capture(digest, 0) };
-        desktop.catalog.replace(desktop.node, &start(Some(&present)), &replacement, &capture);
+        desktop
+            .catalog
+            .replace(desktop.node, &start(Some(&present)), &replacement, &capture);
         let restored = desktop.catalog.snapshots.last().cloned();
         desktop.start(restored.as_ref());
         present = desktop.write(digest + 100, 0);
@@ -272,7 +282,8 @@ impl Disk {
     }
 
     fn start(&mut self, from: Option<&DataSnapshot>) {
-        from.into_iter().for_each(|snapshot| self.catalog.add(snapshot.clone()));
+        from.into_iter()
+            .for_each(|snapshot| self.catalog.add(snapshot.clone()));
         self.catalog.open(self.node, &start(from));
     }
 

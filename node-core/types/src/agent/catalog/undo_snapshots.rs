@@ -67,7 +67,10 @@ impl BeforeUpdate {
 impl Catalog {
     /// Returns the snapshots from before the updates of the last week, latest first.
     pub fn ways_back(&self) -> impl Iterator<Item = &DataSnapshot> {
-        self.snapshots.iter().rev().filter(|snapshot| self.is_way_back(snapshot))
+        self.snapshots
+            .iter()
+            .rev()
+            .filter(|snapshot| self.is_way_back(snapshot))
     }
 
     /// Returns `true` if this node should fetch `snapshot`, a way back that another member has.
@@ -86,13 +89,20 @@ impl Catalog {
             return false;
         }
 
-        self.snapshots.iter().any(|later| later.version.descends_from(&snapshot.version))
+        self.snapshots
+            .iter()
+            .any(|later| later.version.descends_from(&snapshot.version))
     }
 
     /// Adds a label to the snapshot with this version, if both exist.
     pub(super) fn label(&mut self, version: &Version, label: Option<BeforeUpdate>) {
-        let snapshot = self.snapshots.iter_mut().rfind(|snapshot| snapshot.version == *version);
-        let (Some(snapshot), Some(label)) = (snapshot, label) else { return };
+        let snapshot = self
+            .snapshots
+            .iter_mut()
+            .rfind(|snapshot| snapshot.version == *version);
+        let (Some(snapshot), Some(label)) = (snapshot, label) else {
+            return;
+        };
 
         snapshot.before_update = match snapshot.before_update {
             Some(existing) => Some(existing.merged(label)),
@@ -103,7 +113,8 @@ impl Catalog {
     /// Keeps all current snapshots for a week. A person who has restored one file often wants more,
     /// from the same snapshot or from those around it.
     pub(super) fn keep_sources(&mut self, now: Wall) {
-        self.restore_sources.retain(|(_, at)| now.since(*at) <= BeforeUpdate::RETENTION);
+        self.restore_sources
+            .retain(|(_, at)| now.since(*at) <= BeforeUpdate::RETENTION);
 
         for id in self.snapshots.iter().map(DataSnapshot::id) {
             if self.restore_sources.iter().all(|(kept, _)| *kept != id) {
@@ -118,7 +129,9 @@ impl Catalog {
     /// existed at the time of a restore, and those right before and after each restore or put. If
     /// there were many, we consider only the latest `MAX_RESTORES`, and the first in each hour.
     pub(super) fn ids_around_restores(&self) -> Vec<SnapshotId> {
-        let Some(latest) = self.snapshots.last() else { return Vec::new() };
+        let Some(latest) = self.snapshots.last() else {
+            return Vec::new();
+        };
         let is_recent = |at: Wall| latest.taken.since(at) <= BeforeUpdate::RETENTION;
         let mut ids = Vec::new();
 
@@ -139,8 +152,9 @@ impl Catalog {
                 && is_recent(snapshot.taken)
         });
         let mut hours = BTreeSet::new();
-        let first_of_each_hour =
-            results.clone().filter(|result| hours.insert(result.taken.0 / 3_600_000));
+        let first_of_each_hour = results
+            .clone()
+            .filter(|result| hours.insert(result.taken.0 / 3_600_000));
         for result in results.rev().take(MAX_RESTORES).chain(first_of_each_hour) {
             ids.push(result.id());
             ids.extend(result.parent);
@@ -152,8 +166,12 @@ impl Catalog {
     /// Returns `true` if `snapshot` precedes an update of the last week. We count back from the
     /// latest snapshot rather than from now, so an agent that is idle keeps its way back.
     fn is_way_back(&self, snapshot: &DataSnapshot) -> bool {
-        let Some(label) = snapshot.before_update else { return false };
-        let Some(latest) = self.snapshots.last() else { return false };
+        let Some(label) = snapshot.before_update else {
+            return false;
+        };
+        let Some(latest) = self.snapshots.last() else {
+            return false;
+        };
 
         latest.taken.since(label.at) <= BeforeUpdate::RETENTION
     }

@@ -103,6 +103,10 @@ impl Catalog {
             return 1;
         }
 
-        capture.taken.since(parent.taken).as_secs().clamp(1, Self::MAX_WORK_STEP_S)
+        capture
+            .taken
+            .since(parent.taken)
+            .as_secs()
+            .clamp(1, Self::MAX_WORK_STEP_S)
     }
 }

@@ -46,7 +46,9 @@ impl AgentSpec {
     /// Returns the reaction to new images; `Off` for an agent without images.
     #[must_use]
     pub fn update_mode(&self) -> UpdateMode {
-        let Runtime::Project(project) = &self.runtime else { return UpdateMode::Off };
+        let Runtime::Project(project) = &self.runtime else {
+            return UpdateMode::Off;
+        };
         project.updates.as_ref().map(|policy| policy.mode).unwrap_or_default()
     }
 
@@ -54,7 +56,9 @@ impl AgentSpec {
     /// not restore them and the user has not accepted that risk.
     #[must_use]
     pub fn update_obstacles(&self) -> Vec<UnprotectedPlace> {
-        let Runtime::Project(project) = &self.runtime else { return Vec::new() };
+        let Runtime::Project(project) = &self.runtime else {
+            return Vec::new();
+        };
 
         let mut places = self.unprotected_places();
         if let Some(policy) = &project.updates {

@@ -58,13 +58,16 @@ impl PortBinding {
     #[must_use]
     pub fn takes(self, number: u16) -> bool {
         self.protocol == BindingProtocol::Tcp
-            && self.number.is_some_and(|first| self.range_from(first).contains(&number))
+            && self
+                .number
+                .is_some_and(|first| self.range_from(first).contains(&number))
     }
 
     /// Returns `true` if clients reach the binding at 127.0.0.1, as the gateway does.
     #[must_use]
     pub fn is_on_loopback(self) -> bool {
-        self.address.is_none_or(|ip| ip == Ipv4Addr::UNSPECIFIED || ip == Ipv4Addr::LOCALHOST)
+        self.address
+            .is_none_or(|ip| ip == Ipv4Addr::UNSPECIFIED || ip == Ipv4Addr::LOCALHOST)
     }
 
     /// Returns `true` if all numbers are from 1 to 65535, and none is reserved for the nodes.
@@ -172,7 +175,11 @@ impl AgentSpec {
             }
         }
 
-        if numbers.is_empty() { None } else { Some(Requirement::Ports { project, numbers }) }
+        if numbers.is_empty() {
+            None
+        } else {
+            Some(Requirement::Ports { project, numbers })
+        }
     }
 
     /// Returns `true` if both agents may use the port `number`, because each binds it on a
@@ -181,7 +188,9 @@ impl AgentSpec {
     pub fn may_share_port(&self, other: &Self, number: u16) -> bool {
         let own_home = self.compose_project().and_then(|project| project.home);
         let other_home = other.compose_project().and_then(|project| project.home);
-        let (Some(own_home), Some(other_home)) = (own_home, other_home) else { return false };
+        let (Some(own_home), Some(other_home)) = (own_home, other_home) else {
+            return false;
+        };
 
         own_home != other_home && self.binds(number) && other.binds(number)
     }

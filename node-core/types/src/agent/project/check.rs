@@ -65,8 +65,10 @@ impl Project {
         // checked when a new instance of the agent starts. So the container must not restart by
         // itself.
         if self.standalone {
-            let never_restarts =
-                self.services.values().all(|service| service.restart == RestartPolicy::Temporary);
+            let never_restarts = self
+                .services
+                .values()
+                .all(|service| service.restart == RestartPolicy::Temporary);
             require(
                 service_count == 1 && never_restarts,
                 "a standalone project",
@@ -115,7 +117,9 @@ impl Project {
             "exactly the secrets that the services list",
         )?;
         require(
-            self.mounts.iter().all(|(source, record)| self.is_valid_record(source, record)),
+            self.mounts
+                .iter()
+                .all(|(source, record)| self.is_valid_record(source, record)),
             "each entry of mounts",
             "a volume name, or a path without `..` and, for the class data, a home computer",
         )?;
@@ -181,7 +185,10 @@ impl Project {
     }
 
     fn check_dependencies(&self, service: &ProjectService) -> ServiceResult {
-        if !service.prerequisites().all(|(name, _)| self.services.contains_key(name)) {
+        if !service
+            .prerequisites()
+            .all(|(name, _)| self.services.contains_key(name))
+        {
             return Err("dependencies that are services of the stack");
         }
 
@@ -254,7 +261,12 @@ fn check_strings(name: &str, service: &ProjectService) -> ServiceResult {
     if !is_image(&service.image) {
         return Err("the name of an image, such as postgres:16");
     }
-    if !service.digest.iter().chain(&service.image_id).all(|hash| is_digest(hash)) {
+    if !service
+        .digest
+        .iter()
+        .chain(&service.image_id)
+        .all(|hash| is_digest(hash))
+    {
         return Err("a digest of sha256: and 64 hexadecimal digits");
     }
 
@@ -264,7 +276,12 @@ fn check_strings(name: &str, service: &ProjectService) -> ServiceResult {
         return Err("a different variable for each secret, which env does not set");
     }
 
-    if !service.folder.iter().chain(&service.tmpfs).all(|path| path.starts_with('/')) {
+    if !service
+        .folder
+        .iter()
+        .chain(&service.tmpfs)
+        .all(|path| path.starts_with('/'))
+    {
         return Err("absolute paths as folder and tmpfs");
     }
     if !service.extra_hosts.iter().all(|host| host.contains(':')) {
@@ -278,7 +295,10 @@ fn check_strings(name: &str, service: &ProjectService) -> ServiceResult {
     }
 
     let devices = &service.privileges.devices;
-    if !devices.iter().all(|device| device.starts_with('/') || device.contains('=')) {
+    if !devices
+        .iter()
+        .all(|device| device.starts_with('/') || device.contains('='))
+    {
         return Err("devices such as /dev/dri or nvidia.com/gpu=all");
     }
 
@@ -331,7 +351,9 @@ fn has_gpu(gpus: &ServiceGpus) -> bool {
 /// Returns `true` if `test` is empty, or is one of Compose's three forms with the right number of
 /// arguments.
 fn is_health_test(test: &[String]) -> bool {
-    let Some((form, words)) = test.split_first() else { return true };
+    let Some((form, words)) = test.split_first() else {
+        return true;
+    };
     matches!((form.as_str(), words.len()), ("NONE", 0) | ("CMD-SHELL", 1) | ("CMD", 1..))
 }
 
@@ -342,7 +364,9 @@ fn is_name(text: &str) -> bool {
 
 fn is_image(text: &str) -> bool {
     text.starts_with(|c: char| c.is_ascii_alphanumeric())
-        && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-/:@".contains(c))
+        && text
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "._-/:@".contains(c))
 }
 
 /// Returns `true` for a mount of the form `SOURCE:TARGET[:OPTIONS]`.
@@ -356,5 +380,7 @@ fn is_volume(text: &str) -> bool {
 
     (is_name(source) || source.starts_with('/'))
         && target.starts_with('/')
-        && options.split(',').all(|option| super::Mount::OPTIONS.contains(&option))
+        && options
+            .split(',')
+            .all(|option| super::Mount::OPTIONS.contains(&option))
 }

@@ -73,7 +73,9 @@ impl AgentSpec {
     /// Returns the document of a project that comes from compose text.
     #[must_use]
     pub fn document(&self) -> Option<&ProjectDocument> {
-        let Runtime::Project(project) = &self.runtime else { return None };
+        let Runtime::Project(project) = &self.runtime else {
+            return None;
+        };
         project.document.as_deref()
     }
 

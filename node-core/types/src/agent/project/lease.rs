@@ -49,7 +49,11 @@ impl StackLease {
     /// Returns the time by which this lease is longer than a limited one.
     #[must_use]
     pub fn extension(self) -> Duration {
-        if self == Self::Extended { Self::RESTART_TIME } else { Duration::ZERO }
+        if self == Self::Extended {
+            Self::RESTART_TIME
+        } else {
+            Duration::ZERO
+        }
     }
 
     /// Returns when the stack is stopped, killed and taken over.

@@ -40,8 +40,11 @@ impl<'a> Mount<'a> {
     /// `db.var.lib.mysql`. Different paths of a service have different names.
     #[must_use]
     pub fn anonymous_name(service: &str, target: &str) -> String {
-        let parts: Vec<String> =
-            target.split('/').filter(|part| !part.is_empty()).map(escape).collect();
+        let parts: Vec<String> = target
+            .split('/')
+            .filter(|part| !part.is_empty())
+            .map(escape)
+            .collect();
         format!("{service}.{}", parts.join("."))
     }
 }

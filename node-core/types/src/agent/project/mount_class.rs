@@ -105,7 +105,10 @@ impl Project {
 
     /// Iterates over the mounts of all services.
     pub fn service_mounts(&self) -> impl Iterator<Item = Mount<'_>> {
-        self.services.values().flat_map(|service| &service.volumes).map(|text| Mount::parse(text))
+        self.services
+            .values()
+            .flat_map(|service| &service.volumes)
+            .map(|text| Mount::parse(text))
     }
 
     /// Returns the sources of all mounts: names of volumes, and absolute paths.
@@ -117,7 +120,8 @@ impl Project {
     /// Returns `true` if a service mounts `source` with write access.
     #[must_use]
     pub fn writes_to(&self, source: &str) -> bool {
-        self.service_mounts().any(|mount| mount.source == source && !mount.is_read_only)
+        self.service_mounts()
+            .any(|mount| mount.source == source && !mount.is_read_only)
     }
 
     /// Returns the class of a source. Without a record, only the project's own volumes are data.
@@ -137,7 +141,10 @@ impl Project {
     /// Returns the name or path under which the engine of the home computer knows a source.
     #[must_use]
     pub fn engine_source<'a>(&'a self, source: &'a str) -> &'a str {
-        self.mounts.get(source).and_then(|record| record.volume.as_deref()).unwrap_or(source)
+        self.mounts
+            .get(source)
+            .and_then(|record| record.volume.as_deref())
+            .unwrap_or(source)
     }
 
     /// Returns the relative path of a source in the data folder; `None` unless it is a data mount.
@@ -167,7 +174,9 @@ impl Project {
             let Some(path) = self.data_path(source) else { continue };
 
             // A root counts as read-only until we meet a writable mount in it.
-            let root = roots.entry(source).or_insert(DataRoot { source, path, is_read_only: true });
+            let root = roots
+                .entry(source)
+                .or_insert(DataRoot { source, path, is_read_only: true });
             root.is_read_only &= mount.is_read_only;
         }
 
@@ -191,7 +200,9 @@ impl Project {
         let mut longest_rest = "";
         for (name, outer) in &self.mounts {
             let outer_path = outer.real_path.as_deref().unwrap_or(name);
-            let Some(rest) = path_within(inner_path, outer_path) else { continue };
+            let Some(rest) = path_within(inner_path, outer_path) else {
+                continue;
+            };
 
             let can_be_root = outer.class == MountClass::Data
                 && outer.disk == inner.disk
@@ -246,7 +257,11 @@ impl fmt::Display for MountClass {
 #[must_use]
 pub fn path_within<'a>(path: &'a str, parent: &str) -> Option<&'a str> {
     let rest = path.strip_prefix(parent.trim_end_matches('/'))?;
-    if rest.is_empty() || rest.starts_with('/') { Some(rest) } else { None }
+    if rest.is_empty() || rest.starts_with('/') {
+        Some(rest)
+    } else {
+        None
+    }
 }
 
 /// Returns the name of a bind mount in the data folder, such as `db-1f0c9a2e`. People find their
@@ -257,7 +272,13 @@ fn mount_key(source: &str) -> String {
     let file_name = source.rsplit('/').next().unwrap_or_default().trim_start_matches('.');
     let name: String = file_name
         .chars()
-        .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
+        .map(|c| {
+            if c.is_ascii_alphanumeric() || "._-".contains(c) {
+                c
+            } else {
+                '_'
+            }
+        })
         .take(MAX_NAME_LEN)
         .collect();
     let hash: String = blake3::hash(source.as_bytes()).to_hex().chars().take(8).collect();

@@ -16,7 +16,9 @@ use crate::{
 impl AgentSpec {
     /// Makes `node` the stack's home, both for its mounts and for the path of its compose file.
     pub fn set_home(&mut self, node: NodeId) {
-        let Runtime::Project(project) = &mut self.runtime else { return };
+        let Runtime::Project(project) = &mut self.runtime else {
+            return;
+        };
         project.home = Some(node);
         if let Some(document) = &mut project.document {
             document.node = Some(node);
@@ -28,7 +30,9 @@ impl AgentSpec {
     /// new agent. See [`Project::source_needing_home`].
     #[must_use]
     pub fn needed_home(&self, previous: Option<&Self>) -> Option<(NodeId, String)> {
-        let Runtime::Project(new) = &self.runtime else { return None };
+        let Runtime::Project(new) = &self.runtime else {
+            return None;
+        };
 
         // A new stack is compared with an empty one, so that all its mounts count as added.
         let empty = Project::default();
@@ -127,7 +131,11 @@ impl Project {
 
         let Some(address) = record.share.clone() else {
             let point = record.disk.clone()?;
-            let only_on = if record.class == MountClass::StaysHere { self.home } else { None };
+            let only_on = if record.class == MountClass::StaysHere {
+                self.home
+            } else {
+                None
+            };
             return Some(Requirement::Disk { point, only_on });
         };
 
@@ -233,7 +241,9 @@ impl MountRecord {
 
         // A device such as `:/export` leaves the name of the server to the setting `addr`.
         let device = options.get("device")?.trim_end_matches('/');
-        let server = settings.split(',').find_map(|setting| setting.trim().strip_prefix("addr="));
+        let server = settings
+            .split(',')
+            .find_map(|setting| setting.trim().strip_prefix("addr="));
         match server {
             Some(server) if device.starts_with(':') => Some(format!("{server}{device}")),
             _ => Some(device.to_owned()),

@@ -51,7 +51,9 @@ impl Project {
     /// without a [`compose_name`](Self::compose_name).
     #[must_use]
     pub fn container_name(&self, prefix: &str, service: &str) -> String {
-        let Some(project) = &self.compose_name else { return format!("{prefix}-{service}") };
+        let Some(project) = &self.compose_name else {
+            return format!("{prefix}-{service}");
+        };
 
         if let Some(settings) = self.services.get(service) {
             if let Some(name) = &settings.container_name {
@@ -68,7 +70,9 @@ impl Project {
     /// Returns the labels by which Compose finds the container of a service.
     #[must_use]
     pub fn compose_labels(&self, service: &str) -> BTreeMap<String, String> {
-        let Some(project) = &self.compose_name else { return BTreeMap::new() };
+        let Some(project) = &self.compose_name else {
+            return BTreeMap::new();
+        };
 
         let defaults = [
             (Self::COMPOSE_LABEL, project.as_str()),
@@ -111,8 +115,12 @@ impl AgentSpec {
     /// Carries each service's adopted name and labels over from the `previous` version, unless its
     /// `container_name` has changed.
     pub fn inherit_containers(&mut self, previous: &Self) {
-        let Runtime::Project(project) = &mut self.runtime else { return };
-        let Some(old_project) = previous.compose_project() else { return };
+        let Runtime::Project(project) = &mut self.runtime else {
+            return;
+        };
+        let Some(old_project) = previous.compose_project() else {
+            return;
+        };
 
         for (name, service) in &mut project.services {
             if let Some(old) = old_project.services.get(name)

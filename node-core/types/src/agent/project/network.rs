@@ -95,16 +95,22 @@ impl ProjectService {
             return vec![(ProjectNetwork::DEFAULT, NetworkEndpoint::default())];
         }
 
-        let mut endpoints: Vec<_> =
-            self.networks.iter().map(|(key, endpoint)| (key.as_str(), endpoint.clone())).collect();
+        let mut endpoints: Vec<_> = self
+            .networks
+            .iter()
+            .map(|(key, endpoint)| (key.as_str(), endpoint.clone()))
+            .collect();
         endpoints.sort_by_key(|(_, endpoint)| std::cmp::Reverse(endpoint.priority));
         endpoints
     }
 
     /// Iterates over the containers outside the project whose namespaces the service joins.
     pub fn joined_containers(&self) -> impl Iterator<Item = &str> {
-        let network =
-            if let ServiceNetwork::Container(name) = &self.network { Some(&**name) } else { None };
+        let network = if let ServiceNetwork::Container(name) = &self.network {
+            Some(&**name)
+        } else {
+            None
+        };
 
         ["IpcMode", "PidMode"]
             .into_iter()
@@ -175,13 +181,21 @@ impl Project {
         // A project reaches another one only through a network that it declares.
         for key in other.networks.keys() {
             let name = other.network_name(other_prefix, key);
-            if self.used_networks().keys().any(|own| self.network_name(NO_PREFIX, own) == name) {
+            if self
+                .used_networks()
+                .keys()
+                .any(|own| self.network_name(NO_PREFIX, own) == name)
+            {
                 return Some(format!("the network {name}"));
             }
         }
 
         for name in other.services.values().flat_map(ProjectService::joined_containers) {
-            if self.services.keys().any(|own| self.container_name(NO_PREFIX, own) == name) {
+            if self
+                .services
+                .keys()
+                .any(|own| self.container_name(NO_PREFIX, own) == name)
+            {
                 return Some(format!("the container {name}"));
             }
         }

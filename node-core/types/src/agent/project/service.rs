@@ -228,7 +228,10 @@ impl ProjectService {
     /// Iterates over the services that this one waits for, including the one whose network it uses.
     pub fn prerequisites(&self) -> impl Iterator<Item = (&str, ServiceCondition)> {
         let network = self.network.owner().map(|name| (name, ServiceCondition::Started));
-        self.depends_on.iter().map(|(name, condition)| (name.as_str(), *condition)).chain(network)
+        self.depends_on
+            .iter()
+            .map(|(name, condition)| (name.as_str(), *condition))
+            .chain(network)
     }
 
     /// Iterates over the sources of the volumes: names and absolute paths.
@@ -238,8 +241,14 @@ impl ProjectService {
 
     /// Iterates over the folders, files and devices of the node that the service uses.
     pub fn node_paths(&self) -> impl Iterator<Item = &str> {
-        let devices = self.privileges.devices.iter().filter_map(|device| device.split(':').next());
-        self.volume_sources().chain(devices).filter(|source| source.starts_with('/'))
+        let devices = self
+            .privileges
+            .devices
+            .iter()
+            .filter_map(|device| device.split(':').next());
+        self.volume_sources()
+            .chain(devices)
+            .filter(|source| source.starts_with('/'))
     }
 
     /// Returns how well the service is isolated from its computer.
@@ -248,8 +257,10 @@ impl ProjectService {
     /// and added capabilities, because they may give access to all files.
     pub(super) fn isolation(&self) -> Isolation {
         let privileges = &self.privileges;
-        let relaxes_security =
-            privileges.security_opt.iter().any(|option| !option.starts_with("no-new-privileges"));
+        let relaxes_security = privileges
+            .security_opt
+            .iter()
+            .any(|option| !option.starts_with("no-new-privileges"));
         let has_privileges = privileges.privileged
             || privileges.host_pid
             || !privileges.cap_add.is_empty()
@@ -280,6 +291,10 @@ impl ServiceNetwork {
     /// Returns the name of the service whose network is shared.
     #[must_use]
     pub fn owner(&self) -> Option<&str> {
-        if let Self::Service(name) = self { Some(name) } else { None }
+        if let Self::Service(name) = self {
+            Some(name)
+        } else {
+            None
+        }
     }
 }

@@ -55,7 +55,8 @@ impl Runtime {
     /// these ports without passing the node.
     #[must_use]
     pub fn has_standalone_bindings(&self) -> bool {
-        self.standalone_service().is_some_and(|service| !service.bindings.is_empty())
+        self.standalone_service()
+            .is_some_and(|service| !service.bindings.is_empty())
     }
 }
 
@@ -74,7 +75,11 @@ impl AgentSpec {
             // For HTTP, the given number applies only inside the container. Clearing `port.number`
             // lets the node pick a free port on the computer. A TCP port has the same number
             // everywhere, so it needs no separate target.
-            let target = if port.protocol.is_http() { port.number.take() } else { None };
+            let target = if port.protocol.is_http() {
+                port.number.take()
+            } else {
+                None
+            };
             service.ports.push(PublishedPort { name: port.name.clone(), target });
         }
         self.ports.push(port);

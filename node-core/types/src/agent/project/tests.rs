@@ -60,7 +60,11 @@ fn invalid_service_is_named_in_the_error() {
 fn circle_of_services_is_refused() {
     let waiting_for = |other: &str| json!({ "image": "a", "depends_on": { other: "started" } });
 
-    assert!(spec(&json!({ "a": waiting_for("b"), "b": waiting_for("a") })).check().is_err());
+    assert!(
+        spec(&json!({ "a": waiting_for("b"), "b": waiting_for("a") }))
+            .check()
+            .is_err()
+    );
 }
 
 #[test]

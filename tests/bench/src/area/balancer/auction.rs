@@ -44,7 +44,10 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
             .push(Worker::start(&site.data(&format!("bids_{number}"), Discovery::Keyed)?).await?);
     }
     await_convergence(&node, 5).await?;
-    let view = node.view_now().await.map_err(|error| refused_error("node.list", &error))?;
+    let view = node
+        .view_now()
+        .await
+        .map_err(|error| refused_error("node.list", &error))?;
     let node_ids = view.nodes.iter().map(|member| member.id);
     for (number, (task_seconds, node_id)) in TASK_SECONDS.into_iter().zip(node_ids).enumerate() {
         start(&node, number, task_seconds, &site, node_id).await?;
@@ -81,7 +84,9 @@ async fn start(
     let start = Command::StartAgent { spec: Box::new(spec), pin: Some(node_id), replace: false };
     node.command(node.id(), start).await?;
     until(format!("{name} runs"), STEP_TIMEOUT, async || {
-        node.lookup(&name).map(drop).ok_or_else(|| "the agent has no route".to_owned())
+        node.lookup(&name)
+            .map(drop)
+            .ok_or_else(|| "the agent has no route".to_owned())
     })
     .await
 }
@@ -106,7 +111,10 @@ async fn prepare_auctions(node: &NodeHandle) -> Result<(), BenchError> {
     let issue = ledger::LedgerCommand::Issue { to: Account::Owner(node.id()), amount };
     let issue_result = node.market().propose(issue, None).await;
     issue_result.map_err(|error| refused_error("ledger.issue", &error))?;
-    let result = node.task_client().set_strategy(None, Some(StrategyKind::Auction)).await;
+    let result = node
+        .task_client()
+        .set_strategy(None, Some(StrategyKind::Auction))
+        .await;
     result.map_err(|error| refused_error("balancer.set", &error))
 }
 
@@ -120,7 +128,8 @@ async fn auction(node: &NodeHandle) -> Result<f64, BenchError> {
     let seconds = started_at.elapsed().as_secs_f64();
     let payments = read_payments(node).await?;
     let is_paid_once = |task: &&TaskView| {
-        task.price.is_some_and(|price| payments.get(&task.task) == Some(&(1, price)))
+        task.price
+            .is_some_and(|price| payments.get(&task.task) == Some(&(1, price)))
     };
     match ended_tasks.iter().find(|task| !is_paid_once(task)) {
         None => Ok(seconds),
@@ -153,8 +162,10 @@ async fn read_payments(node: &NodeHandle) -> Result<BTreeMap<u64, (u32, Credits)
 
 async fn run_tasks(node: &NodeHandle, tasks: Vec<NewTask>) -> Result<Vec<TaskView>, BenchError> {
     let task_client = node.task_client();
-    let ids =
-        task_client.submit(tasks).await.map_err(|error| refused_error("task.submit", &error))?;
+    let ids = task_client
+        .submit(tasks)
+        .await
+        .map_err(|error| refused_error("task.submit", &error))?;
     let wait_result = task_client.wait(ids, STEP_TIMEOUT).await;
     let wait_result = wait_result.map_err(|error| refused_error("task.wait", &error))?;
     match wait_result.tasks.iter().find(|task| task.state != TaskPhase::Done) {

@@ -27,8 +27,9 @@ pub(super) async fn durations_ms(
     node: &NodeHandle,
     nodes: [Option<NodeId>; 3],
 ) -> Result<Vec<f64>, BenchError> {
-    let names: Vec<Name> =
-        (0..AGENTS).map(|number| name("many", number)).collect::<Result<_, _>>()?;
+    let names: Vec<Name> = (0..AGENTS)
+        .map(|number| name("many", number))
+        .collect::<Result<_, _>>()?;
     let pins = nodes.iter().cycle();
     let starts = names.iter().zip(pins).map(|(name, pin)| {
         let runtime = Runtime::Builtin { agent: Builtin::Echo };
@@ -43,8 +44,17 @@ pub(super) async fn durations_ms(
     };
     let messages = node.messages();
     until("all answer", STEP_TIMEOUT, async || {
-        let failures = messages.call_all(calls()).await.into_iter().filter(Result::is_err).count();
-        if failures == 0 { Ok(()) } else { Err(format!("{failures} agents do not answer")) }
+        let failures = messages
+            .call_all(calls())
+            .await
+            .into_iter()
+            .filter(Result::is_err)
+            .count();
+        if failures == 0 {
+            Ok(())
+        } else {
+            Err(format!("{failures} agents do not answer"))
+        }
     })
     .await?;
     let mut times = Vec::new();

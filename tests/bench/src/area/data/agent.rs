@@ -56,7 +56,9 @@ impl<'a> DataAgent<'a> {
         name: &str,
         script: &str,
     ) -> Result<Self, BenchError> {
-        let node = nodes.first().ok_or_else(|| BenchError::Ended { node: name.to_owned() })?;
+        let node = nodes
+            .first()
+            .ok_or_else(|| BenchError::Ended { node: name.to_owned() })?;
         let notes = site.path().join(name).with_extension("notes");
         let script = format!(
             "note() {{ echo \"$(date +%s%N) $COVEY_DATA\" >> '{}'; }}\n\
@@ -89,7 +91,9 @@ impl<'a> DataAgent<'a> {
             file.seek(SeekFrom::Start(file.metadata()?.len() / 2))?;
             io::copy(&mut File::open("/dev/urandom")?.take(length), &mut file)
         };
-        change().map(|_| shared_now()).map_err(BenchError::io("change a file"))
+        change()
+            .map(|_| shared_now())
+            .map_err(BenchError::io("change a file"))
     }
 
     /// Waits until a standby has a current snapshot, changes a file as [`change`](Self::change)
@@ -116,12 +120,15 @@ impl<'a> DataAgent<'a> {
         time: Duration,
         size: u64,
     ) -> Result<CopiedSnapshot, BenchError> {
-        self.await_snapshot(CHECK_INTERVAL, |copy| copy.taken_at > time && copy.size >= size).await
+        self.await_snapshot(CHECK_INTERVAL, |copy| copy.taken_at > time && copy.size >= size)
+            .await
     }
 
     /// Waits with little traffic until a second node has a snapshot from after `time`.
     pub(super) async fn await_quietly(&self, time: Duration) -> Result<(), BenchError> {
-        self.await_snapshot(QUIET_INTERVAL, |copy| copy.taken_at > time).await.map(drop)
+        self.await_snapshot(QUIET_INTERVAL, |copy| copy.taken_at > time)
+            .await
+            .map(drop)
     }
 
     async fn await_snapshot(
@@ -134,7 +141,9 @@ impl<'a> DataAgent<'a> {
             let agents = self.node.ask("agent.list", &json!({})).await;
             let agents = agents.map_err(|error| error.to_string())?;
             let rows = agents.as_array().map(Vec::as_slice).unwrap_or_default();
-            let row = rows.iter().find(|row| row.get("id").is_some_and(|id| *id == *self.name));
+            let row = rows
+                .iter()
+                .find(|row| row.get("id").is_some_and(|id| *id == *self.name));
             let copy = row.and_then(|row| CopiedSnapshot::from_json(row.get("data")?));
             copy.filter(&is_wanted).ok_or_else(|| agents.to_string())
         })
@@ -149,14 +158,20 @@ impl<'a> DataAgent<'a> {
         until(format!("{} starts", self.name), timeout, async || {
             sleep(CHECK_INTERVAL).await;
             let notes = self.read_notes();
-            if notes.len() >= count { Ok(notes) } else { Err(format!("{notes:?}")) }
+            if notes.len() >= count {
+                Ok(notes)
+            } else {
+                Err(format!("{notes:?}"))
+            }
         })
         .await
     }
 
     /// Returns the folder of the latest instance.
     fn folder(&self) -> PathBuf {
-        self.read_notes().pop().map_or_else(|| self.notes.clone(), |(_, folder)| folder)
+        self.read_notes()
+            .pop()
+            .map_or_else(|| self.notes.clone(), |(_, folder)| folder)
     }
 
     fn read_notes(&self) -> Vec<(Duration, PathBuf)> {
@@ -164,7 +179,11 @@ impl<'a> DataAgent<'a> {
             let (time, folder) = line.split_once(' ')?;
             Some((Duration::from_nanos(time.parse().ok()?), folder.into()))
         };
-        fs::read_to_string(&self.notes).unwrap_or_default().lines().filter_map(note).collect()
+        fs::read_to_string(&self.notes)
+            .unwrap_or_default()
+            .lines()
+            .filter_map(note)
+            .collect()
     }
 }
 

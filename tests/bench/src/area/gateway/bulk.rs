@@ -39,7 +39,9 @@ pub(super) async fn measure(
             }
         }
         let started_at = Instant::now();
-        bare.get(BODY_BYTES).await.map_err(BenchError::io("use a bare stream"))?;
+        bare.get(BODY_BYTES)
+            .await
+            .map_err(BenchError::io("use a bare stream"))?;
         bare_rates.extend((run > 0).then(|| mib_per_second(started_at)));
     }
     for (rates, names) in rates.iter().zip(NAMES) {

@@ -48,7 +48,11 @@ const NAMES: [[&str; 3]; 2] =
 
 pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), BenchError> {
     let Some(lan) = (if peers { Lan::new(3) } else { None }) else {
-        let reason = if peers { "devices require network namespaces" } else { NO_PEERS };
+        let reason = if peers {
+            "devices require network namespaces"
+        } else {
+            NO_PEERS
+        };
         mark_absent(report, reason);
         return Ok(());
     };
@@ -131,7 +135,10 @@ fn create_certificate(folder: &Path) -> io::Result<(String, TlsConnector)> {
          -addext subjectAltName=DNS:{HOST} -addext basicConstraints=critical,CA:FALSE \
          -keyout key.pem -out chain.pem"
     );
-    Command::new("openssl").args(arguments.split(' ')).current_dir(folder).output()?;
+    Command::new("openssl")
+        .args(arguments.split(' '))
+        .current_dir(folder)
+        .output()?;
     let chain = fs::read_to_string(folder.join("chain.pem"))?;
     let key = fs::read_to_string(folder.join("key.pem"))?;
     let mut roots = RootCertStore::empty();
@@ -139,7 +146,9 @@ fn create_certificate(folder: &Path) -> io::Result<(String, TlsConnector)> {
     roots.add(certificate).map_err(io::Error::other)?;
     #[expect(deprecated, reason = "the node uses the same algorithms")]
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
-    let builder = builder.with_safe_default_protocol_versions().map_err(io::Error::other)?;
+    let builder = builder
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?;
     let config = builder.with_root_certificates(roots).with_no_client_auth();
     Ok((format!("{chain}{key}"), Arc::new(config).into()))
 }

@@ -93,7 +93,9 @@ async fn lose_node(
     tokio::time::sleep(TIME_BEFORE_LOSS).await;
     let [_, victim, _] = &mut *nodes;
     victim.signal(signal)?;
-    let result = requests.await.map_err(|_| BenchError::Ended { node: "a client".to_owned() })?;
+    let result = requests
+        .await
+        .map_err(|_| BenchError::Ended { node: "a client".to_owned() })?;
     victim.kill()?;
     victim.start().await?;
     await_convergence(&*nodes).await?;
@@ -110,7 +112,9 @@ async fn place_replicas(
         if check_runs_on(gateway, replica, host_node).await.is_ok() {
             continue;
         }
-        gateway.ask("agent.move", &json!({ "name": replica, "to": host_node.id() })).await?;
+        gateway
+            .ask("agent.move", &json!({ "name": replica, "to": host_node.id() }))
+            .await?;
         let check_moved = async || check_runs_on(gateway, replica, host_node).await;
         until(format!("{replica} runs where it should"), STEP_TIMEOUT, check_moved).await?;
     }
@@ -119,7 +123,10 @@ async fn place_replicas(
 }
 
 async fn check_runs_on(gateway: &Node, replica: &str, host_node: &Node) -> Result<(), String> {
-    let agents = gateway.ask("agent.list", &json!({})).await.map_err(|error| error.to_string())?;
+    let agents = gateway
+        .ask("agent.list", &json!({}))
+        .await
+        .map_err(|error| error.to_string())?;
     let runs_there = |agent: &Value| {
         let has_field =
             |field: &str, value: &str| agent.get(field).and_then(Value::as_str) == Some(value);
@@ -128,7 +135,11 @@ async fn check_runs_on(gateway: &Node, replica: &str, host_node: &Node) -> Resul
             && has_field("phase", "running")
     };
     let rows = agents.as_array().map(Vec::as_slice).unwrap_or_default();
-    if rows.iter().any(runs_there) { Ok(()) } else { Err(agents.to_string()) }
+    if rows.iter().any(runs_there) {
+        Ok(())
+    } else {
+        Err(agents.to_string())
+    }
 }
 
 /// Sends requests at a fixed interval, each over a new connection. Returns the number of failed

@@ -46,7 +46,9 @@ http {
 /// nginx is not installed.
 pub(super) fn start(site: &Site, from: u16, to: u16) -> Result<Option<PeerServer>, BenchError> {
     let folder = site.path().join("nginx");
-    let settings = SETTINGS.replace("FROM", &from.to_string()).replace("TO", &to.to_string());
+    let settings = SETTINGS
+        .replace("FROM", &from.to_string())
+        .replace("TO", &to.to_string());
     fs::create_dir(&folder)
         .and_then(|()| fs::write(folder.join("nginx.conf"), settings))
         .map_err(BenchError::io("write the settings of nginx"))?;

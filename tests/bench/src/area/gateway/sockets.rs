@@ -34,7 +34,10 @@ pub(super) async fn measure(
     gateway: &Node,
     local_service: &Target,
 ) -> Result<(), BenchError> {
-    if getrlimit(Resource::Nofile).maximum.is_some_and(|files| files < NEEDED_OPEN_FILES) {
+    if getrlimit(Resource::Nofile)
+        .maximum
+        .is_some_and(|files| files < NEEDED_OPEN_FILES)
+    {
         report.absent("socket", "the system permits too few open files");
         return Ok(());
     }

@@ -39,8 +39,9 @@ impl BareStream {
         let (address_sender, address_receiver) = oneshot::channel();
         // The thread is detached, and ends with this process.
         drop(thread::spawn(move || runtime.block_on(run_server(address_sender))));
-        let (peer, address) =
-            address_receiver.await.map_err(|error| refused_error("listen", &error))??;
+        let (peer, address) = address_receiver
+            .await
+            .map_err(|error| refused_error("listen", &error))??;
 
         let mut client = swarm()?;
         let dial = DialOpts::peer_id(peer).addresses(vec![address]).build();
@@ -107,7 +108,9 @@ async fn run_server(address_sender: oneshot::Sender<Result<(PeerId, Multiaddr), 
 async fn listen() -> Result<(Swarm<Behaviour>, IncomingStreams, Multiaddr), BenchError> {
     let mut server = swarm()?;
     let loopback = Multiaddr::from(Ipv4Addr::LOCALHOST).with(Protocol::Tcp(0));
-    server.listen_on(loopback).map_err(|error| refused_error("listen", &error))?;
+    server
+        .listen_on(loopback)
+        .map_err(|error| refused_error("listen", &error))?;
     let address = loop {
         if let SwarmEvent::NewListenAddr { address, .. } = server.select_next_some().await {
             break address;
@@ -137,7 +140,9 @@ async fn answer(mut stream: Stream) -> io::Result<()> {
     let part = vec![0; PART_BYTES];
     loop {
         stream.read_exact(&mut request).await?;
-        let mut remaining = request.first_chunk().map_or(0, |length| usize::from_be_bytes(*length));
+        let mut remaining = request
+            .first_chunk()
+            .map_or(0, |length| usize::from_be_bytes(*length));
         while remaining > 0 {
             let part = part.get(..remaining).unwrap_or(&part);
             stream.write_all(part).await?;

@@ -77,10 +77,16 @@ async fn update(
     // Waits only briefly, because the requests must have covered the whole update.
     let check = async || {
         let name = json!({ "name": "site" });
-        let history =
-            gateway.ask("agent.history", &name).await.map_err(|error| error.to_string())?;
+        let history = gateway
+            .ask("agent.history", &name)
+            .await
+            .map_err(|error| error.to_string())?;
         let state = history.pointer("/0/state/kind").and_then(Value::as_str);
-        if state == Some(outcome) { Ok(()) } else { Err(history.to_string()) }
+        if state == Some(outcome) {
+            Ok(())
+        } else {
+            Err(history.to_string())
+        }
     };
     until(format!("the update is {outcome}"), Duration::from_secs(1), check).await?;
     Ok((failure_count, longest_wait))

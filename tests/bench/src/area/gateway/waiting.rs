@@ -60,15 +60,27 @@ async fn disconnect_delay_ms(target: &Target, service: &Target) -> Result<f64, B
     let mut client = Client::connect(target).await.map_err(io_error())?;
     client.send("/wait").await.map_err(io_error())?;
     until("the request waits", STEP_TIMEOUT, async || {
-        let (waits, _) = read_wait_stats(&mut observer).await.map_err(|error| error.to_string())?;
-        if waits > count_before { Ok(()) } else { Err(format!("{waits} wait")) }
+        let (waits, _) = read_wait_stats(&mut observer)
+            .await
+            .map_err(|error| error.to_string())?;
+        if waits > count_before {
+            Ok(())
+        } else {
+            Err(format!("{waits} wait"))
+        }
     })
     .await?;
     let disconnected_at = shared_now();
     drop(client);
     let end = until("the request ends", STEP_TIMEOUT, async || {
-        let (_, end) = read_wait_stats(&mut observer).await.map_err(|error| error.to_string())?;
-        if end > disconnected_at { Ok(end) } else { Err("it waits".to_owned()) }
+        let (_, end) = read_wait_stats(&mut observer)
+            .await
+            .map_err(|error| error.to_string())?;
+        if end > disconnected_at {
+            Ok(end)
+        } else {
+            Err("it waits".to_owned())
+        }
     });
     Ok(ms(end.await?.saturating_sub(disconnected_at)))
 }

@@ -103,7 +103,11 @@ async fn run_once(agents: &[Name], loss: Loss) -> Result<RunResult, BenchError> 
 
     let views = node.view_now().await?;
     let imbalance_percent = max_imbalance_percent(&views.agents);
-    let victim = views.nodes.iter().find(|node| node.name == "lost").map(|node| node.id);
+    let victim = views
+        .nodes
+        .iter()
+        .find(|node| node.name == "lost")
+        .map(|node| node.id);
     let victim = victim.ok_or_else(|| BenchError::Ended { node: "lost".to_owned() })?;
     survivor.resolve(PREFIX, agents.len(), victim).await?;
     let local_resolution = await_resolution(&node, agents, Some(victim));
@@ -132,7 +136,11 @@ fn max_imbalance_percent(agents: &[AgentView]) -> f64 {
     let mean = float(agents.len()) / 3.0;
     let empty_node_count = (counts.len() < 3).then_some(0);
     let deviation_percent = |count: usize| 100.0 * (float(count) - mean).abs() / mean;
-    counts.into_values().chain(empty_node_count).map(deviation_percent).fold(0.0, f64::max)
+    counts
+        .into_values()
+        .chain(empty_node_count)
+        .map(deviation_percent)
+        .fold(0.0, f64::max)
 }
 
 /// Polls until every name resolves to a node other than `lost`, and returns the time.
@@ -144,7 +152,11 @@ fn await_resolution(
     let node = node.clone();
     let agents = agents.to_vec();
     let polling = tokio::task::spawn_blocking(move || resolve(&node, &agents, lost));
-    async { polling.await.map_err(|_| BenchError::Ended { node: "a look".to_owned() })? }
+    async {
+        polling
+            .await
+            .map_err(|_| BenchError::Ended { node: "a look".to_owned() })?
+    }
 }
 
 /// Starts all agents, [`CONCURRENT_STARTS`] at a time.

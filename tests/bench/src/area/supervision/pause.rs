@@ -62,7 +62,8 @@ async fn start(node: &NodeHandle, name: &Name, pin: Option<NodeId>) -> Result<()
     let spec = AgentSpec::new(name.clone(), Runtime::Builtin { agent: Builtin::Counter });
     let handoff = Handoff { state: true, ..Handoff::default() };
     let spec = Box::new(AgentSpec { handoff, ..spec });
-    node.command(node.id(), Command::StartAgent { spec, pin, replace: false }).await?;
+    node.command(node.id(), Command::StartAgent { spec, pin, replace: false })
+        .await?;
     Ok(())
 }
 
@@ -90,8 +91,9 @@ impl Caller<'_> {
             let now = Instant::now();
             if let Ok(reply) = answer {
                 self.count += 1;
-                let count =
-                    std::str::from_utf8(&reply.value).ok().and_then(|text| text.parse().ok());
+                let count = std::str::from_utf8(&reply.value)
+                    .ok()
+                    .and_then(|text| text.parse().ok());
                 if count != Some(self.count) {
                     let answer = format!("{:?} instead of {}", reply.value, self.count);
                     return Err(BenchError::Refused { command: "add".to_owned(), answer });

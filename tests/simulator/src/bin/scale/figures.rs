@@ -55,7 +55,10 @@ pub(crate) fn table(rows: &[Figures]) -> String {
             row.churn_change_max_ms,
         )
     });
-    std::iter::once(TABLE_HEADER.to_owned()).chain(lines).collect::<Vec<_>>().join("\n")
+    std::iter::once(TABLE_HEADER.to_owned())
+        .chain(lines)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 impl Figures {

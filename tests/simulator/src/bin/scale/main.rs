@@ -68,8 +68,10 @@ fn main() -> ExitCode {
 /// Parses the arguments of the form `NODESxNAMES`, or returns `ROWS` if there are none. The error
 /// is the first malformed argument.
 fn rows(arguments: &[String]) -> Result<Vec<(usize, usize)>, String> {
-    let sizes: Vec<&String> =
-        arguments.iter().filter(|argument| !argument.starts_with("--")).collect();
+    let sizes: Vec<&String> = arguments
+        .iter()
+        .filter(|argument| !argument.starts_with("--"))
+        .collect();
     if sizes.is_empty() {
         return Ok(ROWS.to_vec());
     }
@@ -77,5 +79,8 @@ fn rows(arguments: &[String]) -> Result<Vec<(usize, usize)>, String> {
         let (nodes, names) = text.split_once('x')?;
         Some((nodes.parse().ok()?, names.parse().ok()?))
     };
-    sizes.iter().map(|text| parse_row(text).ok_or_else(|| (*text).clone())).collect()
+    sizes
+        .iter()
+        .map(|text| parse_row(text).ok_or_else(|| (*text).clone()))
+        .collect()
 }

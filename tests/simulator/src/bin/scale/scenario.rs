@@ -222,7 +222,9 @@ impl Scenario {
         done: impl FnMut(&World) -> bool,
     ) -> Result<(), String> {
         let is_met = self.world.run_until(STEP_TIMEOUT, done);
-        is_met.then_some(()).ok_or_else(|| format!("not within {STEP_TIMEOUT:?}: {description}"))
+        is_met
+            .then_some(())
+            .ok_or_else(|| format!("not within {STEP_TIMEOUT:?}: {description}"))
     }
 }
 

@@ -41,7 +41,9 @@ impl World {
 
     /// Unmounts the disk of an original folder; returns `false` if an instance uses it.
     pub fn unmount_original(&mut self, machine: usize, name: &Name) -> bool {
-        self.unused_original(machine, name).map(|folder| folder.is_unmounted = true).is_some()
+        self.unused_original(machine, name)
+            .map(|folder| folder.is_unmounted = true)
+            .is_some()
     }
 
     /// Mounts the disk of an original folder.
@@ -53,8 +55,16 @@ impl World {
 
     /// Snapshots a closed original folder that has changed, as a node does from time to time.
     pub fn scan_original(&mut self, machine: usize, name: &Name) {
-        let is_awake = self.machine(machine).process.as_ref().is_some_and(|node| !node.frozen());
-        let is_closed = self.catalog(machine, name).folder.as_ref().is_some_and(|f| !f.is_open());
+        let is_awake = self
+            .machine(machine)
+            .process
+            .as_ref()
+            .is_some_and(|node| !node.frozen());
+        let is_closed = self
+            .catalog(machine, name)
+            .folder
+            .as_ref()
+            .is_some_and(|f| !f.is_open());
         let original = self.stored_agent_mut(machine, name).original;
         if is_awake && is_closed && original.is_some_and(|f| f.is_edited && !f.is_unmounted) {
             let outcome = self.snapshot(machine, name, SnapshotCause::Stopped);

@@ -52,7 +52,10 @@ impl World {
         let ReplacementStep::Apply(base) = step else {
             return self.prepare_files(machine, name, replacement);
         };
-        if self.instance(machine, name).is_some_and(|instance| instance.stage != Stage::Waiting) {
+        if self
+            .instance(machine, name)
+            .is_some_and(|instance| instance.stage != Stage::Waiting)
+        {
             return Err("it has started again");
         }
 
@@ -60,7 +63,11 @@ impl World {
             self.fetch(machine, name, parent, &base.sources);
         }
         let capture = Capture {
-            files: *self.data.replacements.get(&replacement.id).ok_or("the files are unknown")?,
+            files: *self
+                .data
+                .replacements
+                .get(&replacement.id)
+                .ok_or("the files are unknown")?,
             taken: self.local_time(machine).wall,
             boot_time: Wall(0),
             cause: replacement.cause,
@@ -84,12 +91,20 @@ impl World {
         replacement: &Replacement,
     ) -> Result<(), &'static str> {
         let can_deliver = |source: usize| {
-            let runs =
-                self.machine(source).process.as_ref().is_some_and(|process| !process.frozen());
+            let runs = self
+                .machine(source)
+                .process
+                .as_ref()
+                .is_some_and(|process| !process.frozen());
             source == machine
                 || runs && self.passes(source, machine) && self.passes(machine, source)
         };
-        if !replacement.sources.iter().filter_map(|node| self.index(*node)).any(can_deliver) {
+        if !replacement
+            .sources
+            .iter()
+            .filter_map(|node| self.index(*node))
+            .any(can_deliver)
+        {
             return Err("the new files are on no reachable computer");
         }
 

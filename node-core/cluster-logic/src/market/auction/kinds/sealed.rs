@@ -52,7 +52,9 @@ pub fn commitment(auction: u64, bidder: &Account, amount: Credits, nonce: &[u8; 
 
 /// Returns a tenth of the amount, rounded up; at least one credit.
 fn tenth(amount: Credits) -> Credits {
-    Credits::new(amount.get().div_ceil(10)).unwrap_or_default().max(Credits::ONE)
+    Credits::new(amount.get().div_ceil(10))
+        .unwrap_or_default()
+        .max(Credits::ONE)
 }
 
 /// Function that computes the price from the winning bid, the second-highest bid and the reserve.
@@ -112,7 +114,11 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
     }
 
     fn phase(&self) -> AuctionPhase {
-        if self.0.revealing { AuctionPhase::Revealing } else { AuctionPhase::Open }
+        if self.0.revealing {
+            AuctionPhase::Revealing
+        } else {
+            AuctionPhase::Open
+        }
     }
 
     fn closes(&self) -> u64 {
@@ -168,7 +174,11 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
         let index = *sealed.index_by_bidder.get(account)?;
         let envelope = sealed.envelopes.get(index)?;
 
-        if envelope.is_unrevealed() { Some(envelope.commitment) } else { None }
+        if envelope.is_unrevealed() {
+            Some(envelope.commitment)
+        } else {
+            None
+        }
     }
 
     fn view(&self, _clock: u64) -> AuctionBidsView {

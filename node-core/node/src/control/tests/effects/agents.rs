@@ -19,7 +19,9 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!(preview["candidates"][0]["excluded"], json!([]));
     assert_eq!(person.run("agent.list", no_args.clone()).await, json!([]));
     person.run("agent.start", json!({ "spec": spec })).await;
-    person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
+    person
+        .await_value(("agent.list", no_args.clone()), "/0/phase", "running")
+        .await;
 
     let add = |by: u32| json!({ "name": "adder", "method": "add", "params": { "by": by } });
     let get = json!({ "name": "adder", "method": "get" });
@@ -46,17 +48,27 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));
 
     person.run("agent.stop", name.clone()).await;
-    person.await_value(("agent.list", no_args.clone()), "/0/should_run", false).await;
+    person
+        .await_value(("agent.list", no_args.clone()), "/0/should_run", false)
+        .await;
     person.run("agent.resume", name.clone()).await;
-    person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
+    person
+        .await_value(("agent.list", no_args.clone()), "/0/phase", "running")
+        .await;
     assert_eq!(person.run("agent.call", get).await["value"], 7);
     let service = json!({ "name": "nobody", "service": "db", "action": "stop" });
     let error = person.expect_error("stack.service", service).await;
     assert!(format!("{error:?}").contains("UnknownAgent"), "{error:?}");
     person.run("agent.restart", name).await;
-    person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
-    person.run("agent.move", json!({ "name": "adder", "to": person.id() })).await;
-    person.await_value(("agent.list", no_args), "/0/pin", person.id()).await;
+    person
+        .await_value(("agent.list", no_args.clone()), "/0/phase", "running")
+        .await;
+    person
+        .run("agent.move", json!({ "name": "adder", "to": person.id() }))
+        .await;
+    person
+        .await_value(("agent.list", no_args), "/0/pin", person.id())
+        .await;
 }
 
 /// Changes `adder` in a way that needs no restart, and undoes the change.
@@ -100,19 +112,24 @@ pub(super) async fn tasks(person: &Person<'_>) {
         person.run("task.submit", json!({ "tasks": [task] })).await["tasks"][0].clone()
     };
     let done_task = submit("add").await;
-    let wait_reply =
-        person.run("task.wait", json!({ "tasks": [done_task], "wait_ms": 60_000 })).await;
+    let wait_reply = person
+        .run("task.wait", json!({ "tasks": [done_task], "wait_ms": 60_000 }))
+        .await;
     assert_eq!(wait_reply["tasks"][0]["state"], "done");
     assert_eq!(person.run("task.get", json!({ "task": done_task })).await["method"], "add");
     let idle_task = submit("fly").await;
-    person.await_value(("task.list", json!({})), "/tasks/0/task", idle_task.clone()).await;
+    person
+        .await_value(("task.list", json!({})), "/tasks/0/task", idle_task.clone())
+        .await;
     assert_eq!(
         person.run("task.cancel", json!({ "tasks": [idle_task] })).await["tasks"][0],
         idle_task
     );
 
     person.run("balancer.set", json!({ "strategy": "round_robin" })).await;
-    person.await_value(("balancer.get", json!({})), "/strategy", "round_robin").await;
+    person
+        .await_value(("balancer.get", json!({})), "/strategy", "round_robin")
+        .await;
     let burst = json!({ "capabilities": ["add"], "strategy": "least_loaded" });
     let preview = person.run("balancer.preview", burst).await;
     assert_eq!([&preview[0]["strategy"], &preview[1]["strategy"]], ["round_robin", "least_loaded"]);
@@ -123,8 +140,12 @@ pub(super) async fn jobs(person: &Person<'_>) {
     let job = json!({ "command": ["true"], "needs": { "scanner": "yes" } });
     let job = person.run("job.run", json!({ "jobs": [job] })).await["tasks"][0].clone();
     let job_args = json!({ "job": job });
-    person.await_value(("job.get", job_args.clone()), "/state", "queued").await;
-    person.await_value(("job.list", json!({})), "/0/job", job.clone()).await;
+    person
+        .await_value(("job.get", job_args.clone()), "/state", "queued")
+        .await;
+    person
+        .await_value(("job.list", json!({})), "/0/job", job.clone())
+        .await;
     assert_eq!(person.run("job.output", job_args).await["text"], "");
     person.run("task.cancel", json!({ "tasks": [job] })).await;
 
@@ -140,12 +161,16 @@ pub(super) async fn jobs(person: &Person<'_>) {
     person.run("map.cancel", started.clone()).await;
     person.await_value(list(), "/0/can_resume", true).await;
     person.run("map.resume", started.clone()).await;
-    person.await_value(("map.items", started.clone()), "/0/state", "queued").await;
+    person
+        .await_value(("map.items", started.clone()), "/0/state", "queued")
+        .await;
     person.run("map.cancel", started.clone()).await;
 
     person.await_value(list(), "/0/can_repeat", true).await;
     let repeated = person.run("map.repeat", started).await;
-    person.await_value(("map.items", repeated.clone()), "/0/state", "queued").await;
+    person
+        .await_value(("map.items", repeated.clone()), "/0/state", "queued")
+        .await;
     person.run("map.cancel", repeated).await;
 }
 
@@ -166,7 +191,9 @@ pub(super) async fn schedules(person: &Person<'_>) {
     assert_eq!(preview["times"].as_array().map(Vec::len), Some(3));
     add("yearly", "0 0 1 1 *").await;
     let run = person.run("schedule.run", json!({ "name": "yearly" })).await;
-    person.await_value(list(), "/0/runs/0/task", run["task"].clone()).await;
+    person
+        .await_value(list(), "/0/runs/0/task", run["task"].clone())
+        .await;
     person.run("schedule.remove", json!({ "name": "yearly" })).await;
 }
 
@@ -174,8 +201,12 @@ pub(super) async fn people(person: &Person<'_>) {
     let ask = person.run("person.ask", json!({ "question": "Deploy?" }));
     let approve = async {
         let question = person.await_row("person.questions", "text", "Deploy?").await;
-        person.await_value(("status.get", json!({})), "/questions/0/text", "Deploy?").await;
-        person.run("person.answer", json!({ "question": question["id"], "answer": true })).await;
+        person
+            .await_value(("status.get", json!({})), "/questions/0/text", "Deploy?")
+            .await;
+        person
+            .run("person.answer", json!({ "question": question["id"], "answer": true }))
+            .await;
     };
 
     let (reply, ()) = tokio::join!(ask, approve);
@@ -186,9 +217,12 @@ pub(super) async fn people(person: &Person<'_>) {
 /// Tests the model commands on a cluster without any model.
 pub(super) async fn models(person: &Person<'_>) {
     assert_eq!(person.run("model.list", json!({})).await["models"], json!([]));
-    let refusal =
-        person.expect_error("model.chat", json!({ "model": "llama", "messages": [] })).await;
-    let ErrorCode::Unavailable { reason } = refusal else { panic!("{refusal:?}") };
+    let refusal = person
+        .expect_error("model.chat", json!({ "model": "llama", "messages": [] }))
+        .await;
+    let ErrorCode::Unavailable { reason } = refusal else {
+        panic!("{refusal:?}")
+    };
     assert!(reason.contains("`llama`"), "{reason}");
 }
 
@@ -201,7 +235,9 @@ pub(super) async fn model_copies(person: &Person<'_>) {
         ("model.cancel_copy", json!({ "model": "llama" }), "no copy of llama"),
     ] {
         let refusal = person.expect_error(command, arguments).await;
-        let ErrorCode::CopyRejected { reason } = refusal else { panic!("{refusal:?}") };
+        let ErrorCode::CopyRejected { reason } = refusal else {
+            panic!("{refusal:?}")
+        };
         assert!(reason.contains(cause), "{reason}");
     }
     assert_eq!(person.run("model.copies", json!({})).await["copies"], json!([]));
@@ -229,19 +265,32 @@ pub(super) async fn workflows(person: &Person<'_>) {
         json!({ "task": task })
     };
     let steps = json!({ "one": add(json!(1)), "two": add(json!("${one}")) });
-    person.run("workflow.start", json!({ "name": "sum", "steps": steps })).await;
-    let sum = person.run("workflow.get", json!({ "name": "sum", "wait_ms": 60_000 })).await;
+    person
+        .run("workflow.start", json!({ "name": "sum", "steps": steps }))
+        .await;
+    let sum = person
+        .run("workflow.get", json!({ "name": "sum", "wait_ms": 60_000 }))
+        .await;
     assert_eq!(sum["workflow"]["state"], "done", "{sum}");
 
     let steps = json!({ "wait": { "run": { "command": "true", "needs": { "scanner": "yes" } } } });
     let name = || json!({ "name": "stuck" });
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, json!({ "name": "stuck", "steps": steps }).to_string()).unwrap();
-    assert_eq!(person.run("workflow.start_file", json!({ "path": file.path() })).await, name());
+    assert_eq!(
+        person
+            .run("workflow.start_file", json!({ "path": file.path() }))
+            .await,
+        name()
+    );
     assert_eq!(person.await_row("workflow.list", "name", "stuck").await["is_queued"], true);
-    person.await_value(("workflow.get", name()), "/steps/0/state", "queued").await;
+    person
+        .await_value(("workflow.get", name()), "/steps/0/state", "queued")
+        .await;
     person.run("workflow.cancel", name()).await;
-    person.await_value(("workflow.get", name()), "/workflow/state", "failed").await;
+    person
+        .await_value(("workflow.get", name()), "/workflow/state", "failed")
+        .await;
 }
 
 /// Tests the session commands. An open circuit breaker keeps the requests from reaching `voter`, so
@@ -252,7 +301,9 @@ pub(super) async fn sessions(person: &Person<'_>) {
     let breaker_settings = [("breakers.failures", "1"), ("breakers.recovery", "1h")];
     let breaker_settings =
         breaker_settings.map(|(key, value)| json!({ "key": key, "value": value }));
-    person.run("setting.change", json!({ "changes": breaker_settings })).await;
+    person
+        .run("setting.change", json!({ "changes": breaker_settings }))
+        .await;
     let sleep = json!({ "ms": 600_000 });
     let slow_call =
         json!({ "name": "voter", "method": "sleep", "params": sleep, "timeout_ms": 20 });
@@ -272,20 +323,31 @@ pub(super) async fn sessions(person: &Person<'_>) {
             json!({ "session": first_session, "agent": "voter", "answer": ballot }),
         )
         .await;
-    let final_view =
-        person.run("session.wait", json!({ "session": first_session, "wait_ms": 60_000 })).await;
+    let final_view = person
+        .run("session.wait", json!({ "session": first_session, "wait_ms": 60_000 }))
+        .await;
     assert_eq!(final_view["row"]["state"], "settled");
     let assessment =
         json!({ "session": first_session, "agent": "voter", "accuracy": 90, "efficiency": 50 });
     person.run("session.assess", assessment).await;
     let session = |number: &Value| ("session.get", json!({ "session": number }));
-    person.await_value(session(&first_session), "/participants/0/assessed/accuracy", 90).await;
-    person.await_value(("session.records", json!({})), "/0/feedback/0/accuracy", 90).await;
+    person
+        .await_value(session(&first_session), "/participants/0/assessed/accuracy", 90)
+        .await;
+    person
+        .await_value(("session.records", json!({})), "/0/feedback/0/accuracy", 90)
+        .await;
 
     let second_session = person.run("session.start", vote).await["session"].clone();
-    person.await_value(("session.list", json!({})), "/0/id", second_session.clone()).await;
-    person.run("session.cancel", json!({ "session": second_session })).await;
-    person.await_value(session(&second_session), "/row/state", "cancelled").await;
+    person
+        .await_value(("session.list", json!({})), "/0/id", second_session.clone())
+        .await;
+    person
+        .run("session.cancel", json!({ "session": second_session }))
+        .await;
+    person
+        .await_value(session(&second_session), "/row/state", "cancelled")
+        .await;
     person.await_row("protocol.list", "name", "vote").await;
 
     let subject = "a line of a patch\n".repeat(3_000);
@@ -293,7 +355,9 @@ pub(super) async fn sessions(person: &Person<'_>) {
     let long_session = json!({ "session": person.run("session.start", vote).await["session"] });
     assert_eq!(person.run("session.subject", long_session.clone()).await, subject);
     person.run("session.cancel", long_session).await;
-    let refusal = person.expect_error("session.ask", json!({ "question": "Why?" })).await;
+    let refusal = person
+        .expect_error("session.ask", json!({ "question": "Why?" }))
+        .await;
     assert!(matches!(refusal, ErrorCode::Unavailable { .. }), "no model: {refusal:?}");
 
     assert_eq!(person.run("guard.reset", voter.clone()).await["closed"], json!(["voter"]));
@@ -303,16 +367,22 @@ pub(super) async fn sessions(person: &Person<'_>) {
 pub(super) async fn secrets(person: &Person<'_>) {
     let value = "correct horse";
 
-    person.run("secret.set", json!({ "name": "API_TOKEN", "value": value })).await;
+    person
+        .run("secret.set", json!({ "name": "API_TOKEN", "value": value }))
+        .await;
     let row = person.await_row("secret.list", "name", "API_TOKEN").await;
     assert_eq!(row["readers"], json!([person.id()]));
     assert!(!row.to_string().contains(value), "{row}");
 
     let audience = json!({ "only": [person.id()] });
-    person.run("secret.share", json!({ "name": "API_TOKEN", "audience": audience })).await;
+    person
+        .run("secret.share", json!({ "name": "API_TOKEN", "audience": audience }))
+        .await;
     assert_eq!(person.await_row("secret.list", "name", "API_TOKEN").await["audience"], audience);
 
-    person.run("secret.set", json!({ "name": "API_TOKEN", "value": "mistake" })).await;
+    person
+        .run("secret.set", json!({ "name": "API_TOKEN", "value": "mistake" }))
+        .await;
     person.run("secret.revert", json!({ "name": "API_TOKEN" })).await;
     let name = "API_TOKEN".parse().unwrap();
     let values = person.control.node.read(move |node| node.secret_values(&name)).await;

@@ -30,14 +30,18 @@ pub(super) async fn names(person: &Person<'_>) {
     person.await_value(("name.count", queues.clone()), "/count", 2).await;
     let wait = json!({ "name": "queue-1", "timeout_ms": 5_000 });
     assert_eq!(person.run("name.wait", wait).await["node"], person.id());
-    person.run("name.set", json!({ "name": "queue-1", "metadata": { "room": "4" } })).await;
+    person
+        .run("name.set", json!({ "name": "queue-1", "metadata": { "room": "4" } }))
+        .await;
     person.await_value(room("4"), "/names/0/id", "queue-1").await;
     person.run("name.deregister", json!({ "names": ["queue-1"] })).await;
     person.await_value(lookup("queue-1"), "", Value::Null).await;
     assert_eq!(person.run("name.deregister_matching", queues).await["count"], 1);
     person.await_value(lookup("queue-2"), "", Value::Null).await;
 
-    person.run("namespace.set", json!({ "namespace": "desk", "backend": "local" })).await;
+    person
+        .run("namespace.set", json!({ "namespace": "desk", "backend": "local" }))
+        .await;
     assert_eq!(person.await_row("namespace.list", "id", "desk").await["backend"], "local");
     person.run("name.register", register(&["desk/lamp"])).await;
     person.await_value(lookup("desk/lamp"), "/node", person.id()).await;
@@ -62,9 +66,13 @@ pub(super) async fn events(person: &Person<'_>) {
     person
         .await_value(("event.query", json!({ "kinds": ["shop."] })), "/events/0", event.clone())
         .await;
-    person.await_value(("event.trace", json!({ "correlation": "o-7" })), "/events/0", event).await;
+    person
+        .await_value(("event.trace", json!({ "correlation": "o-7" })), "/events/0", event)
+        .await;
     let newest = person.run("event.follow", json!({ "position": "newest" })).await;
-    let oldest = person.run("event.follow", json!({ "position": "oldest", "limit": 1 })).await;
+    let oldest = person
+        .run("event.follow", json!({ "position": "oldest", "limit": 1 }))
+        .await;
     assert_eq!((newest["events"].as_array().unwrap().len(), &oldest["more"]), (0, &json!(true)));
     let statistics = person.run("event.statistics", json!({})).await;
     assert!(statistics["events"].as_u64().is_some_and(|events| events > 0), "{statistics}");
@@ -73,16 +81,22 @@ pub(super) async fn events(person: &Person<'_>) {
     let shop = json!({ "kinds": ["shop."], "agent": "adder" });
     person.run("event.subscribe", shop).await;
     person.run("event.unsubscribe", json!({ "agent": "adder" })).await;
-    let refusal = person.expect_error("event.subscribe", json!({ "agent": "stranger" })).await;
+    let refusal = person
+        .expect_error("event.subscribe", json!({ "agent": "stranger" }))
+        .await;
     assert!(matches!(refusal, ErrorCode::NotRunningHere { .. }), "{refusal:?}");
 }
 
 pub(super) async fn metrics(person: &Person<'_>) {
     let subject = json!({ "node": person.id() });
     person.await_row("metrics.list", "metric", "cpu").await;
-    person.await_value(("metrics.now", json!({})), "/0/subject", subject.clone()).await;
+    person
+        .await_value(("metrics.now", json!({})), "/0/subject", subject.clone())
+        .await;
     let average = json!({ "node": person.id(), "average_s": 10 });
-    person.await_value(("metrics.now", average), "/0/subject", subject.clone()).await;
+    person
+        .await_value(("metrics.now", average), "/0/subject", subject.clone())
+        .await;
     let memory = json!({ "subject": subject, "metrics": ["memory"], "span_s": 60 });
     let has_samples = |reply: &Value| {
         let points = reply["series"][0]["mean"].as_array().unwrap();
@@ -93,14 +107,22 @@ pub(super) async fn metrics(person: &Person<'_>) {
     person.run("metrics.report", queue("queue")).await;
     let custom_query = json!({ "subject": { "agent": "adder" }, "metrics": [{ "own": "queue" }] });
     person.await_reply(("metrics.get", custom_query), has_samples).await;
-    person.await_row("metrics.list", "description", "Metric that agents report themselves.").await;
+    person
+        .await_row("metrics.list", "description", "Metric that agents report themselves.")
+        .await;
     let refusal = person.expect_error("metrics.report", queue("mailbox")).await;
     assert!(matches!(refusal, ErrorCode::BadValue { .. }), "{refusal:?}");
     let heat = json!({ "metric": "memory", "span_s": 60 });
-    person.await_value(("metrics.heat", heat), "/rows/0/name", "otter").await;
+    person
+        .await_value(("metrics.heat", heat), "/rows/0/name", "otter")
+        .await;
     let load = json!({ "node": person.id(), "span_s": 3_600 });
-    person.await_value(("metrics.load", load), "/computers/0/series/0/metric", "cpu").await;
-    let csv = person.run("metrics.export", json!({ "format": "csv", "span_s": 60 })).await;
+    person
+        .await_value(("metrics.load", load), "/computers/0/series/0/metric", "cpu")
+        .await;
+    let csv = person
+        .run("metrics.export", json!({ "format": "csv", "span_s": 60 }))
+        .await;
     assert!(csv["text"].as_str().unwrap().contains(",memory,"), "{csv}");
 }
 
@@ -147,15 +169,21 @@ pub(super) async fn problems(person: &Person<'_>) {
 pub(super) async fn nodes(person: &Person<'_>) {
     let nodes = || ("node.list", json!({}));
     person.run("node.rename", json!({ "name": "kitchen" })).await;
-    person.await_value(("status.get", json!({})), "/name", "kitchen").await;
-    person.run("node.label", json!({ "labels": { "room": "kitchen" } })).await;
+    person
+        .await_value(("status.get", json!({})), "/name", "kitchen")
+        .await;
+    person
+        .run("node.label", json!({ "labels": { "room": "kitchen" } }))
+        .await;
     person.await_value(nodes(), "/0/labels/room", "kitchen").await;
     person.run("node.programs", json!({ "programs": "cluster" })).await;
     person.await_value(nodes(), "/0/programs", "cluster").await;
     person.run("node.portable", json!({ "portable": true })).await;
     person.await_value(nodes(), "/0/portable", true).await;
     person.run("node.portable", json!({})).await;
-    person.await_reply(nodes(), |nodes| nodes[0]["portable"].is_null()).await;
+    person
+        .await_reply(nodes(), |nodes| nodes[0]["portable"].is_null())
+        .await;
     // The outcome of `node.home` depends on the machine's network, so `tests/cluster/portable.rs`
     // covers that command.
     person.executed.borrow_mut().insert("node.home".to_owned());
@@ -165,7 +193,12 @@ pub(super) async fn nodes(person: &Person<'_>) {
     let impact = person.run("node.what_if", json!({ "node": person.id() })).await;
     assert_eq!((&impact[0]["agent"], &impact[0]["to"]), (&json!("adder"), &Value::Null));
     assert!(person.run("doctor.run", json!({})).await["verdict"].is_string());
-    assert!(person.run("node.log", json!({ "node": person.id() })).await.is_array());
+    assert!(
+        person
+            .run("node.log", json!({ "node": person.id() }))
+            .await
+            .is_array()
+    );
     // `tests/cluster/models.rs` covers a wake packet that arrives.
     let already_up = ErrorCode::WakeRejected { reason: WakeError::Up };
     assert_eq!(person.expect_error("node.wake", json!({ "node": person.id() })).await, already_up);
@@ -173,17 +206,25 @@ pub(super) async fn nodes(person: &Person<'_>) {
     let cordon = |on: bool| json!({ "node": person.id(), "on": on });
     person.run("node.cordon", cordon(true)).await;
     person.await_value(nodes(), "/0/scheduling/cordoned", true).await;
-    person.run("node.drain", json!({ "node": person.id(), "deadline_ms": 600_000 })).await;
+    person
+        .run("node.drain", json!({ "node": person.id(), "deadline_ms": 600_000 }))
+        .await;
     person.await_value(nodes(), "/0/scheduling/drain/moved", 0).await;
     person.run("node.cordon", cordon(false)).await;
-    person.await_reply(nodes(), |nodes| nodes[0]["scheduling"]["cordoned"] != true).await;
+    person
+        .await_reply(nodes(), |nodes| nodes[0]["scheduling"]["cordoned"] != true)
+        .await;
 
     person.run("placement.freeze", json!({ "on": true })).await;
-    person.await_value(("status.get", json!({})), "/frozen/by", person.id()).await;
+    person
+        .await_value(("status.get", json!({})), "/frozen/by", person.id())
+        .await;
     let drain = json!({ "node": person.id() });
     assert_eq!(person.expect_error("node.drain", drain).await, ErrorCode::PlacementFrozen);
     person.run("placement.freeze", json!({ "on": false })).await;
-    person.await_reply(("status.get", json!({})), |status| status["frozen"].is_null()).await;
+    person
+        .await_reply(("status.get", json!({})), |status| status["frozen"].is_null())
+        .await;
 
     assert_eq!(person.run("rebalance.preview", json!({})).await["moves"], json!([]));
     let from = person.id();
@@ -191,7 +232,9 @@ pub(super) async fn nodes(person: &Person<'_>) {
     let moves = json!([{ "name": "nobody", "from": from, "to": to, "reason": "a try" }]);
     person.run("rebalance.start", json!({ "moves": moves })).await;
     person.run("rebalance.steer", json!({ "step": "pause" })).await;
-    person.await_value(("rebalance.get", json!({})), "/phase", "paused").await;
+    person
+        .await_value(("rebalance.get", json!({})), "/phase", "paused")
+        .await;
 }
 
 /// `heron` is refused by `wren`, joins the cluster of `otter` by an invite, and leaves it. `wren`
@@ -200,26 +243,44 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     let node_arg = |person: &Person<'_>| json!({ "node": person.id() });
     request_join(heron, wren).await;
     heron.run("pairing.withdraw", json!({})).await;
-    heron.await_value(("pairing.get", json!({})), "/own_request", Value::Null).await;
+    heron
+        .await_value(("pairing.get", json!({})), "/own_request", Value::Null)
+        .await;
     request_join(heron, wren).await;
     wren.run("pairing.refuse", node_arg(heron)).await;
-    heron.await_value(("pairing.get", json!({})), "/own_request/phase/kind", "refused").await;
+    heron
+        .await_value(("pairing.get", json!({})), "/own_request/phase/kind", "refused")
+        .await;
 
-    heron.run("variable.set", json!({ "variable": "mode", "value": "fast" })).await;
+    heron
+        .run("variable.set", json!({ "variable": "mode", "value": "fast" }))
+        .await;
     assert_eq!(heron.run("cluster.plan", json!({})).await["variables"]["names"], json!(["mode"]));
     let invite = async || otter.run("invite.create", json!({ "role": "admin" })).await;
     let spare_invite = invite().await;
     otter.run("invite.revoke", json!({ "id": spare_invite["id"] })).await;
-    otter.await_value(("pairing.get", json!({})), "/invites", json!([])).await;
+    otter
+        .await_value(("pairing.get", json!({})), "/invites", json!([]))
+        .await;
     otter.run("invite.create", json!({ "reusable": true })).await;
-    otter.await_value(("pairing.get", json!({})), "/invites/0/reusable", true).await;
+    otter
+        .await_value(("pairing.get", json!({})), "/invites/0/reusable", true)
+        .await;
     otter.run("invite.revoke", json!({ "all": true })).await;
-    otter.await_value(("pairing.get", json!({})), "/invites", json!([])).await;
-    heron.run("cluster.join", json!({ "link": invite().await["link"] })).await;
+    otter
+        .await_value(("pairing.get", json!({})), "/invites", json!([]))
+        .await;
+    heron
+        .run("cluster.join", json!({ "link": invite().await["link"] }))
+        .await;
     let cluster = otter.run("status.get", json!({})).await["cluster"].clone();
-    heron.await_value(("coordination.get", json!({})), "/group/cluster", cluster).await;
+    heron
+        .await_value(("coordination.get", json!({})), "/group/cluster", cluster)
+        .await;
     wait_for_quorum(&heron.control).await;
-    let archives = heron.await_reply(("archive.list", json!({})), |list| list[0].is_object()).await;
+    let archives = heron
+        .await_reply(("archive.list", json!({})), |list| list[0].is_object())
+        .await;
     let archive = json!({ "id": archives[0]["id"] });
     let contents = heron.run("archive.get", archive.clone()).await;
     assert_eq!(contents["group"]["variables"][0]["value"], "fast");
@@ -236,11 +297,14 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     await_nearby(wren, otter, true).await;
     request_join(wren, otter).await;
     otter.run("pairing.accept", node_arg(wren)).await;
-    wren.await_value(("pairing.get", json!({})), "/own_request/phase/kind", "waiting").await;
+    wren.await_value(("pairing.get", json!({})), "/own_request/phase/kind", "waiting")
+        .await;
     wren.run("pairing.confirm", json!({})).await;
     // There are two admins already, so a further member is an operator by default.
     assert_eq!(otter.await_row("node.list", "name", "wren").await["role"], "operator");
-    otter.run("member.role", json!({ "node": wren.id(), "role": "worker" })).await;
+    otter
+        .run("member.role", json!({ "node": wren.id(), "role": "worker" }))
+        .await;
     wren.await_value(("status.get", json!({})), "/role", "worker").await;
     assert_eq!(wren.run("succession.get", json!({})).await["claimants"], json!([]));
     let refusal = otter.expect_error("succession.accept", node_arg(wren)).await;
@@ -253,7 +317,9 @@ pub(super) async fn members([otter, heron, wren]: [&Person<'_>; 3]) {
     })
     .await;
 
-    otter.await_value(("node.retirement", node_arg(heron)), "/obstacles", json!([])).await;
+    otter
+        .await_value(("node.retirement", node_arg(heron)), "/obstacles", json!([]))
+        .await;
     heron.run("cluster.leave", json!({})).await;
     heron.await_value(("status.get", json!({})), "/nodes_known", 1).await;
     let refusal = heron.expect_error("node.retire", node_arg(heron)).await;
@@ -271,9 +337,14 @@ async fn await_nearby(person: &Person<'_>, peer: &Person<'_>, offers: bool) {
 /// Sends a join request, and checks that both nodes show it.
 async fn request_join(joiner: &Person<'_>, host: &Person<'_>) {
     let lists_host = |view: &Value| {
-        view["nearby"].as_array().unwrap().iter().any(|near| near["node"] == host.id())
+        view["nearby"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|near| near["node"] == host.id())
     };
     joiner.await_reply(("pairing.get", json!({})), lists_host).await;
     joiner.run("pairing.request", json!({ "node": host.id() })).await;
-    host.await_value(("pairing.get", json!({})), "/requests/0/node", joiner.id()).await;
+    host.await_value(("pairing.get", json!({})), "/requests/0/node", joiner.id())
+        .await;
 }

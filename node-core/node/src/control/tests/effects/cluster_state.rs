@@ -19,7 +19,9 @@ pub(super) async fn coordination(person: &Person<'_>) {
         let has_waiter = |view: &Value| view["barriers"][0]["arrived"][0].is_object();
         let view = person.await_reply(("coordination.get", json!({})), has_waiter).await;
         let generation = &view["barriers"][0]["generation"];
-        person.run("barrier.break", json!({ "barrier": "gate", "generation": generation })).await;
+        person
+            .run("barrier.break", json!({ "barrier": "gate", "generation": generation }))
+            .await;
     };
     let (wait_reply, ()) = join(person.run("barrier.wait", gate(2)), break_barrier).await;
     assert!(wait_reply["outcome"]["broken"].is_object(), "{wait_reply}");
@@ -29,25 +31,43 @@ pub(super) async fn coordination(person: &Person<'_>) {
         person.run("counter.add", json!({ "counter": "hits", "by": 2 })).await["value"],
         "2"
     );
-    person.await_value(("counter.get", hits.clone()), "/found/value", "2").await;
+    person
+        .await_value(("counter.get", hits.clone()), "/found/value", "2")
+        .await;
     person.run("counter.remove", hits.clone()).await;
     person.await_value(("counter.get", hits), "/found/value", "0").await;
 
     let mode = json!({ "variable": "mode" });
-    person.run("variable.register", json!({ "variable": "mode", "value": "fast" })).await;
-    person.run("variable.set", json!({ "variable": "mode", "value": "slow" })).await;
-    person.await_value(("variable.get", mode.clone()), "/found/value", "slow").await;
-    let writes = person.run("variable.watch", json!({ "variable": "mode", "wait_ms": 0 })).await;
+    person
+        .run("variable.register", json!({ "variable": "mode", "value": "fast" }))
+        .await;
+    person
+        .run("variable.set", json!({ "variable": "mode", "value": "slow" }))
+        .await;
+    person
+        .await_value(("variable.get", mode.clone()), "/found/value", "slow")
+        .await;
+    let writes = person
+        .run("variable.watch", json!({ "variable": "mode", "wait_ms": 0 }))
+        .await;
     assert_eq!([&writes["writes"][0]["value"], &writes["writes"][1]["value"]], ["fast", "slow"]);
     person.run("variable.remove", mode.clone()).await;
-    person.await_value(("variable.get", mode), "/found", Value::Null).await;
+    person
+        .await_value(("variable.get", mode), "/found", Value::Null)
+        .await;
 
     let leader = json!({ "question": "leader" });
-    let first = person.run("decision.propose", json!({ "question": "leader", "value": "a" })).await;
+    let first = person
+        .run("decision.propose", json!({ "question": "leader", "value": "a" }))
+        .await;
     assert_eq!((&first["first"], &first["decision"]["value"]), (&json!(true), &json!("a")));
-    person.await_value(("decision.get", leader.clone()), "/found/value", "a").await;
+    person
+        .await_value(("decision.get", leader.clone()), "/found/value", "a")
+        .await;
     person.run("decision.reopen", leader.clone()).await;
-    person.await_value(("decision.get", leader), "/found", Value::Null).await;
+    person
+        .await_value(("decision.get", leader), "/found", Value::Null)
+        .await;
 
     // `minority.rs` covers the effects of these commands, and `tests/cluster/disk.rs` covers a
     // damaged Raft store.
@@ -82,7 +102,9 @@ pub(super) async fn settings(person: &Person<'_>) {
     let old_version = await_setting("30s").await;
     person.run("setting.change", lease("1m")).await;
     let new_version = await_setting("1m").await;
-    let edits = person.run("setting.diff", json!({ "from": old_version, "to": new_version })).await;
+    let edits = person
+        .run("setting.diff", json!({ "from": old_version, "to": new_version }))
+        .await;
     assert_eq!(edits[0]["new"], "1m");
     person
         .await_value(
@@ -128,11 +150,17 @@ fn trader(person: &Person<'_>) -> Caller {
     let name = "adder".parse().unwrap();
     let epoch = person.control.node.lookup(&name).unwrap().epoch;
     let capabilities = Arc::default();
-    person.control.caller.for_agent(AgentIdentity { name, epoch, capabilities })
+    person
+        .control
+        .caller
+        .for_agent(AgentIdentity { name, epoch, capabilities })
 }
 
 async fn call_as(agent: &Caller, command: &str, arguments: Value) -> Value {
-    commands::dispatch_for(agent, command, arguments).await.unwrap().unwrap()
+    commands::dispatch_for(agent, command, arguments)
+        .await
+        .unwrap()
+        .unwrap()
 }
 
 /// Leaves the owner and `adder` with credits.
@@ -143,20 +171,28 @@ pub(super) async fn credits(person: &Person<'_>) {
         let row = person.await_row("ledger.accounts", "account", account).await;
         assert_eq!(row["balance"], amount, "{account}");
     };
-    person.run("ledger.issue", json!({ "to": owner, "amount": 1_000 })).await;
-    person.run("ledger.transfer", json!({ "to": "agent/adder", "amount": 100 })).await;
+    person
+        .run("ledger.issue", json!({ "to": owner, "amount": 1_000 }))
+        .await;
+    person
+        .run("ledger.transfer", json!({ "to": "agent/adder", "amount": 100 }))
+        .await;
     assert_balance("agent/adder", 100).await;
     for (end_command, expected_balance) in [("ledger.release", 100), ("ledger.capture", 95)] {
         let hold = json!({ "to": owner, "amount": 5, "duration_ms": 60_000 });
         let hold = call_as(&adder, "ledger.hold", hold).await["hold"].clone();
-        person.await_value(("ledger.holds", json!({})), "/0/hold", hold.clone()).await;
+        person
+            .await_value(("ledger.holds", json!({})), "/0/hold", hold.clone())
+            .await;
         person.run(end_command, json!({ "hold": hold })).await;
         assert_balance("agent/adder", expected_balance).await;
     }
     person
         .run("ledger.hold", json!({ "to": "agent/adder", "amount": 5, "duration_ms": 1_000 }))
         .await;
-    let statement = person.run("ledger.statement", json!({ "account": "agent/adder" })).await;
+    let statement = person
+        .run("ledger.statement", json!({ "account": "agent/adder" }))
+        .await;
     assert_eq!(statement["balance"], 95);
     assert_eq!(person.run("ledger.audit", json!({})).await["faults"], json!([]));
     assert_eq!(person.run("ledger.export", json!({})).await[0]["credit"], owner);
@@ -171,18 +207,23 @@ pub(super) async fn auctions(person: &Person<'_>) {
         call_as(&adder, "auction.create", terms(kind, options)).await["auction"].clone()
     };
     let await_phase = async |auction: &Value, phase: &str| {
-        person.await_value(("auction.get", json!({ "auction": auction })), "/phase", phase).await;
+        person
+            .await_value(("auction.get", json!({ "auction": auction })), "/phase", phase)
+            .await;
     };
 
     let english = create_auction("english", json!({})).await;
-    let bid = person.run("auction.bid", json!({ "auction": english, "amount": 5 })).await;
+    let bid = person
+        .run("auction.bid", json!({ "auction": english, "amount": 5 }))
+        .await;
     assert!(bid["outcome"]["leads"].is_object(), "{bid}");
     call_as(&adder, "auction.close", json!({ "auction": english })).await;
     await_phase(&english, "sold").await;
 
     let dutch = create_auction("dutch", json!({ "start": 9, "step": 1 })).await;
-    let acceptance =
-        person.run("auction.accept", json!({ "auction": dutch, "max_price": 9 })).await;
+    let acceptance = person
+        .run("auction.accept", json!({ "auction": dutch, "max_price": 9 }))
+        .await;
     assert!(acceptance["outcome"]["won"].is_object(), "{acceptance}");
 
     let sealed = create_auction("vickrey", json!({})).await;
@@ -193,9 +234,15 @@ pub(super) async fn auctions(person: &Person<'_>) {
     let opening = json!({ "amount": 6, "nonce": "07".repeat(32) });
     let mismatched_commit =
         json!({ "auction": sealed, "commitment": commitment, "opening": opening });
-    let error = person.control.call("auction.commit", mismatched_commit).await.unwrap_err();
+    let error = person
+        .control
+        .call("auction.commit", mismatched_commit)
+        .await
+        .unwrap_err();
     assert!(error.why.contains("does not match"), "{error}");
-    person.run("auction.commit", json!({ "auction": sealed, "commitment": commitment })).await;
+    person
+        .run("auction.commit", json!({ "auction": sealed, "commitment": commitment }))
+        .await;
     call_as(&adder, "auction.close", json!({ "auction": sealed })).await;
     await_phase(&sealed, "revealing").await;
     let opening = json!({ "auction": sealed, "amount": 5, "nonce": "07".repeat(32) });
@@ -209,13 +256,17 @@ pub(super) async fn auctions(person: &Person<'_>) {
     person
         .await_value(("auction.get", json!({ "auction": owner_auction })), "/leader", "agent/adder")
         .await;
-    person.run("auction.cancel", json!({ "auction": owner_auction })).await;
+    person
+        .run("auction.cancel", json!({ "auction": owner_auction }))
+        .await;
 
     for (end_command, final_phase) in [("auction.close", "unsold"), ("auction.cancel", "cancelled")]
     {
         let owner_auction =
             person.run("auction.create", terms("english", json!({}))).await["auction"].clone();
-        person.await_value(("auction.list", json!({})), "/0/auction", owner_auction.clone()).await;
+        person
+            .await_value(("auction.list", json!({})), "/0/auction", owner_auction.clone())
+            .await;
         assert_eq!(
             person.run(end_command, json!({ "auction": owner_auction })).await["phase"],
             final_phase

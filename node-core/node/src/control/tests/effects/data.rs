@@ -28,18 +28,23 @@ pub(super) async fn data(person: &Person<'_>) {
         expect_backup_error(person, "folder.list", json!({ "folder": path("none") })).await;
     assert!(matches!(refusal, BackupError::Folder { .. }), "{refusal}");
 
-    person.run("data.start", json!({ "spec": spec, "folder": path("first") })).await;
+    person
+        .run("data.start", json!({ "spec": spec, "folder": path("first") }))
+        .await;
     assert_eq!(person.await_row("data.list", "name", "notes.2").await["snapshots"][0]["files"], 1);
     let first_snapshot =
         person.run("data.history", notes.clone()).await["snapshots"][0]["id"].clone();
 
-    person.run("data.put", json!({ "name": "notes.1", "folder": path("second") })).await;
+    person
+        .run("data.put", json!({ "name": "notes.1", "folder": path("second") }))
+        .await;
     assert_eq!(file_names(person, "notes.1").await, ["diary"]);
     assert_eq!(file_names(person, "notes.2").await, ["letters"], "each copy has its own folder");
     let restore = json!({ "name": "notes.1", "snapshot": first_snapshot, "path": "letters/ann" });
     person.run("data.restore", restore).await;
-    let changes =
-        person.run("data.diff", json!({ "name": "notes.1", "from": first_snapshot })).await;
+    let changes = person
+        .run("data.diff", json!({ "name": "notes.1", "from": first_snapshot }))
+        .await;
     assert_eq!(changes["changes"], json!([{ "path": "diary", "kind": "added" }]));
     let get = json!({ "name": "notes.1", "path": "letters/ann", "folder": path("one") });
     person.run("data.get", get).await;
@@ -68,10 +73,19 @@ async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
     fs::create_dir(&work).unwrap();
     fs::write(work.join("sorted"), "a b").unwrap();
     let origin = covey_runner::LeftoverOrigin::Job(17);
-    person.control.node.parts.host.leftovers().set_aside(&work, &origin).unwrap();
+    person
+        .control
+        .node
+        .parts
+        .host
+        .leftovers()
+        .set_aside(&work, &origin)
+        .unwrap();
 
     let id = person.run("leftover.list", json!({ "job": 17 })).await[0]["id"].clone();
-    person.run("leftover.get", json!({ "id": id, "folder": folder })).await;
+    person
+        .run("leftover.get", json!({ "id": id, "folder": folder }))
+        .await;
     assert_eq!(fs::read_to_string(folder.join("sorted")).unwrap(), "a b");
 
     person.run("leftover.remove", json!({ "id": id })).await;
@@ -80,8 +94,11 @@ async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
 
 async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     let folder = scratch.join("export");
-    let export =
-        async |name| person.run("data.export", json!({ "name": name, "folder": folder })).await;
+    let export = async |name| {
+        person
+            .run("data.export", json!({ "name": name, "folder": folder }))
+            .await
+    };
     let import = json!({ "folder": folder });
     for name in ["notes.1", "notes.1", "notes.2"] {
         assert_eq!(export(name).await["unprotected"][0]["name"], "cache/**");
@@ -115,8 +132,9 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     export("notes.1").await;
     let latest = fs::read_to_string(folder.join("notes.1/latest/files/diary"));
     assert_eq!(latest.unwrap(), "Monday");
-    let mut entries =
-        fs::read_dir(folder.join("notes.1")).unwrap().map(|entry| entry.unwrap().file_name());
+    let mut entries = fs::read_dir(folder.join("notes.1"))
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name());
     assert!(entries.any(|name| name.to_string_lossy().starts_with("earlier-agent")));
 
     drop(entries);
@@ -130,7 +148,9 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
 
     let empty = scratch.join("empty");
     fs::create_dir(&empty).unwrap();
-    person.run("data.put", json!({ "name": "notes.2", "folder": empty })).await;
+    person
+        .run("data.put", json!({ "name": "notes.2", "folder": empty }))
+        .await;
     export("notes.2").await;
     assert_eq!(fs::read_dir(folder.join("notes.2/latest/files")).unwrap().count(), 0);
 }
@@ -152,11 +172,18 @@ async fn import_is_refused_in_part(person: &Person<'_>, folder: &std::path::Path
 
 async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
     let listing = person.run("data.files", json!({ "name": agent })).await;
-    listing["entries"].as_array().unwrap().iter().map(|entry| entry["name"].clone()).collect()
+    listing["entries"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|entry| entry["name"].clone())
+        .collect()
 }
 
 async fn expect_backup_error(person: &Person<'_>, command: &str, arguments: Value) -> BackupError {
     let refusal = person.expect_error(command, arguments).await;
-    let ErrorCode::DataRejected { reason } = refusal else { panic!("{refusal:?}") };
+    let ErrorCode::DataRejected { reason } = refusal else {
+        panic!("{refusal:?}")
+    };
     *reason
 }

@@ -13,12 +13,22 @@ pub(super) async fn https(person: &Person<'_>) {
     let create = json!({ "domains": ["fritz.box"], "replace": false });
     let authority = person.run("https.create", create).await["authority"].take();
     assert_eq!(authority["domains"], json!(["local", "home.arpa", "internal", "fritz.box"]));
-    let keyless = person.expect_error("https.add", json!({ "pem": authority["pem"] })).await;
+    let keyless = person
+        .expect_error("https.add", json!({ "pem": authority["pem"] }))
+        .await;
     assert!(matches!(keyless, ErrorCode::BadArguments { .. }), "{keyless:?}");
 
     let pairing = person.run("device.pair", phone).await;
     let (_, code) = pairing["link"].as_str().unwrap().split_once("#pair=").unwrap();
-    person.control.node.parts.https.devices().finish_pairing(code).unwrap().unwrap();
+    person
+        .control
+        .node
+        .parts
+        .https
+        .devices()
+        .finish_pairing(code)
+        .unwrap()
+        .unwrap();
     assert_eq!(person.run("device.list", json!({})).await[0]["role"], "responder");
     person.run("device.revoke", json!({ "name": "phone" })).await;
     assert_eq!(person.run("device.list", json!({})).await, json!([]));

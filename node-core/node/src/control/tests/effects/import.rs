@@ -14,7 +14,9 @@ pub(super) async fn import(person: &Person<'_>) {
     let apply = async |parts: &[&str], remove: &[&str]| {
         fs::write(&path, format!("name: lab\nx-covey:\n  {}\n", parts.join("\n  "))).unwrap();
         let plan = person.run("import.plan", json!({ "path": path })).await["plan"].clone();
-        let outcomes = person.run("import.start", json!({ "plan": plan, "remove": remove })).await;
+        let outcomes = person
+            .run("import.start", json!({ "plan": plan, "remove": remove }))
+            .await;
         let line = |outcome: &Value| {
             assert_eq!(outcome["error"], Value::Null, "{outcome}");
             format!("{} {}", outcome["action"], outcome["name"]).replace('"', "")
@@ -33,14 +35,20 @@ pub(super) async fn import(person: &Person<'_>) {
     assert_eq!(apply(&[agents, monthly.as_str()], &[]).await, ["change lab/tick"]);
 
     let text = person.run("cluster.export", json!({})).await["text"].clone();
-    let preview = person.run("import.plan", json!({ "path": "all.yaml", "text": text })).await;
+    let preview = person
+        .run("import.plan", json!({ "path": "all.yaml", "text": text }))
+        .await;
     let comparison = person.run("import.compare", json!({ "plan": preview["plan"] })).await;
     let steps = comparison["steps"].as_array().unwrap();
     assert!(steps.len() >= 2 && steps.iter().all(|step| step["action"] == "keep"), "{comparison}");
 
     let text = format!("name: other\nx-covey: {{ {agents} }}");
-    let preview = person.run("import.plan", json!({ "path": "other.yaml", "text": text })).await;
-    let refusal = person.expect_error("import.start", json!({ "plan": preview["plan"] })).await;
+    let preview = person
+        .run("import.plan", json!({ "path": "other.yaml", "text": text }))
+        .await;
+    let refusal = person
+        .expect_error("import.start", json!({ "plan": preview["plan"] }))
+        .await;
     assert!(matches!(refusal, ErrorCode::AgentExists { .. }), "{refusal:?}");
 
     assert_eq!(apply(&["agents: {}"], &[]).await, [""; 0]);
@@ -57,7 +65,9 @@ async fn plan_without_the_data_folder(person: &Person<'_>) {
     let plan = async |data: &str| {
         let agent = format!("{data} stopped: true, runtime: {{ kind: program, command: [sh] }}");
         let text = format!("name: desk\nx-covey: {{ agents: {{ diary: {{ {agent} }} }} }}");
-        let preview = person.run("import.plan", json!({ "path": "desk.yaml", "text": text })).await;
+        let preview = person
+            .run("import.plan", json!({ "path": "desk.yaml", "text": text }))
+            .await;
         json!({ "plan": preview["plan"] })
     };
     person.run("import.start", plan("data: {},").await).await;
@@ -75,8 +85,12 @@ async fn class_of_a_mount(person: &Person<'_>) {
 services: { tv: { image: tv, volumes: ['films:/films'] } }
 volumes: { films: { driver_opts: { type: nfs, o: addr=nas, device: ':/films' } } }
 x-covey: { project: { stopped: true } }";
-    let preview = person.run("import.plan", json!({ "path": "tv.yaml", "text": text })).await;
-    let plan = person.run("import.classify", json!({ "plan": preview["plan"] })).await;
+    let preview = person
+        .run("import.plan", json!({ "path": "tv.yaml", "text": text }))
+        .await;
+    let plan = person
+        .run("import.classify", json!({ "plan": preview["plan"] }))
+        .await;
     assert_eq!(plan["agents"][0]["mounts"][0]["class"], "stays_here");
     person.run("import.start", json!({ "plan": plan })).await;
 
@@ -94,8 +108,12 @@ pub(super) async fn hand_overs(person: &Person<'_>) {
     assert!(person.run("stack.list", json!({})).await["stacks"].is_array());
 
     person.expect_error("stack.cancel", json!({ "name": "adder" })).await;
-    person.expect_error("stack.preview_release", json!({ "name": "adder" })).await;
-    person.expect_error("stack.release", json!({ "name": "adder", "write_files": true })).await;
+    person
+        .expect_error("stack.preview_release", json!({ "name": "adder" }))
+        .await;
+    person
+        .expect_error("stack.release", json!({ "name": "adder", "write_files": true }))
+        .await;
 
     assert_eq!(person.run("stack.progress", json!({})).await, json!([]));
 }

@@ -18,7 +18,9 @@ pub(super) async fn model_keys(person: &Person<'_>) {
     }
 
     let budget = json!({ "tokens": 0, "period": "month" });
-    person.run("model.set_budget", json!({ "name": "phone", "budget": budget })).await;
+    person
+        .run("model.set_budget", json!({ "name": "phone", "budget": budget }))
+        .await;
     assert_eq!(person.run("model.keys", json!({})).await[0]["status"], "used_up");
 
     person.run("model.revoke_key", phone()).await;

@@ -26,7 +26,13 @@ pub(super) async fn stack_text(person: &Person<'_>) {
     let stored = person.run("stack.text", wiki.clone()).await;
     assert_eq!(stored["files"][0]["text"], text);
     assert_eq!(stored["variables"], json!([{ "file": ".env", "name": "DB", "value": null }]));
-    assert!(!person.run("secret.list", json!({})).await.to_string().contains("COMPOSE"));
+    assert!(
+        !person
+            .run("secret.list", json!({}))
+            .await
+            .to_string()
+            .contains("COMPOSE")
+    );
 
     let base = json!({ "kind": "stored", "revision": stored["revision"] });
     let variables = json!([{ "file": "", "name": "DB", "value": "staple" }]);
@@ -35,19 +41,29 @@ pub(super) async fn stack_text(person: &Person<'_>) {
     assert!(!preview.contains("horse") && !preview.contains("staple"), "{preview}");
     person.run("stack.apply", edit.clone()).await;
     person.expect_error("stack.apply", edit).await;
-    let diffs = person.run("stack.compare_versions", json!({ "name": "wiki", "from": 1 })).await;
+    let diffs = person
+        .run("stack.compare_versions", json!({ "name": "wiki", "from": 1 }))
+        .await;
     assert_eq!(diffs[0]["name"], ".env");
 
     person.expect_error("import.start", json!({ "plan": plan })).await;
-    person.expect_error("stack.save_file", json!({ "name": "wiki", "seen": [] })).await;
+    person
+        .expect_error("stack.save_file", json!({ "name": "wiki", "seen": [] }))
+        .await;
     let seen = person.run("stack.compare_file", wiki.clone()).await;
-    person.run("stack.save_file", json!({ "name": "wiki", "seen": seen })).await;
+    person
+        .run("stack.save_file", json!({ "name": "wiki", "seen": seen }))
+        .await;
     assert_eq!(fs::read_to_string(&dot_env).unwrap(), "DB=staple\n");
 
-    person.run("agent.rollback", json!({ "name": "wiki", "version": 1 })).await;
+    person
+        .run("agent.rollback", json!({ "name": "wiki", "version": 1 }))
+        .await;
     assert_eq!(person.run("stack.text", wiki.clone()).await, stored);
 
     person.run("agent.remove", wiki).await;
-    person.run("secret.remove", json!({ "name": "wiki/web/DB_PASSWORD" })).await;
+    person
+        .run("secret.remove", json!({ "name": "wiki/web/DB_PASSWORD" }))
+        .await;
     person.await_no_row("agent.list", "id", "wiki").await;
 }

@@ -86,7 +86,9 @@ fn unrevealed_bids(
 
     let mut bids = Vec::new();
     for (account, agent) in bidders {
-        let Some(commitment) = auction.unrevealed_commitment(&account) else { continue };
+        let Some(commitment) = auction.unrevealed_commitment(&account) else {
+            continue;
+        };
 
         let balance = market_state.ledger().balance(&account);
         let with_details = true;
@@ -109,7 +111,9 @@ async fn reveal(
     bid: &UnrevealedBid,
 ) -> Option<(Party, AuctionOffer)> {
     let Some(agent) = &bid.agent else {
-        let opening = market.sealed_bids().opening(market.cluster()?, auction, &bid.commitment)?;
+        let opening = market
+            .sealed_bids()
+            .opening(market.cluster()?, auction, &bid.commitment)?;
         let offer = AuctionOffer::Reveal { amount: opening.amount, nonce: unhex(&opening.nonce)? };
         return Some((Party::Owner, offer));
     };

@@ -109,7 +109,10 @@ impl BiddingAgents {
             })
             .flatten()?;
 
-        let qualified = host.message_agents().into_iter().filter(|agent| may_bid(agent, &view));
+        let qualified = host
+            .message_agents()
+            .into_iter()
+            .filter(|agent| may_bid(agent, &view));
         update_agents(&mut self.agents, qualified);
 
         Some(view)
@@ -136,8 +139,9 @@ impl BiddingAgents {
 
         let calls = agents.iter().map(|agent| {
             let account = Account::Agent(agent.name.clone());
-            let balance =
-                self.market.read_local(|market_state, _| market_state.ledger().balance(&account));
+            let balance = self
+                .market
+                .read_local(|market_state, _| market_state.ledger().balance(&account));
             let you = BidderAccount { account, balance: balance.unwrap_or_default() };
             let question = BidQuestion { auction: view.clone(), you };
             async move { answer::call_agent(host, agent, BID, &question, timeout).await }
@@ -145,7 +149,9 @@ impl BiddingAgents {
         let replies: Vec<Option<BidReply>> = join_all(calls).await;
 
         for (agent, reply) in agents.iter().zip(replies) {
-            let Some(bidder) = self.agents.get_mut(&agent.name) else { continue };
+            let Some(bidder) = self.agents.get_mut(&agent.name) else {
+                continue;
+            };
             bidder.state = state_after(reply, view.min_bid);
         }
     }
@@ -231,7 +237,9 @@ impl BiddingAgents {
         results: Vec<Result<OfferTaken, AuctionError>>,
     ) {
         for (offer, result) in offers.iter().zip(results) {
-            let Some(bidder) = self.agents.get_mut(&offer.agent) else { continue };
+            let Some(bidder) = self.agents.get_mut(&offer.agent) else {
+                continue;
+            };
 
             bidder.state = match result {
                 Ok(OfferTaken::Leads { .. })
@@ -265,8 +273,10 @@ impl BiddingAgents {
     /// Waits until the auction or a price may have changed.
     async fn wait_for_change(&self, changes: &mut watch::Receiver<u64>) {
         // A price falls with time and without log entries, so it has to be polled.
-        let has_limits =
-            self.agents.values().any(|bidder| matches!(bidder.state, BiddingState::Limit(_)));
+        let has_limits = self
+            .agents
+            .values()
+            .any(|bidder| matches!(bidder.state, BiddingState::Limit(_)));
 
         tokio::select! {
         // A closed channel fails at once, so pause to keep the caller's loop from spinning.
@@ -353,7 +363,9 @@ mod tests {
         };
         let mut agents = BTreeMap::new();
         update_agents(&mut agents, [agent("gone", 1), agent("new", 1), agent("same", 1)]);
-        agents.values_mut().for_each(|bidder| bidder.state = BiddingState::Done);
+        agents
+            .values_mut()
+            .for_each(|bidder| bidder.state = BiddingState::Done);
 
         update_agents(&mut agents, [agent("new", 2), agent("same", 1)]);
 

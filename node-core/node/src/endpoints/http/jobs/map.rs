@@ -89,7 +89,8 @@ impl AttachedMap {
             };
 
             let task = new_task(control, spec, self.class)?;
-            self.supply.send(index, Some(NewTask { attempts: NewTask::ATTEMPTS, ..task }));
+            self.supply
+                .send(index, Some(NewTask { attempts: NewTask::ATTEMPTS, ..task }));
         }
 
         Ok(())
@@ -156,7 +157,12 @@ impl MapUpload {
 
         let RunMap { name, max_open, keep_going, .. } = self.request.clone();
         let prepared = PreparedJobs { jobs: std::mem::take(&mut self.jobs), max_open, keep_going };
-        let id = control.node.parts.maps.add(MapPlan::from_jobs(name, prepared)).await?;
+        let id = control
+            .node
+            .parts
+            .maps
+            .add(MapPlan::from_jobs(name, prepared))
+            .await?;
         Ok(Some(id))
     }
 }

@@ -15,7 +15,9 @@ struct Minute {
 
 fn generate(mut seed: u64) -> Vec<Minute> {
     let mut below = |bound: usize| {
-        seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        seed = seed
+            .wrapping_mul(6_364_136_223_846_793_005)
+            .wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(seed >> 33).unwrap() % bound
     };
 
@@ -64,7 +66,10 @@ fn history_of(node: usize, minutes: &[Minute]) -> UptimeHistory {
 /// Returns the state of each minute at whose start and end the same computer was on.
 fn observed(minutes: &[Minute]) -> Vec<Option<&ServiceState>> {
     let is_seen = |pair: &[Minute]| (0..3).any(|node| pair[0].is_on[node] && pair[1].is_on[node]);
-    minutes.windows(2).map(|pair| is_seen(pair).then_some(&pair[0].state)).collect()
+    minutes
+        .windows(2)
+        .map(|pair| is_seen(pair).then_some(&pair[0].state))
+        .collect()
 }
 
 fn count(states: &[Option<&ServiceState>]) -> AvailabilityTotals {

@@ -13,7 +13,9 @@ const SILENT: Sighting = Sighting::Doubtful { silent_host: Some(ATTIC) };
 fn watch(script: &[(usize, Sighting)]) -> UptimeHistory {
     let mut history = UptimeHistory::default();
     let mut recorder = Recorder::default();
-    let sightings = script.iter().flat_map(|(seconds, sighting)| vec![sighting.clone(); *seconds]);
+    let sightings = script
+        .iter()
+        .flat_map(|(seconds, sighting)| vec![sighting.clone(); *seconds]);
     for (second, sighting) in (0..).zip(sightings) {
         recorder.record(at(second), vec![(shop(), sighting)], &mut history);
     }
@@ -48,7 +50,9 @@ fn outage_starts_at_the_last_sign_of_life_whatever_the_unplugged_host_says() {
     pull(&mut history, &mut unaware_host());
 
     let report = report_at(&history, 60);
-    let [outage] = &*report.outages else { panic!("{report:?}") };
+    let [outage] = &*report.outages else {
+        panic!("{report:?}")
+    };
     assert_eq!((outage.from, outage.to), (at(10), at(40)));
     assert_eq!([&outage.cause, &outage.action], ["attic went offline", "Covey moved it to desk"]);
     assert_eq!(report.day.basis_points(), Some(5_000));
@@ -85,8 +89,11 @@ fn host_overrules_a_computer_that_was_cut_off_itself() {
 
 #[test]
 fn silence_is_an_outage_only_if_another_computer_steps_in() {
-    let down_ms =
-        |next| report_at(&watch(&[(5, up(ATTIC)), (2, SILENT), (5, up(next))]), 11).day.down_ms;
+    let down_ms = |next| {
+        report_at(&watch(&[(5, up(ATTIC)), (2, SILENT), (5, up(next))]), 11)
+            .day
+            .down_ms
+    };
 
     assert_eq!([down_ms(ATTIC), down_ms(DESK)], [0, 3_000]);
 }
@@ -112,7 +119,9 @@ fn crash_loop_is_one_outage_and_one_interval() {
     let history = watch(&script);
 
     let report = report_at(&history, 1_010);
-    let [outage] = &*report.outages else { panic!("{report:?}") };
+    let [outage] = &*report.outages else {
+        panic!("{report:?}")
+    };
     assert_eq!((outage.cause.as_str(), outage.is_ongoing, outage.data), ("Error 0", true, None));
     assert_eq!(history.track(&shop()).intervals.len(), 2);
 

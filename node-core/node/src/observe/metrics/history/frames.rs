@@ -51,7 +51,11 @@ pub(super) fn append(
 
 /// Replaces the contents of a file from `offset` on.
 pub(super) fn write_from(path: &Path, offset: u64, bytes: &[u8]) -> io::Result<()> {
-    let mut file = fs::OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
+    let mut file = fs::OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(path)?;
     if file.metadata()?.len() > offset {
         file.set_len(offset)?;
     }

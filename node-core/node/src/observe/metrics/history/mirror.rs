@@ -85,8 +85,12 @@ impl MetricHistory {
     /// Returns the parts of this history that a copy lacks, newest first.
     pub(crate) fn mirror_update(&self, query: &MirrorQuery) -> io::Result<MirrorUpdate> {
         let files = self.newest_files(query.is_recent_only)?;
-        let expired: Vec<_> =
-            query.files.keys().copied().filter(|file| !files.contains(file)).collect();
+        let expired: Vec<_> = query
+            .files
+            .keys()
+            .copied()
+            .filter(|file| !files.contains(file))
+            .collect();
 
         // The expired file was merged into a tier that this query does not cover. An empty,
         // incomplete update makes the next query cover all tiers.

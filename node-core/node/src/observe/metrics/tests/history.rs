@@ -164,7 +164,9 @@ fn history_with(seconds: impl IntoIterator<Item = u64>, agents: u16) -> (MetricH
 /// Returns the starts of all records in order, in seconds after [`START`].
 fn times(history: &MetricHistory) -> Vec<u64> {
     let mut times = Vec::new();
-    history.visit(&(0..u64::MAX), |record| times.push(record.at - START)).unwrap();
+    history
+        .visit(&(0..u64::MAX), |record| times.push(record.at - START))
+        .unwrap();
     times.sort_unstable();
     times
 }
@@ -187,14 +189,18 @@ fn slice(second: u64, agents: u16) -> MetricRecord {
             let is_of_services = (Metric::AgentRequests..=Metric::AgentTokens).contains(metric);
             metric.subject_kind() == kind && metric.kind() == MetricKind::Value && !is_of_services
         });
-        let points = metrics.map(|metric| (metric, Point::of(1.0).merge(Point::of(9.0)))).collect();
+        let points = metrics
+            .map(|metric| (metric, Point::of(1.0).merge(Point::of(9.0))))
+            .collect();
         let mut summary = SourceSummary { points, ..SourceSummary::default() };
         (0..600).for_each(|call| summary.latency.record(1_000_000 + call * 3_333));
         summary
     };
 
     let mut record = MetricRecord::new(START + second);
-    record.sources.insert(MetricSource::Node, summary(MetricSubject::Node));
+    record
+        .sources
+        .insert(MetricSource::Node, summary(MetricSubject::Node));
     let of_agent = summary(MetricSubject::Agent);
     for agent in 0..agents {
         let name = format!("shop.order-worker-{agent}").parse().unwrap();

@@ -130,8 +130,10 @@ struct Page {
 
 impl Page {
     fn value(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
-        let expected_labels: BTreeMap<String, String> =
-            labels.iter().map(|(label, value)| ((*label).into(), (*value).into())).collect();
+        let expected_labels: BTreeMap<String, String> = labels
+            .iter()
+            .map(|(label, value)| ((*label).into(), (*value).into()))
+            .collect();
         let sample = self.samples.iter().find(|(sample_name, sample_labels, _)| {
             sample_name == name && *sample_labels == expected_labels
         });

@@ -47,7 +47,9 @@ fn large_response_comes_in_pages() {
     (0..3).for_each(|second| store.record(START + second, vec![disk.clone()]));
     let page = |page_from| {
         let query = SeriesQuery { sources: SeriesSources::Load, page_from, ..query(1, 3) };
-        let Ok(MetricResponse::Series { records, next }) = store.read(&query) else { panic!() };
+        let Ok(MetricResponse::Series { records, next }) = store.read(&query) else {
+            panic!()
+        };
         (records.len(), next)
     };
 
@@ -84,7 +86,9 @@ fn store_with(folder: &Path, seconds: impl Iterator<Item = u64>) -> MetricStore 
 
 fn measured_seconds(store: &MetricStore, step: u32) -> u32 {
     let response = store.read(&query(step, 120 / step)).unwrap();
-    let MetricResponse::Series { records, .. } = response else { panic!("{response:?}") };
+    let MetricResponse::Series { records, .. } = response else {
+        panic!("{response:?}")
+    };
     let seconds =
         |record: &MetricRecord| record.point(&MetricSource::Node, Metric::Cpu).unwrap().seconds;
     records.iter().map(seconds).sum()

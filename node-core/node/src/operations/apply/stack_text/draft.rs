@@ -128,7 +128,10 @@ pub(crate) async fn plan(
     // in the text. So refuse a bind mount that comes in with the outside changes.
     let mounts_in_text = bind_mounts(stack);
     contents.keep_outside_changes(stack);
-    if let Some(mount) = bind_mounts(stack).iter().find(|mount| !mounts_in_text.contains(mount)) {
+    if let Some(mount) = bind_mounts(stack)
+        .iter()
+        .find(|mount| !mounts_in_text.contains(mount))
+    {
         let message = format!(
             "the mount {mount} was added to {name} outside its text; add it to the text to keep \
              it, or roll the stack back"
@@ -178,7 +181,10 @@ async fn become_home(
     let name = stack.spec.name.clone();
     let home = contents.agent(&name).and_then(|old| old.spec.compose_project()?.home);
     let views = node.view_now().await?;
-    if let Some(member) = views.nodes.iter().find(|member| Some(member.id) == home && !member.this)
+    if let Some(member) = views
+        .nodes
+        .iter()
+        .find(|member| Some(member.id) == home && !member.this)
     {
         return Err(StackTextError::HomeIsMember { name, computer: member.name.clone() });
     }
@@ -190,7 +196,9 @@ async fn become_home(
 
 /// Returns the bind mounts of all services, as `SOURCE:TARGET[:OPTIONS]`.
 fn bind_mounts(stack: &ImportedAgent) -> Vec<String> {
-    let Some(project) = stack.spec.compose_project() else { return Vec::new() };
+    let Some(project) = stack.spec.compose_project() else {
+        return Vec::new();
+    };
     project
         .services
         .values()
@@ -207,7 +215,11 @@ fn new_mount_in_stack_folder<'a>(
     contents: &ClusterContents,
 ) -> Option<&'a str> {
     let folder = &stack.sources.as_ref()?.folder;
-    let known = contents.agent(&stack.spec.name)?.spec.compose_project()?.mount_sources();
+    let known = contents
+        .agent(&stack.spec.name)?
+        .spec
+        .compose_project()?
+        .mount_sources();
     let planned = stack.spec.compose_project()?.mount_sources();
 
     planned.into_iter().find(|source| {

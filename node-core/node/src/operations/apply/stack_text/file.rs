@@ -111,8 +111,9 @@ async fn clear_edited(
     // progress, so the mark stays in that case.
     let agent = name.clone();
     let versions = node.read(move |node| node.spec_versions(&agent)).await?;
-    let is_updating =
-        versions.iter().any(|version| matches!(version.state, SpecVersionState::Updating { .. }));
+    let is_updating = versions
+        .iter()
+        .any(|version| matches!(version.state, SpecVersionState::Updating { .. }));
 
     let latest = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
     if latest.document.is_edited && latest.document == *saved && !is_updating {

@@ -58,7 +58,9 @@ impl StoredStack {
             })
             .await?;
 
-        let Some(spec) = spec else { return Err(StackTextError::NoText(name.clone())) };
+        let Some(spec) = spec else {
+            return Err(StackTextError::NoText(name.clone()));
+        };
         let Some(document) = spec.document().cloned() else {
             return Err(StackTextError::NoText(name.clone()));
         };
@@ -75,7 +77,9 @@ pub(crate) async fn load(
     node: &NodeHandle,
     spec: &AgentSpec,
 ) -> Result<Option<StackSources>, AskError> {
-    let Some(document) = spec.document().cloned() else { return Ok(None) };
+    let Some(document) = spec.document().cloned() else {
+        return Ok(None);
+    };
     let Ok(parts) = node.read(move |node| node.open_secrets(&document.parts)).await? else {
         return Ok(None);
     };
@@ -100,8 +104,10 @@ pub(crate) async fn store(
     // A new value of a secret shows nowhere in the specification, but has to be rolled out like any
     // other update. Increasing this counter makes the specification differ.
     let old = contents.agent(&agent.spec.name).map(|old| &old.spec);
-    let sets_secrets =
-        agent.secrets.iter().any(|secret| !contents.has_secret(&secret.name, &secret.value));
+    let sets_secrets = agent
+        .secrets
+        .iter()
+        .any(|secret| !contents.has_secret(&secret.name, &secret.value));
     document.secret_changes = match old {
         Some(old) if sets_secrets => old.secret_changes().wrapping_add(1),
         Some(old) => old.secret_changes(),
@@ -136,7 +142,8 @@ async fn write_parts(
         let value = SecretValue::new(part.to_owned())?;
 
         parts.push(name.clone());
-        node.execute(Command::SetSecret { name, value, audience: Some(audience.clone()) }).await?;
+        node.execute(Command::SetSecret { name, value, audience: Some(audience.clone()) })
+            .await?;
         text = rest;
     }
 
@@ -182,7 +189,8 @@ pub(crate) async fn update_readers(node: &NodeHandle, secret: &SecretName) -> Re
         for part in node.read(Node::text_parts).await? {
             if document.parts.contains(&part.name) && part.audience != audience {
                 let audience = audience.clone();
-                node.execute(Command::ShareSecret { name: part.name, audience }).await?;
+                node.execute(Command::ShareSecret { name: part.name, audience })
+                    .await?;
             }
         }
     }
@@ -235,7 +243,9 @@ pub(crate) async fn secrets_for_rollback(
     node: &NodeHandle,
     target: &AgentSpec,
 ) -> Result<Vec<(SecretName, SecretValue)>, AskError> {
-    let current_stack = StoredStack::read(node, &target.name, StoredStack::IN_EFFECT).await.ok();
+    let current_stack = StoredStack::read(node, &target.name, StoredStack::IN_EFFECT)
+        .await
+        .ok();
     let target_text = load(node, target).await?;
 
     let current_secrets = current_stack.and_then(|stack| secrets_in_text(&stack.sources));
@@ -247,7 +257,9 @@ pub(crate) async fn secrets_for_rollback(
     let mut secrets = Vec::new();
     for secret in target_secrets {
         let name = secret.name.clone();
-        let actual_value = node.read(move |node| Some(node.secret_values(&name)?.present)).await?;
+        let actual_value = node
+            .read(move |node| Some(node.secret_values(&name)?.present))
+            .await?;
 
         let in_current_text = current_secrets.iter().find(|current| current.name == secret.name);
         let matches_current_text =

@@ -56,8 +56,13 @@ async fn switch(
 
     // The copy may have taken hours, in which a cron job may have updated the stack.
     let engine = ComposeEngine::find().await?;
-    let containers = engine.containers(project.compose_name.as_deref().unwrap_or("")).await?;
-    let is_as_planned = containers.iter().map(|container| &container.id).eq(&adoption.containers);
+    let containers = engine
+        .containers(project.compose_name.as_deref().unwrap_or(""))
+        .await?;
+    let is_as_planned = containers
+        .iter()
+        .map(|container| &container.id)
+        .eq(&adoption.containers);
     if !is_as_planned {
         return Err(io::Error::other("its containers have changed since the plan; try again"));
     }
@@ -67,9 +72,14 @@ async fn switch(
 
     // The downtime begins here: `make_way` stops the old containers and frees their names.
     let old_containers = OldContainer::list(&containers, project);
-    operation.record(&JournalEntry::Switch(old_containers.clone())).await?;
+    operation
+        .record(&JournalEntry::Switch(old_containers.clone()))
+        .await?;
     engine.make_way(&old_containers).await?;
-    commands.start_agent(spec.clone(), Some(node.id())).await.map_err(io::Error::other)
+    commands
+        .start_agent(spec.clone(), Some(node.id()))
+        .await
+        .map_err(io::Error::other)
 }
 
 /// Checks that this node would run the stack, before any container stops.
@@ -97,7 +107,9 @@ pub(crate) async fn grant(
     spec: &AgentSpec,
     old: Option<&AgentSpec>,
 ) -> io::Result<()> {
-    let Some(project) = spec.compose_project() else { return Ok(()) };
+    let Some(project) = spec.compose_project() else {
+        return Ok(());
+    };
     if project.home != Some(node.id()) {
         return Ok(());
     }

@@ -52,7 +52,10 @@ pub(crate) async fn plan_file(
         return Err(cause.to_owned().into());
     };
     if let Some(home) = env::home_dir() {
-        options.environment.entry("HOME".to_owned()).or_insert_with(|| home.display().to_string());
+        options
+            .environment
+            .entry("HOME".to_owned())
+            .or_insert_with(|| home.display().to_string());
     }
 
     let plan = read(node, file.clone(), &mut options).await?;
@@ -81,12 +84,16 @@ async fn read(
 
         // An attempt fails at the first unreadable file, which is then fetched for the next
         // attempt.
-        let Err(ImportError { unreadable: Some(path), .. }) = &result else { return result };
+        let Err(ImportError { unreadable: Some(path), .. }) = &result else {
+            return result;
+        };
         if options.files.contains_key(path) || options.files.len() >= MAX_FILES_VIA_ENGINE {
             return result;
         }
 
-        let Ok(text) = stack_text::read_file(node, path).await else { return result };
+        let Ok(text) = stack_text::read_file(node, path).await else {
+            return result;
+        };
         options.files.insert(path.clone(), text);
     }
 }
@@ -96,7 +103,9 @@ async fn read(
 fn running_profiles(notes: &ImportNotes, containers: &[ComposeContainer]) -> Vec<String> {
     let mut profiles = Vec::new();
     for note in &notes.0 {
-        let Some(ImportNeed::Profile { name }) = &note.need else { continue };
+        let Some(ImportNeed::Profile { name }) = &note.need else {
+            continue;
+        };
 
         let is_running = containers
             .iter()
@@ -143,16 +152,24 @@ pub(crate) async fn examine(plan: &mut ImportPlan, contents: &ClusterContents, h
 /// Compares a new stack with its project in the engine, and pins the images that run there. Returns
 /// `None` if there is nothing to adopt.
 async fn compare(agent: &mut ImportedAgent, notes: &ImportNotes) -> io::Result<Option<Adoption>> {
-    let Some(project) = agent.spec.compose_project() else { return Ok(None) };
-    let Ok(engine) = ComposeEngine::find().await else { return Ok(None) };
+    let Some(project) = agent.spec.compose_project() else {
+        return Ok(None);
+    };
+    let Ok(engine) = ComposeEngine::find().await else {
+        return Ok(None);
+    };
 
-    let containers = engine.containers(project.compose_name.as_deref().unwrap_or("")).await?;
+    let containers = engine
+        .containers(project.compose_name.as_deref().unwrap_or(""))
+        .await?;
     if containers.is_empty() && !has_volumes(&engine, project).await? {
         return Ok(None);
     }
 
     let mut adoption = agent.adopt(&containers, notes);
-    let Runtime::Project(project) = &mut agent.spec.runtime else { return Ok(None) };
+    let Runtime::Project(project) = &mut agent.spec.runtime else {
+        return Ok(None);
+    };
 
     for container in &containers {
         if let Some(service) = project.services.get_mut(&container.service) {

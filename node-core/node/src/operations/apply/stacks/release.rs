@@ -42,7 +42,11 @@ pub(crate) async fn release(commands: &dyn StepCommands, plan: &ReleasePlan) -> 
     // `fill_volumes` grants the stack the use of new volumes. Until it uses them, these grants are
     // only "offers", and this guard keeps them from being withdrawn as unused.
     let _offers = stacks.hold_offers(name).await;
-    let first_step = if plan.is_away { StackStep::Returning } else { StackStep::Stopping };
+    let first_step = if plan.is_away {
+        StackStep::Returning
+    } else {
+        StackStep::Stopping
+    };
     let operation = stacks
         .begin(name, first_step)
         .await
@@ -62,7 +66,10 @@ async fn hand_over(
     let name = &operation.name;
     let project = plan.spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
     let compose_name = project.compose_name.clone().unwrap_or_default();
-    let was_running = operation.read(Node::agent).await?.is_some_and(|agent| agent.should_run);
+    let was_running = operation
+        .read(Node::agent)
+        .await?
+        .is_some_and(|agent| agent.should_run);
     let journal_entry = |new_volumes| JournalEntry::Release {
         project: compose_name.clone(),
         new_volumes,
@@ -92,8 +99,10 @@ async fn hand_over(
 
     // Compose cannot use volumes in Covey's own folder, so they are copied into engine volumes.
     let sources = own_volumes(node, &spec, &project);
-    let volumes: Vec<String> =
-        sources.iter().map(|source| project.engine_source(source).into()).collect();
+    let volumes: Vec<String> = sources
+        .iter()
+        .map(|source| project.engine_source(source).into())
+        .collect();
     let existing = engine.volumes().await?;
     if let Some(volume) = volumes.iter().find(|volume| existing.contains(*volume)) {
         return Err(io::Error::other(format!("another volume {volume} is in the way")));
@@ -117,7 +126,10 @@ async fn hand_over(
 /// Moves the stack to this computer, which thereby gets its newest data and its images.
 async fn bring_home(commands: &dyn StepCommands, operation: &StackOperation) -> io::Result<()> {
     let me = commands.node().id();
-    commands.move_agent(operation.name.clone(), Some(me)).await.map_err(io::Error::other)?;
+    commands
+        .move_agent(operation.name.clone(), Some(me))
+        .await
+        .map_err(io::Error::other)?;
     operation.resume().await?;
 
     // Wait until the agent has started here or was removed. `None` means "keep waiting".
@@ -174,7 +186,9 @@ async fn name_volumes(
 
     if project != *original {
         let spec = AgentSpec { runtime: Runtime::Project(project.clone()), ..spec.clone() };
-        operation.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
+        operation
+            .execute(Command::UpdateAgent { spec: Box::new(spec) })
+            .await?;
     }
 
     Ok(project)
@@ -216,7 +230,8 @@ async fn write_file(node: &NodeHandle, folder: &Path, path: &Path, text: &str) -
 
     if let Some(former) = stack_text::read_file(node, path).await.map_err(io::Error::other)? {
         let backup = format!("{}.before-release-{}", path.display(), clock::wall().0 / 1_000);
-        host.write_path(folder, Path::new(&backup), former.into_bytes()).await?;
+        host.write_path(folder, Path::new(&backup), former.into_bytes())
+            .await?;
     }
 
     host.write_path(folder, path, text.as_bytes().to_vec()).await

@@ -51,8 +51,10 @@ impl ReleasePlan {
     /// Plans the release of a stack, and changes nothing.
     pub(crate) async fn new(node: &NodeHandle, name: &Name) -> Result<Self, StackTextError> {
         let stack = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
-        let project =
-            stack.spec.compose_project().ok_or_else(|| StackTextError::NoText(name.clone()))?;
+        let project = stack
+            .spec
+            .compose_project()
+            .ok_or_else(|| StackTextError::NoText(name.clone()))?;
         let command = up_command(&stack.sources, project.compose_name.as_deref().unwrap_or(""));
 
         let me = node.id();
@@ -154,7 +156,9 @@ impl ReleasePlan {
     /// Checks that no container or volume in the engine is in the way of the release.
     async fn check_engine(&mut self, node: &NodeHandle) {
         let ReleasePreview { notes, obstacles, .. } = &mut self.preview;
-        let Some(project) = self.spec.compose_project() else { return };
+        let Some(project) = self.spec.compose_project() else {
+            return;
+        };
 
         let listing = async { ComposeEngine::find().await?.volumes().await };
         let volumes = match listing.await {
@@ -236,8 +240,10 @@ fn up_command(sources: &StackSources, project: &str) -> String {
     options.extend(env_files.iter().map(|path| ("--env-file", sources.label(path))));
     options.extend(profiles.iter().map(|profile| ("--profile", profile.clone())));
 
-    let arguments: Vec<String> =
-        options.iter().map(|(option, value)| format!("{option} {} ", quoted(value))).collect();
+    let arguments: Vec<String> = options
+        .iter()
+        .map(|(option, value)| format!("{option} {} ", quoted(value)))
+        .collect();
     format!(
         "cd {} && docker compose {}up -d",
         quoted(&folder.to_string_lossy()),
@@ -248,5 +254,9 @@ fn up_command(sources: &StackSources, project: &str) -> String {
 /// Quotes a word for a POSIX shell, if it needs quotes.
 fn quoted(word: &str) -> String {
     let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    if is_plain {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
 }

@@ -81,7 +81,10 @@ pub(super) fn plan(
     }
 
     let stack_changes = store.diff(edits.before.content, current)?;
-    let stack_paths = stack_changes.iter().map(|change| change.file().path.as_path()).collect();
+    let stack_paths = stack_changes
+        .iter()
+        .map(|change| change.file().path.as_path())
+        .collect();
     let grafts = collect_grafts(store, edited, &paths, &stack_paths)?;
     Ok(MergePlan { edited: paths, grafts })
 }
@@ -101,7 +104,10 @@ fn collect_grafts(
 
         // Files that are valid only together, such as a database and its journal, move as a group.
         let group = store.file_group(edited, path)?;
-        if stack_paths.iter().any(|stack_path| overlaps(stack_path, path, &group)) {
+        if stack_paths
+            .iter()
+            .any(|stack_path| overlaps(stack_path, path, &group))
+        {
             return Ok(Err(Clash::BothSides(path.clone())));
         }
         grafts.extend(group);
@@ -153,7 +159,10 @@ mod tests {
             let grafts = plan(&store, &edits, edited.content, current.content).unwrap().grafts;
 
             let merged = grafts.map(|paths| {
-                store.graft(Some(current.content), edited.content, &paths).unwrap().digest
+                store
+                    .graft(Some(current.content), edited.content, &paths)
+                    .unwrap()
+                    .digest
             });
             assert_eq!(merged, expected.map(|text| put(&store, text).digest), "{trees:?}");
         }
@@ -168,7 +177,9 @@ mod tests {
             fs::write(path, bytes).unwrap();
         }
 
-        let tree = store.put_data(&Name::new("wiki").unwrap(), folder.path(), &[], None).unwrap();
+        let tree = store
+            .put_data(&Name::new("wiki").unwrap(), folder.path(), &[], None)
+            .unwrap();
         SnapshotFiles { content: tree.content, digest: tree.digest, size: 0, count: 0 }
     }
 }

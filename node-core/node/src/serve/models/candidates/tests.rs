@@ -98,7 +98,9 @@ async fn embeddings_stay_on_the_server_that_has_loaded_their_model() {
 
     for _ in 0..100 {
         assert_eq!(order(&models, &query("m", 1)), ["b", "a"]);
-        models.begin(&name("b"), "m", "test").record_response(9, 0, Duration::from_millis(20));
+        models
+            .begin(&name("b"), "m", "test")
+            .record_response(9, 0, Duration::from_millis(20));
     }
 }
 

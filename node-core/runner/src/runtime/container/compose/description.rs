@@ -32,8 +32,11 @@ impl ComposeEngine {
         service: &mut ProjectService,
         container: &ComposeContainer,
     ) -> io::Result<()> {
-        let pin =
-            self.0.pin_of(&service.image, &container.image_id).await.map_err(io::Error::other)?;
+        let pin = self
+            .0
+            .pin_of(&service.image, &container.image_id)
+            .await
+            .map_err(io::Error::other)?;
         service.pin(&pin);
         Ok(())
     }
@@ -64,7 +67,9 @@ impl ComposeEngine {
 
         Ok(ComposeContainer {
             id: id.to_owned(),
-            name: field::<String>(&container, "/Name").trim_start_matches('/').to_owned(),
+            name: field::<String>(&container, "/Name")
+                .trim_start_matches('/')
+                .to_owned(),
             service: labels.get(SERVICE_LABEL).cloned().unwrap_or_default(),
             state: state(&container, &labels),
             labels,
@@ -84,7 +89,10 @@ impl ComposeEngine {
 
 /// Returns the value at a JSON pointer, or else the default of its type.
 pub(super) fn field<T: DeserializeOwned + Default>(value: &Value, pointer: &str) -> T {
-    value.pointer(pointer).and_then(|value| T::deserialize(value).ok()).unwrap_or_default()
+    value
+        .pointer(pointer)
+        .and_then(|value| T::deserialize(value).ok())
+        .unwrap_or_default()
 }
 
 /// Returns the volumes and bind mounts of a container, sorted by their targets.

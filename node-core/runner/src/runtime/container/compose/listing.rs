@@ -136,7 +136,12 @@ impl ComposeEngine {
     ///
     /// The engine does not answer.
     pub async fn volumes(&self) -> io::Result<BTreeSet<String>> {
-        Ok(self.volume_entries().await?.into_iter().map(|volume| volume.name).collect())
+        Ok(self
+            .volume_entries()
+            .await?
+            .into_iter()
+            .map(|volume| volume.name)
+            .collect())
     }
 
     /// Returns all containers, oldest first.
@@ -184,8 +189,14 @@ impl ContainerEntry {
             return false;
         }
 
-        let mode = self.host_config.get("NetworkMode").and_then(Value::as_str).unwrap_or_default();
-        let Some(owner) = mode.strip_prefix("container:") else { return false };
+        let mode = self
+            .host_config
+            .get("NetworkMode")
+            .and_then(Value::as_str)
+            .unwrap_or_default();
+        let Some(owner) = mode.strip_prefix("container:") else {
+            return false;
+        };
         owner == container.id || owner == container.name
     }
 }

@@ -37,7 +37,9 @@ impl ComposeEngine {
     /// The engine refuses a step. No container is removed before all have their copies.
     pub async fn park(&self, containers: &[OldContainer]) -> io::Result<()> {
         for container in containers {
-            self.create_parked_copy(container, containers).await.map_err(io::Error::other)?;
+            self.create_parked_copy(container, containers)
+                .await
+                .map_err(io::Error::other)?;
         }
 
         for container in containers.iter().rev() {
@@ -62,7 +64,9 @@ impl ComposeEngine {
         // A failure does not keep the other containers from being removed. The first is returned.
         let mut result = Ok(());
         for entry in self.container_entries().await? {
-            let Some(image) = entry.label(PARKED_LABEL) else { continue };
+            let Some(image) = entry.label(PARKED_LABEL) else {
+                continue;
+            };
             if entry.created > cutoff_s || entry.is_active() {
                 continue;
             }

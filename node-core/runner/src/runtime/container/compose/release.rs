@@ -31,8 +31,11 @@ impl ComposeEngine {
     pub async fn with_all_volumes(&self, original: &Project) -> io::Result<Project> {
         let mut project = original.clone();
         for (name, service) in &mut project.services {
-            let found =
-                self.0.find_image(&service.pinned_image()).await.map_err(io::Error::other)?;
+            let found = self
+                .0
+                .find_image(&service.pinned_image())
+                .await
+                .map_err(io::Error::other)?;
             let Some(image) = found else {
                 return Err(io::Error::other(format!("the image {} is missing", service.image)));
             };
@@ -40,7 +43,9 @@ impl ComposeEngine {
             let description = self.0.get(&route).await.map_err(io::Error::other)?;
 
             for path in unmounted_paths(&description, service) {
-                service.volumes.push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
+                service
+                    .volumes
+                    .push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
             }
         }
 
@@ -95,7 +100,10 @@ impl ComposeEngine {
     /// The engine lacks an image, or a container has the name of a placeholder.
     pub async fn hand_over(&self, project: &Project) -> io::Result<()> {
         for (name, service) in &project.services {
-            self.0.hand_over_image(&service.pinned_image()).await.map_err(io::Error::other)?;
+            self.0
+                .hand_over_image(&service.pinned_image())
+                .await
+                .map_err(io::Error::other)?;
 
             let mut binds = Vec::new();
             for Mount { source, target, .. } in anonymous_mounts(project, name) {
@@ -148,7 +156,9 @@ fn anonymous_sources(project: &Project) -> Vec<String> {
 
 /// Returns the mounts of the anonymous volumes of one service.
 fn anonymous_mounts<'a>(project: &'a Project, service: &str) -> Vec<Mount<'a>> {
-    let Some(definition) = project.services.get(service) else { return Vec::new() };
+    let Some(definition) = project.services.get(service) else {
+        return Vec::new();
+    };
 
     definition
         .volumes

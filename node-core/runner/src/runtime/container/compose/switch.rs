@@ -48,7 +48,9 @@ impl OldContainer {
                 name: container.name.clone(),
                 restart: container.restart.clone(),
                 was_running: container.is_active(),
-                stage: stages.iter().position(|stage| stage.contains(&container.service.as_str())),
+                stage: stages
+                    .iter()
+                    .position(|stage| stage.contains(&container.service.as_str())),
                 stop_grace: service.unwrap_or(&ProjectService::default()).stop_grace(),
             });
         }
@@ -67,7 +69,9 @@ impl ComposeEngine {
     pub async fn make_way(&self, containers: &[OldContainer]) -> io::Result<()> {
         for container in containers {
             let max_attempts = 0;
-            self.set_restart(container, "no", max_attempts).await.map_err(io::Error::other)?;
+            self.set_restart(container, "no", max_attempts)
+                .await
+                .map_err(io::Error::other)?;
         }
 
         // The reverse order of the start stops each service before the services that it needs.
@@ -104,7 +108,8 @@ impl ComposeEngine {
     async fn stop_and_rename(&self, container: &OldContainer) -> Result<(), EngineError> {
         self.0.stop(&container.id, container.stop_grace).await?;
         self.set_fence(container, PIDS_FENCE).await?;
-        self.set_name(container, &format!("{}{RENAMED_SUFFIX}", container.name)).await
+        self.set_name(container, &format!("{}{RENAMED_SUFFIX}", container.name))
+            .await
     }
 
     async fn restore(&self, container: &OldContainer) -> Result<(), EngineError> {
@@ -127,7 +132,9 @@ impl ComposeEngine {
     /// Makes `name` available again. One of Covey's stopped containers may still have it, for
     /// example after a reboot, and is then renamed.
     async fn free_name(&self, name: &str) -> Result<(), EngineError> {
-        let Some(found) = self.0.find_container(name).await? else { return Ok(()) };
+        let Some(found) = self.0.find_container(name).await? else {
+            return Ok(());
+        };
         if found.label(NODE_LABEL).is_none() || found.is_running() {
             return Ok(());
         }
@@ -156,7 +163,9 @@ impl ComposeEngine {
         let limit = current_limit % PIDS_FENCE + fence;
         if limit != current_limit {
             let body = json!({ "PidsLimit": limit });
-            self.0.call(Method::POST, &format!("{path}/update"), Some(&body)).await?;
+            self.0
+                .call(Method::POST, &format!("{path}/update"), Some(&body))
+                .await?;
         }
         Ok(())
     }
@@ -167,7 +176,9 @@ impl ComposeEngine {
 
         let current_name: String = field(&description, "/Name");
         if current_name.trim_start_matches('/') != name {
-            self.0.call(Method::POST, &format!("{path}/rename?name={name}"), None).await?;
+            self.0
+                .call(Method::POST, &format!("{path}/rename?name={name}"), None)
+                .await?;
         }
         Ok(())
     }

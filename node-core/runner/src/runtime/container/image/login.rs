@@ -72,7 +72,11 @@ impl RegistryLogin {
 
         let error = error.to_string();
         let is_refused = REFUSALS.iter().any(|word| error.to_lowercase().contains(word));
-        if is_refused { LoginCheck::Refused } else { LoginCheck::Unknown(error) }
+        if is_refused {
+            LoginCheck::Refused
+        } else {
+            LoginCheck::Unknown(error)
+        }
     }
 
     /// Reads the login for `registry` from the value of a secret.
@@ -81,7 +85,11 @@ impl RegistryLogin {
 
         // The secret's name is derived from the host, and similar hosts can get the same name. The
         // password must not go to another registry.
-        if login.registry.eq_ignore_ascii_case(registry) { Some(login) } else { None }
+        if login.registry.eq_ignore_ascii_case(registry) {
+            Some(login)
+        } else {
+            None
+        }
     }
 
     /// Returns the value of the engine's header `X-Registry-Auth`.
@@ -97,7 +105,11 @@ impl RegistryLogin {
     /// Returns the login in the form of the engine's API.
     fn for_engine(&self) -> Value {
         let is_hub = self.registry == ImageName::DOCKER_HUB;
-        let address = if is_hub { "https://index.docker.io/v1/" } else { &self.registry };
+        let address = if is_hub {
+            "https://index.docker.io/v1/"
+        } else {
+            &self.registry
+        };
         json!({ "username": self.user, "password": self.password, "serveraddress": address })
     }
 
@@ -105,7 +117,9 @@ impl RegistryLogin {
     fn in_config(config: &[u8], registry: &str) -> Option<Self> {
         let config: Value = serde_json::from_slice(config).ok()?;
         let entries = config.get("auths")?.as_object()?;
-        let (_, entry) = entries.iter().find(|(address, _)| registry_host(address) == registry)?;
+        let (_, entry) = entries
+            .iter()
+            .find(|(address, _)| registry_host(address) == registry)?;
 
         // The field is `USER:PASSWORD` in Base64.
         let encoded = entry.get("auth")?.as_str()?;

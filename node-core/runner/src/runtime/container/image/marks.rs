@@ -31,8 +31,11 @@ impl ImageStore {
         kept: &BTreeSet<PinnedImage>,
     ) -> Result<BTreeSet<String>, ImageError> {
         let images = self.engine.all_images().await?;
-        let mut ids: BTreeSet<String> =
-            images.into_iter().filter(|image| self.owns(image)).map(|image| image.id).collect();
+        let mut ids: BTreeSet<String> = images
+            .into_iter()
+            .filter(|image| self.owns(image))
+            .map(|image| image.id)
+            .collect();
         if ids.is_empty() {
             return Ok(ids);
         }
@@ -55,7 +58,9 @@ impl ImageStore {
     ///
     /// The engine refuses, as for an image that a container uses by now.
     pub async fn remove(&self, id: &str) -> Result<(), ImageError> {
-        let Some(image) = self.engine.local_image(id).await? else { return Ok(()) };
+        let Some(image) = self.engine.local_image(id).await? else {
+            return Ok(());
+        };
 
         // The engine removes the image together with its last tag. The marks go last, so that the
         // image is still marked if the engine refuses.
@@ -94,7 +99,9 @@ impl ImageStore {
         image: &PinnedImage,
         local: &LocalImage,
     ) -> Result<(), EngineError> {
-        let Some(tagged) = self.engine.local_image(&image.name).await? else { return Ok(()) };
+        let Some(tagged) = self.engine.local_image(&image.name).await? else {
+            return Ok(());
+        };
         if tagged.id == local.id {
             return Ok(());
         }
@@ -157,15 +164,20 @@ impl Engine {
     }
 
     async fn remove_tag(&self, name: &str) -> Result<(), EngineError> {
-        self.call(Method::DELETE, &format!("/images/{name}?noprune=true"), None).await.map(drop)
+        self.call(Method::DELETE, &format!("/images/{name}?noprune=true"), None)
+            .await
+            .map(drop)
     }
 }
 
 /// Returns `true` if an image has a mark with `infix`, and no name that the node has not given it.
 fn has_only_own_tags(tags: &[&str], infix: &str) -> bool {
     // Each mark begins with the name under which the node has pulled the image.
-    let pulled_names: Vec<&str> =
-        tags.iter().filter_map(|tag| tag.split_once(infix)).map(|(name, _)| name).collect();
+    let pulled_names: Vec<&str> = tags
+        .iter()
+        .filter_map(|tag| tag.split_once(infix))
+        .map(|(name, _)| name)
+        .collect();
     if pulled_names.is_empty() {
         return false;
     }

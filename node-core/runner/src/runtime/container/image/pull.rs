@@ -96,7 +96,9 @@ impl Engine {
         let mut progress = PullProgress::default();
         let mut buffer = Vec::new();
         while let Some(frame) = timeout(STALL_TIMEOUT, body.frame()).await.map_err(no_response)? {
-            let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
+            let Ok(bytes) = frame.map_err(no_response)?.into_data() else {
+                continue;
+            };
             buffer.extend_from_slice(&bytes);
 
             // A frame can end in the middle of a line, which then stays in the buffer.
@@ -138,7 +140,10 @@ fn pull_error(image: &str, error: &str) -> EngineError {
 
 /// Returns a remark for an `error` that a login may cure; empty for other errors.
 pub(super) fn login_advice(image: &str, error: &str) -> String {
-    if !["unauthorized", "denied", "no basic auth"].iter().any(|word| error.contains(word)) {
+    if !["unauthorized", "denied", "no basic auth"]
+        .iter()
+        .any(|word| error.contains(word))
+    {
         return String::new();
     }
 
@@ -153,13 +158,19 @@ pub(super) fn login_advice(image: &str, error: &str) -> String {
 fn with_tag(image: &str) -> String {
     // Only the last segment counts, because an earlier colon belongs to the registry's port.
     let is_exact = image.rsplit('/').next().is_some_and(|name| name.contains([':', '@']));
-    if is_exact { image.to_owned() } else { format!("{image}:latest") }
+    if is_exact {
+        image.to_owned()
+    } else {
+        format!("{image}:latest")
+    }
 }
 
 impl PullProgress {
     /// Records one line of the engine's response. Fails if the line reports an error.
     fn add(&mut self, line: &[u8]) -> Result<(), String> {
-        let Ok(line) = serde_json::from_slice::<Value>(line) else { return Ok(()) };
+        let Ok(line) = serde_json::from_slice::<Value>(line) else {
+            return Ok(());
+        };
         if let Some(error) = line.get("error").and_then(Value::as_str) {
             return Err(error.to_owned());
         }
@@ -171,7 +182,8 @@ impl PullProgress {
             && let Some(received_bytes) = detail.get("current").and_then(Value::as_u64)
             && let Some(total_bytes) = detail.get("total").and_then(Value::as_u64)
         {
-            self.layers.insert(id.to_owned(), LayerProgress { received_bytes, total_bytes });
+            self.layers
+                .insert(id.to_owned(), LayerProgress { received_bytes, total_bytes });
         }
         Ok(())
     }
@@ -190,8 +202,11 @@ mod tests {
 
     #[test]
     fn only_a_pull_that_reached_its_registry_counts_as_refused() {
-        let is_refused =
-            |error| pull_error("web", error).to_string().contains(StartFailure::REFUSED_PULL);
+        let is_refused = |error| {
+            pull_error("web", error)
+                .to_string()
+                .contains(StartFailure::REFUSED_PULL)
+        };
 
         assert!(is_refused("toomanyrequests: You have reached your pull rate limit"));
         assert!(is_refused("no matching manifest for linux/arm64"));

@@ -79,7 +79,11 @@ fn manifest_url(scheme: &str, name: ImageName<'_>) -> String {
     // Docker Hub serves its API from another host, and keeps official images under `library/`.
     let is_hub = name.registry == ImageName::DOCKER_HUB;
     let host = if is_hub { "registry-1.docker.io" } else { name.registry };
-    let namespace = if is_hub && !name.path.contains('/') { "library/" } else { "" };
+    let namespace = if is_hub && !name.path.contains('/') {
+        "library/"
+    } else {
+        ""
+    };
 
     let version = name.digest.unwrap_or(name.tag);
     format!("{scheme}://{host}/v2/{namespace}{}/manifests/{version}", name.path)
@@ -119,14 +123,19 @@ async fn authorize(
         headers.insert(AUTHORIZATION, HeaderValue::try_from(login.basic_header())?);
     }
 
-    let Some(token_url) = token_url(challenge) else { return Ok(headers) };
+    let Some(token_url) = token_url(challenge) else {
+        return Ok(headers);
+    };
     if url.starts_with("https:") && token_url.scheme() != "https" {
         return Err("the registry asks for a login without TLS".into());
     }
 
     let (_, body) = http_client::get(token_url.as_str(), headers, MAX_TOKEN_LEN).await?;
     let body: Value = serde_json::from_slice(&body).unwrap_or_default();
-    let token = body.get("token").or_else(|| body.get("access_token")).and_then(Value::as_str);
+    let token = body
+        .get("token")
+        .or_else(|| body.get("access_token"))
+        .and_then(Value::as_str);
 
     let header = HeaderValue::try_from(format!("Bearer {}", token.ok_or("unauthorized")?))?;
     Ok(HeaderMap::from_iter([(AUTHORIZATION, header)]))
@@ -181,7 +190,10 @@ mod tests {
                 let mut request = Vec::with_capacity(4 << 10);
                 client.read_buf(&mut request).await.unwrap();
                 assert!(String::from_utf8(request).unwrap().contains(expected));
-                client.write_all(format!("HTTP/1.0 {response}").as_bytes()).await.unwrap();
+                client
+                    .write_all(format!("HTTP/1.0 {response}").as_bytes())
+                    .await
+                    .unwrap();
             }
         };
         let url = manifest_url("http", ImageName::parse(&format!("{host}/app:1")));

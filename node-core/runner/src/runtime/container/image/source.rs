@@ -39,14 +39,18 @@ const PULL_FAILURES: [&str; 9] = [
 
 /// Looks for an image in the engine first, and then in its registry.
 pub(crate) async fn locate_image(image: &PinnedImage) -> ImageSource {
-    let Ok(engine) = Engine::find().await else { return ImageSource::NoEngine };
+    let Ok(engine) = Engine::find().await else {
+        return ImageSource::NoEngine;
+    };
     match engine.find_image(image).await {
         Ok(Some(_)) => return ImageSource::Engine,
         Ok(None) => {}
         Err(_) => return ImageSource::Unknown,
     }
 
-    let Some(source) = image.remote_reference() else { return ImageSource::Nowhere };
+    let Some(source) = image.remote_reference() else {
+        return ImageSource::Nowhere;
+    };
     let login = RegistryLogin::of_user(ImageName::parse(&source).registry);
     match engine.remote_digest(&source, login.as_ref()).await {
         Ok(_) => ImageSource::Registry,

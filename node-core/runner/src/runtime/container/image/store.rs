@@ -71,8 +71,9 @@ impl ImageStore {
         programs: &RuntimeResources,
         log: Option<InstanceLog>,
     ) -> Result<Self, ImageError> {
-        let engine =
-            Engine::find().await.map_err(|error| ImageError::new(ExitReason::from(error)))?;
+        let engine = Engine::find()
+            .await
+            .map_err(|error| ImageError::new(ExitReason::from(error)))?;
         Ok(Self { log, ..Self::new(engine, programs) })
     }
 
@@ -271,7 +272,10 @@ impl ImageStore {
         current: Option<&LocalImage>,
     ) -> Result<NewestImage, ImageError> {
         let name = &image.name;
-        let digest = self.engine.remote_digest(name, self.login(name).await.as_ref()).await?;
+        let digest = self
+            .engine
+            .remote_digest(name, self.login(name).await.as_ref())
+            .await?;
         if image.digest.as_ref() == Some(&digest)
             || current.is_some_and(|local| local.digests(name).contains(&digest.as_str()))
         {
@@ -309,7 +313,9 @@ impl ImageStore {
     /// The mark allows the node to remove the image later.
     async fn pull(&self, source: &str, name: &str) -> Result<LocalImage, EngineError> {
         let earlier_images = self.engine.all_images().await?;
-        self.engine.pull(source, self.login(name).await.as_ref(), self.log.as_ref()).await?;
+        self.engine
+            .pull(source, self.login(name).await.as_ref(), self.log.as_ref())
+            .await?;
 
         let pulled: LocalImage = self.engine.get(&format!("/images/{source}/json")).await?;
         if earlier_images.iter().all(|earlier| earlier.id != pulled.id) {
@@ -320,15 +326,24 @@ impl ImageStore {
 
     /// Returns `true` if the registry confirms that it has `image`.
     async fn is_in_registry(&self, image: &PinnedImage) -> bool {
-        let Some(source) = image.remote_reference() else { return false };
-        self.engine.remote_digest(&source, self.login(&source).await.as_ref()).await.is_ok()
+        let Some(source) = image.remote_reference() else {
+            return false;
+        };
+        self.engine
+            .remote_digest(&source, self.login(&source).await.as_ref())
+            .await
+            .is_ok()
     }
 
     /// Returns the login for the registry of `image`: from the secrets of the cluster, or else from
     /// the user of this computer.
     async fn login(&self, image: &str) -> Option<RegistryLogin> {
         let registry = ImageName::parse(image).registry;
-        let secrets = self.api.secrets(vec![login_secret(registry)?]).await.unwrap_or_default();
+        let secrets = self
+            .api
+            .secrets(vec![login_secret(registry)?])
+            .await
+            .unwrap_or_default();
 
         secrets
             .first()

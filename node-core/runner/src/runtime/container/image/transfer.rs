@@ -39,7 +39,9 @@ impl ImageStore {
 
         let mut body = self.engine.request(Method::GET, &path, None).await?.into_body();
         while let Some(frame) = body.frame().await {
-            let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
+            let Ok(bytes) = frame.map_err(no_response)?.into_data() else {
+                continue;
+            };
             archive.write_all(&bytes).await.map_err(ImageError::new)?;
         }
 

@@ -44,7 +44,9 @@ pub(super) async fn unchanged_services(
 ) -> Result<BTreeSet<String>, EngineError> {
     let mut names = BTreeSet::new();
     for (name, entry) in &record.services {
-        let Some(service) = project.services.get(name) else { continue };
+        let Some(service) = project.services.get(name) else {
+            continue;
+        };
         let (old, new) = (spec_for_service(&record.spec, name), spec_for_service(spec, name));
         if needs_restart(&old, &new) || entry.halt == Some(Halt::Outdated) {
             continue;
@@ -125,7 +127,10 @@ async fn has_image_id(
     service: &ProjectService,
     id: &str,
 ) -> Result<bool, EngineError> {
-    match engine.get::<Value>(&format!("/images/{}/json", service.image_reference())).await {
+    match engine
+        .get::<Value>(&format!("/images/{}/json", service.image_reference()))
+        .await
+    {
         Ok(image) => {
             let found_id = image.get("Id").and_then(Value::as_str);
             Ok(found_id.is_some_and(|found_id| found_id.ends_with(id)))
@@ -138,7 +143,9 @@ async fn has_image_id(
 /// Reduces a specification to the parts that concern the container of the service `name`.
 fn spec_for_service(spec: &AgentSpec, name: &str) -> AgentSpec {
     let mut spec = spec.clone();
-    let Runtime::Project(project) = &mut spec.runtime else { return spec };
+    let Runtime::Project(project) = &mut spec.runtime else {
+        return spec;
+    };
 
     project.services.retain(|other, _| other == name);
     for service in project.services.values_mut() {
@@ -149,7 +156,9 @@ fn spec_for_service(spec: &AgentSpec, name: &str) -> AgentSpec {
     let alone = project.clone();
     let sources = alone.mount_sources();
     project.mounts.retain(|source, _| sources.contains(source.as_str()));
-    project.external_volumes.retain(|source| sources.contains(source.as_str()));
+    project
+        .external_volumes
+        .retain(|source| sources.contains(source.as_str()));
     project
         .networks
         .retain(|key, _| alone.used_networks().into_iter().any(|(used, _)| used == key));

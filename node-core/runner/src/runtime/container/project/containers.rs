@@ -103,9 +103,16 @@ impl ProjectContainers {
             })
         });
 
-        let statuses =
-            project.services.keys().map(|name| (name.clone(), ServiceStatus::default())).collect();
-        let stacks = if spec.outlives_node() { Some(Arc::clone(&programs.stacks)) } else { None };
+        let statuses = project
+            .services
+            .keys()
+            .map(|name| (name.clone(), ServiceStatus::default()))
+            .collect();
+        let stacks = if spec.outlives_node() {
+            Some(Arc::clone(&programs.stacks))
+        } else {
+            None
+        };
 
         Self {
             engine,
@@ -196,7 +203,10 @@ impl ProjectContainers {
 
     /// Returns `true` if a service can write to the data folder.
     pub(super) fn is_writer(&self, service: &str) -> bool {
-        self.record().services.get(service).is_some_and(|it| !it.data_paths.is_empty())
+        self.record()
+            .services
+            .get(service)
+            .is_some_and(|it| !it.data_paths.is_empty())
     }
 
     /// Changes the status of a service, and wakes the tasks that wait for a status.
@@ -220,7 +230,9 @@ impl ProjectContainers {
     pub(super) async fn until(&self, service: &str, condition: ServiceCondition) {
         let mut receiver = self.statuses.subscribe();
         let wait = receiver.wait_for(|statuses| {
-            statuses.get(service).is_some_and(|status| status.phase.meets(condition))
+            statuses
+                .get(service)
+                .is_some_and(|status| status.phase.meets(condition))
         });
         // The wait cannot fail, because the sender lives as long as `self`.
         let _ = wait.await;
@@ -331,8 +343,11 @@ impl ProjectContainers {
     pub(super) async fn measure(self: Arc<Self>, instance: Arc<Instance>) {
         let mut cpu_times = BTreeMap::<String, Duration>::new();
         let mut total_cpu = None;
-        let interval =
-            if self.statuses().len() == 1 { SINGLE_MEASURE_INTERVAL } else { MEASURE_INTERVAL };
+        let interval = if self.statuses().len() == 1 {
+            SINGLE_MEASURE_INTERVAL
+        } else {
+            MEASURE_INTERVAL
+        };
 
         loop {
             sleep(interval).await;
@@ -341,7 +356,11 @@ impl ProjectContainers {
             for (name, status) in self.statuses() {
                 let container = self.container(&name).name;
                 let is_active = status.phase.is_active();
-                let usage = if is_active { self.engine.usage(&container).await.ok() } else { None };
+                let usage = if is_active {
+                    self.engine.usage(&container).await.ok()
+                } else {
+                    None
+                };
                 self.update(&name, |status| status.memory_kib = usage.map(|usage| usage.kib));
                 let Some(usage) = usage else { continue };
 

@@ -23,7 +23,12 @@ use crate::runtime::{
 
 impl ContainerGroup for ProjectContainers {
     fn data_paths(&self) -> BTreeSet<String> {
-        self.record().services.values().flat_map(|service| &service.data_paths).cloned().collect()
+        self.record()
+            .services
+            .values()
+            .flat_map(|service| &service.data_paths)
+            .cloned()
+            .collect()
     }
 
     fn act<'a>(

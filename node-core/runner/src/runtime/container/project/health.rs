@@ -88,7 +88,8 @@ impl CommandCheck {
 
     /// Returns the time after the start at which Docker would first call the service unhealthy.
     pub(super) fn start_allowance(&self) -> Duration {
-        self.start_period.saturating_add(self.interval.saturating_mul(self.failures))
+        self.start_period
+            .saturating_add(self.interval.saturating_mul(self.failures))
     }
 
     /// Makes one check; returns the description of a failure.

@@ -34,8 +34,9 @@ pub(super) async fn add(
     let mut record = VolumeRecord::default();
 
     for (name, service) in &mut complete.services {
-        let image: Value =
-            engine.get(&format!("/images/{}/json", service.image_reference())).await?;
+        let image: Value = engine
+            .get(&format!("/images/{}/json", service.image_reference()))
+            .await?;
 
         for path in unmounted_paths(&image, service) {
             if !has_folder {
@@ -45,7 +46,9 @@ pub(super) async fn add(
             // A standalone container already has its data folder mounted at this path.
             let is_data_folder = project.standalone && path == DataFolder::CONTAINER_PATH;
             if !is_data_folder {
-                service.volumes.push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
+                service
+                    .volumes
+                    .push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
             }
         }
 
@@ -62,7 +65,9 @@ pub(super) async fn add(
 /// this future. If that does not happen in time, returns the error to report.
 async fn await_data_folder(context: RunContext<'_>, image: &str, path: &str) -> ProgramStartError {
     let cause = format!("the image {image} keeps data in {path}");
-    context.log.write(LogStream::Host, format!("{cause}, so the agent needs a data folder"));
+    context
+        .log
+        .write(LogStream::Host, format!("{cause}, so the agent needs a data folder"));
     context.instance.needs_data_folder.store(true, Ordering::Release);
 
     sleep(DATA_FOLDER_TIMEOUT).await;
@@ -106,8 +111,10 @@ fn declared_paths(image: &Value) -> Vec<String> {
         return Vec::new();
     };
 
-    let mut paths: Vec<String> =
-        volumes.keys().map(|path| format!("/{}", path.trim_matches('/'))).collect();
+    let mut paths: Vec<String> = volumes
+        .keys()
+        .map(|path| format!("/{}", path.trim_matches('/')))
+        .collect();
     paths.sort_unstable();
     paths.dedup();
     paths

@@ -59,7 +59,9 @@ impl MountSources {
                 let path = format!("{}{rest}", grant.path.display());
                 // Only the check for links matters here, not the kind of the file.
                 kind_without_links(folders, path.as_ref(), source)?;
-                sources.in_place.insert(source.to_owned(), grant.volume.clone().unwrap_or(path));
+                sources
+                    .in_place
+                    .insert(source.to_owned(), grant.volume.clone().unwrap_or(path));
             } else if root.starts_with('/') || project.external_volumes.contains(root) {
                 // The place is on another computer; here the data lies in the data folder.
                 let root_path = fs::canonicalize(&sources.folder)?.join(key);
@@ -117,7 +119,10 @@ fn check_non_data_source(folders: &DataFolders, project: &Project, source: &str)
         return Ok(());
     }
 
-    let real_path = project.mounts.get(source).and_then(|record| record.real_path.as_deref());
+    let real_path = project
+        .mounts
+        .get(source)
+        .and_then(|record| record.real_path.as_deref());
     let planned = Path::new(real_path.unwrap_or(source));
     let passes_writable_place = path.ancestors().chain(planned.ancestors()).any(|folder| {
         let key = project.data_path(&folder.to_string_lossy());
@@ -185,7 +190,9 @@ mod tests {
         let folders = folders_in(home.path());
         let find = || MountSources::find(&folders, &name, &project).map_err(|it| it.to_string());
 
-        let inner = folders.path(&name).join(project.data_path("/srv/app/sub/db").unwrap());
+        let inner = folders
+            .path(&name)
+            .join(project.data_path("/srv/app/sub/db").unwrap());
         fs::create_dir_all(&inner).unwrap();
         find().unwrap();
 
@@ -211,7 +218,9 @@ mod tests {
 
         let (folders, name) = (folders_in(&root), Name::new("wiki").unwrap());
         folders.grant(&name, &project, &BTreeMap::new()).unwrap();
-        folders.open(&name, &DataStart::empty(DataSetId(1)), &[], Some(&project)).unwrap();
+        folders
+            .open(&name, &DataStart::empty(DataSetId(1)), &[], Some(&project))
+            .unwrap();
         let find = || MountSources::find(&folders, &name, &project).map_err(|it| it.to_string());
 
         symlink(&disk, &media).unwrap();

@@ -89,7 +89,10 @@ pub(super) async fn ensure(
         networks.reservations.push(name);
     }
 
-    let is_on_bridge = project.services.values().any(|it| it.network == ServiceNetwork::Bridge);
+    let is_on_bridge = project
+        .services
+        .values()
+        .any(|it| it.network == ServiceNetwork::Bridge);
     if is_on_bridge && (needs_node || project.compose_name.is_none()) {
         let route = engine.route_from("bridge").await?;
         listen(programs, "bridge".to_owned(), &route);
@@ -135,7 +138,9 @@ impl Engine {
         };
 
         if let Some(existing) = existing {
-            let Some(key) = definition::difference(network, &existing) else { return Ok(existing) };
+            let Some(key) = definition::difference(network, &existing) else {
+                return Ok(existing);
+            };
             self.remove_outdated_network(name, key).await?;
             tracing::info!(network = name, setting = key, "removed an outdated network");
         } else if network.external {
@@ -177,7 +182,9 @@ impl Engine {
             let _removed_meanwhile = self.call(Method::POST, &path, Some(&request)).await;
         }
 
-        self.call(Method::DELETE, &format!("/networks/{name}"), None).await.map(drop)
+        self.call(Method::DELETE, &format!("/networks/{name}"), None)
+            .await
+            .map(drop)
     }
 
     /// Removes the unused networks of a node. A stopped container counts as a user, because it
@@ -198,7 +205,9 @@ impl Engine {
 
         let containers: Vec<Value> = self.containers(None).await?;
         for network in &networks {
-            let Some(name) = network.get("Name").and_then(Value::as_str) else { continue };
+            let Some(name) = network.get("Name").and_then(Value::as_str) else {
+                continue;
+            };
 
             let is_reserved = reserved.iter().any(|reservation| **reservation == *name);
             if !is_reserved && !containers.iter().any(|container| is_member(container, name)) {
@@ -213,15 +222,21 @@ impl Engine {
 /// Returns `true` for an ended container that Covey no longer needs in its network: one of its own,
 /// or the backup copy of a container that it has taken over from Compose.
 fn is_discarded(container: &Value) -> bool {
-    let Some(labels) = container.get("Labels") else { return false };
+    let Some(labels) = container.get("Labels") else {
+        return false;
+    };
 
     let is_managed = labels.get(NODE_LABEL).is_some() || labels.get(PARKED_LABEL).is_some();
-    let has_ended =
-        container.get("State").is_some_and(|state| state != "running" && state != "paused");
+    let has_ended = container
+        .get("State")
+        .is_some_and(|state| state != "running" && state != "paused");
     is_managed && has_ended
 }
 
 /// Returns `true` if an entry of the engine's list of containers refers to a network.
 fn is_member(container: &Value, network: &str) -> bool {
-    container.pointer("/NetworkSettings/Networks").and_then(|all| all.get(network)).is_some()
+    container
+        .pointer("/NetworkSettings/Networks")
+        .and_then(|all| all.get(network))
+        .is_some()
 }

@@ -54,7 +54,10 @@ pub(super) fn has_routes(project: &Project) -> bool {
 
 /// Returns `true` if a proxy may find the service through the engine.
 pub(super) fn is_routed(service: &ProjectService) -> bool {
-    service.labels.keys().any(|label| label.starts_with("traefik.") || label.starts_with("caddy"))
+    service
+        .labels
+        .keys()
+        .any(|label| label.starts_with("traefik.") || label.starts_with("caddy"))
 }
 
 /// Makes proxies read the containers again, if they may have done so since `paused_at`.

@@ -56,8 +56,11 @@ impl ProjectPlan<'_> {
             words.iter().map(|word| ports::expand(word, &substitutions)).collect()
         };
         // An empty list would remove the entry point of the image.
-        let entrypoint =
-            if service.entrypoint.is_empty() { None } else { Some(expand(&service.entrypoint)) };
+        let entrypoint = if service.entrypoint.is_empty() {
+            None
+        } else {
+            Some(expand(&service.entrypoint))
+        };
 
         let body = json!({
             "Image": service.image_reference(),
@@ -93,7 +96,10 @@ impl ProjectPlan<'_> {
 
         let context = RunContext { secrets: &secrets, ..self.context };
         let variables = context.variables(self.node, &service.env, substitutions);
-        variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect()
+        variables
+            .into_iter()
+            .map(|(name, value)| format!("{name}={value}"))
+            .collect()
     }
 
     /// Returns the labels of a service. The node's labels override those of the compose file.
@@ -219,8 +225,11 @@ impl ProjectPlan<'_> {
     /// Docker takes names and GPUs as `DeviceRequests`. Podman ignores that field, and takes both
     /// as CDI names in `Devices`.
     fn devices(&self, privileges: &ServicePrivileges) -> (Vec<Value>, Vec<Value>) {
-        let (paths, mut names): (Vec<String>, Vec<String>) =
-            privileges.devices.iter().cloned().partition(|device| device.starts_with('/'));
+        let (paths, mut names): (Vec<String>, Vec<String>) = privileges
+            .devices
+            .iter()
+            .cloned()
+            .partition(|device| device.starts_with('/'));
         let mut devices: Vec<Value> = paths.iter().map(|text| device(text)).collect();
         let mut requests = Vec::new();
 

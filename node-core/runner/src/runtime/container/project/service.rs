@@ -89,7 +89,12 @@ impl<'a> RunningService<'a> {
         }
 
         let is_kept = project.kept.contains(name);
-        let halt = project.containers.record().services.get(name).and_then(|entry| entry.halt);
+        let halt = project
+            .containers
+            .record()
+            .services
+            .get(name)
+            .and_then(|entry| entry.halt);
         let needs_start = !is_kept && halt.is_none();
         if is_kept && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
             // The container may still have earlier values of its secrets, which are masked as well.
@@ -97,7 +102,11 @@ impl<'a> RunningService<'a> {
             log = log.masking(&[project.context.secrets, &own_secrets].concat());
 
             let has_started = project.containers.record().has_started;
-            let phase = if has_started { ServicePhase::Running } else { ServicePhase::Starting };
+            let phase = if has_started {
+                ServicePhase::Running
+            } else {
+                ServicePhase::Starting
+            };
             project.containers.update(name, |status| status.phase = phase);
 
             // If the node died during a snapshot, the watchdog resumes the container. If the
@@ -169,7 +178,8 @@ impl<'a> RunningService<'a> {
             if reason.is_clean() && self.service.restart != RestartPolicy::Permanent {
                 // A set-up step has finished, but a server that exits is reported as a fault.
                 let is_needed = is_server(self.project.project, self.name, start.elapsed());
-                self.set_halt(Some(if is_needed { Halt::Quit } else { Halt::Finished })).await;
+                self.set_halt(Some(if is_needed { Halt::Quit } else { Halt::Finished }))
+                    .await;
                 continue;
             }
 
@@ -420,10 +430,19 @@ impl ServiceWatcher<'_> {
             // The check's output may be sensitive, and even members with the observer role can read
             // a status. So the status gets a fixed text, and the output goes only to the log.
             let is_failing = failure.is_some() && phase != ServicePhase::Running;
-            let fault = if is_failing { Some("fails its health check".to_owned()) } else { None };
+            let fault = if is_failing {
+                Some("fails its health check".to_owned())
+            } else {
+                None
+            };
             self.containers.set_phase(self.name, phase, fault);
 
-            sleep(if has_passed { check.interval } else { check.start_interval() }).await;
+            sleep(if has_passed {
+                check.interval
+            } else {
+                check.start_interval()
+            })
+            .await;
         }
     }
 }

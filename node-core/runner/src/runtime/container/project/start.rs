@@ -70,7 +70,9 @@ pub(super) async fn prepare(
     volumes::check_computer(engine, project, programs.node).await?;
 
     let secrets = programs.secrets(&spec.secrets).await?;
-    let project = &ImageStore::new(engine.clone(), programs).resolve(project, context.log).await?;
+    let project = &ImageStore::new(engine.clone(), programs)
+        .resolve(project, context.log)
+        .await?;
     let (project, volumes) = image_volumes::add(engine, context, project).await?;
     volumes::check_writers(engine, spec, programs.node).await?;
 
@@ -99,10 +101,14 @@ pub(super) async fn clear(
         let _not_paused = containers.gate.read().await;
         // Record the reason before stopping. If the node crashed in between, it would otherwise
         // assume that a person had stopped the containers, and leave them off.
-        containers.set_halt(|name| !kept.contains(name), Some(Halt::Outdated)).await;
+        containers
+            .set_halt(|name| !kept.contains(name), Some(Halt::Outdated))
+            .await;
         detached::stop_services(&containers.engine, &programs.stacks, &outdated, context.log)
             .await?;
-        containers.change(|record| record.services.retain(|name, _| kept.contains(name))).await;
+        containers
+            .change(|record| record.services.retain(|name, _| kept.contains(name)))
+            .await;
 
         let ids = outdated.services.into_values().map(|service| service.id).collect();
         programs.ended.push_containers(&context.spec.name, ids);
@@ -161,7 +167,9 @@ pub(super) async fn create(
     };
 
     for name in project.stages().concat() {
-        let Some(service) = project.services.get(name) else { continue };
+        let Some(service) = project.services.get(name) else {
+            continue;
+        };
         if record.services.contains_key(name) {
             continue;
         }
@@ -189,7 +197,9 @@ pub(super) async fn keep_stopped(
 
     // Dependents come first, so that indirect prerequisites are found as well.
     for name in project.stages().concat().into_iter().rev() {
-        let Some(service) = project.services.get(name) else { continue };
+        let Some(service) = project.services.get(name) else {
+            continue;
+        };
         if stopped.iter().any(|other| other == name) {
             continue;
         }
@@ -199,7 +209,9 @@ pub(super) async fn keep_stopped(
         }
     }
 
-    containers.set_halt(|name| stopped.iter().any(|it| it == name), Some(Halt::Stopped)).await;
+    containers
+        .set_halt(|name| stopped.iter().any(|it| it == name), Some(Halt::Stopped))
+        .await;
 }
 
 /// Creates the container of one service, and returns its entry for the record of the stack.
@@ -214,7 +226,9 @@ async fn create_container(
     let container = plan.project.container_name(plan.prefix, name);
 
     cleanup::free_name(engine, programs, &container).await?;
-    engine.create_service(&container, &plan.creation_body(name, service)).await?;
+    engine
+        .create_service(&container, &plan.creation_body(name, service))
+        .await?;
     inline_files::copy(engine, &container, service, secrets).await?;
     if cpu_limit::quota(service, &spec.limits) > 0 {
         engine.check_cpu_limit(&container).await?;
@@ -229,7 +243,10 @@ async fn create_container(
         let _ = tokio::fs::remove_file(programs.stacks.cursor_file(&spec.name, name)).await;
     } else {
         // The guard process kills this container if the node dies.
-        programs.spawner()?.guard_container(created.id.clone(), Some(engine.socket.clone())).await;
+        programs
+            .spawner()?
+            .guard_container(created.id.clone(), Some(engine.socket.clone()))
+            .await;
     }
 
     let mut ports = BTreeMap::new();
@@ -275,7 +292,10 @@ async fn assign_ports(
 
 /// Returns the number at which a container of `record` already publishes a port.
 fn kept_number(record: &StackRecord, port: &str) -> Option<u16> {
-    record.services.values().find_map(|service| service.ports.get(port).copied())
+    record
+        .services
+        .values()
+        .find_map(|service| service.ports.get(port).copied())
 }
 
 /// Returns the paths in the data folder to which a service can write.

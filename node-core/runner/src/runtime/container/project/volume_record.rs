@@ -123,7 +123,9 @@ impl VolumeRecord {
 
     /// Returns `true` if a service has `source` at a path that its image declares.
     fn has(&self, service: &str, source: &str) -> bool {
-        self.0.get(service).is_some_and(|sources| sources.values().any(|other| other == source))
+        self.0
+            .get(service)
+            .is_some_and(|sources| sources.values().any(|other| other == source))
     }
 
     /// Reads a record. A missing, invalid or oversized file counts as empty, and so does a link.
@@ -138,7 +140,9 @@ impl VolumeRecord {
     /// Iterates over the volumes of all services.
     fn volumes(&self) -> impl Iterator<Item = RecordedVolume<'_>> {
         self.0.iter().flat_map(|(service, paths)| {
-            paths.iter().map(move |(path, source)| RecordedVolume { service, path, source })
+            paths
+                .iter()
+                .map(move |(path, source)| RecordedVolume { service, path, source })
         })
     }
 

@@ -164,7 +164,9 @@ async fn create_volume(
     engine.remove_seed(&seed).await?;
     let folders = Arc::clone(&programs.folders);
     let remains = draft.clone();
-    task::spawn_blocking(move || folders.remove(&remains)).await.map_err(io::Error::other)??;
+    task::spawn_blocking(move || folders.remove(&remains))
+        .await
+        .map_err(io::Error::other)??;
 
     fs::create_dir(&draft).await?;
     if let Some((service, target)) = first_use(project, name) {
@@ -185,7 +187,9 @@ pub(super) async fn find_sources(
     project: &Project,
 ) -> Result<MountSources, ProgramStartError> {
     let refusal = |error: io::Error| ProgramStartError::CannotRun(error.to_string());
-    check_volume_links(&programs.folders, project).await.map_err(refusal)?;
+    check_volume_links(&programs.folders, project)
+        .await
+        .map_err(refusal)?;
 
     let folders = Arc::clone(&programs.folders);
     let (agent, project) = (agent.clone(), project.clone());
@@ -224,7 +228,9 @@ fn hidden_files(parent: &Path, project: &Project) -> Option<String> {
 
 /// Returns `true` if the volume of `mount` may have files below `target`, a path in the container.
 fn may_have_files_at(parent: &Path, mount: Mount<'_>, target: &str) -> bool {
-    let Ok(inner_path) = Path::new(target).strip_prefix(mount.target) else { return false };
+    let Ok(inner_path) = Path::new(target).strip_prefix(mount.target) else {
+        return false;
+    };
 
     match parent.join(mount.source).join(inner_path).read_dir() {
         Ok(mut entries) => entries.next().is_some(),
@@ -279,7 +285,9 @@ async fn is_folder(path: &Path) -> Result<bool, ProgramStartError> {
 fn first_use<'a>(project: &'a Project, volume: &str) -> Option<(&'a ProjectService, &'a str)> {
     let mut uses = Vec::new();
     for name in project.stages().concat() {
-        let Some(service) = project.services.get(name) else { continue };
+        let Some(service) = project.services.get(name) else {
+            continue;
+        };
 
         for text in &service.volumes {
             let mount = Mount::parse(text);

@@ -32,7 +32,9 @@ pub(super) struct DiskIdentity {
 impl DiskIdentity {
     /// Identifies the file system that contains the probed path.
     pub(super) fn of(probe: &PathProbe, table: &MountTable) -> Self {
-        let Some(mount) = table.containing(&probe.path) else { return Self::default() };
+        let Some(mount) = table.containing(&probe.path) else {
+            return Self::default();
+        };
 
         let has_stable_fsid = STABLE_FSID_KINDS.contains(&mount.kind.as_str());
         Self {

@@ -75,7 +75,9 @@ impl DataFolders {
         let files = self.outside()?;
         let mut deleted = self.place_record(name)?.active;
         deleted.retain(|_, grant| grant.may_recreate() && grant.is_deleted(&files));
-        let Some(first) = deleted.values().next() else { return Ok(Vec::new()) };
+        let Some(first) = deleted.values().next() else {
+            return Ok(Vec::new());
+        };
 
         // Check the snapshot first. Once a place is marked as unfilled, every operation tries to
         // fill it, so a damaged snapshot would even block restoring an earlier one.

@@ -40,14 +40,20 @@ pub(crate) fn data_sources(project: &Project) -> BTreeMap<String, DataSource<'_>
     let mounted = project.mount_sources();
     // An image can declare a volume that no service mounts explicitly. Such a volume appears only
     // in `project.mounts`, and always counts as writable.
-    let recorded = project.mounts.keys().map(String::as_str).filter(|it| !it.starts_with('/'));
+    let recorded = project
+        .mounts
+        .keys()
+        .map(String::as_str)
+        .filter(|it| !it.starts_with('/'));
 
     let mut sources = BTreeMap::new();
     for inner in mounted.iter().copied().chain(recorded) {
         let (source, _) = project.data_root_of(inner);
         let Some(key) = project.data_path(source) else { continue };
 
-        let root = sources.entry(key).or_insert(DataSource { source, writable: BTreeSet::new() });
+        let root = sources
+            .entry(key)
+            .or_insert(DataSource { source, writable: BTreeSet::new() });
         if project.writes_to(inner) || !mounted.contains(inner) {
             root.writable.extend(project.data_path(inner));
         }
@@ -176,9 +182,13 @@ impl DataFolders {
 
         let _guard = self.guard();
         let previous_tree = None;
-        let stored =
-            self.content.scan_data(name, source, previous_tree).map_err(io::Error::other)?;
-        self.content.keep(&precopy_owner(name), &[stored.content]).map_err(io::Error::other)?;
+        let stored = self
+            .content
+            .scan_data(name, source, previous_tree)
+            .map_err(io::Error::other)?;
+        self.content
+            .keep(&precopy_owner(name), &[stored.content])
+            .map_err(io::Error::other)?;
 
         self.remove(&folder)
     }

@@ -62,8 +62,9 @@ impl DataFolders {
                 let need = if has_copy { GrantNeed::Fill } else { GrantNeed::Access };
                 needs.insert(source.to_owned(), need);
             } else if let Some(grant) = record.active.get(&key) {
-                let has_moved =
-                    volumes.get(source).is_some_and(|folder| self.has_volume_moved(grant, folder));
+                let has_moved = volumes
+                    .get(source)
+                    .is_some_and(|folder| self.has_volume_moved(grant, folder));
                 if has_moved || self.is_on_other_disk(grant) {
                     needs.insert(source.to_owned(), GrantNeed::Disk);
                 }
@@ -75,7 +76,9 @@ impl DataFolders {
 
     /// Returns the agents with offered grants.
     pub(crate) fn agents_with_offers(&self) -> Vec<Name> {
-        let Ok(entries) = fs::read_dir(&self.root) else { return Vec::new() };
+        let Ok(entries) = fs::read_dir(&self.root) else {
+            return Vec::new();
+        };
 
         let mut names = Vec::new();
         for entry in entries.flatten() {
@@ -109,8 +112,12 @@ impl DataFolders {
 
             record.offered.retain(|key, grant| {
                 let Some(source) = sources.get(key) else { return false };
-                grant.permitted =
-                    source.writable.iter().filter(|path| grant.permits(path)).cloned().collect();
+                grant.permitted = source
+                    .writable
+                    .iter()
+                    .filter(|path| grant.permits(path))
+                    .cloned()
+                    .collect();
                 grant.writable.clone_from(&grant.permitted);
                 is_home
             });

@@ -283,8 +283,10 @@ impl DataFolders {
             ..ScanSource::new(&path)
         };
         let own = self.content.scan_data(name, source, last).map_err(io::Error::other)?;
-        let whole =
-            self.content.replace_paths(own.content, &keys, last).map_err(io::Error::other)?;
+        let whole = self
+            .content
+            .replace_paths(own.content, &keys, last)
+            .map_err(io::Error::other)?;
 
         let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
         self.record(name, files_of(whole), context)
@@ -405,8 +407,13 @@ impl DataFolders {
 
 /// Returns `true` if `key` is named like a volume that the image of a service declares.
 fn may_be_image_volume(project: &Project, key: &str) -> bool {
-    let Some((Project::VOLUMES_FOLDER, volume)) = key.split_once('/') else { return false };
+    let Some((Project::VOLUMES_FOLDER, volume)) = key.split_once('/') else {
+        return false;
+    };
 
     project.data_path(volume).is_some()
-        && project.services.keys().any(|service| volume.starts_with(&format!("{service}.")))
+        && project
+            .services
+            .keys()
+            .any(|service| volume.starts_with(&format!("{service}.")))
 }

@@ -55,7 +55,13 @@ fn crash_at_any_step_of_the_first_start_records_no_empty_data() {
         home.run(&start, MOUNTS).unwrap();
 
         assert_eq!(home.listing(), original);
-        assert!(home.folders.catalog(&name()).snapshots.iter().all(|it| it.files.count > 5));
+        assert!(
+            home.folders
+                .catalog(&name())
+                .snapshots
+                .iter()
+                .all(|it| it.files.count > 5)
+        );
     }
 }
 
@@ -126,7 +132,9 @@ fn place_that_became_a_link_is_not_used_or_granted_again() {
 
 #[test]
 fn missing_or_different_disk_is_no_empty_folder() {
-    let Some(home) = Computer::with_disks().map(Computer::adopted) else { return };
+    let Some(home) = Computer::with_disks().map(Computer::adopted) else {
+        return;
+    };
     let (start, snapshots) = (home.head(), home.folders.catalog(&name()).snapshots.clone());
 
     home.shell("umount -l user");
@@ -165,7 +173,11 @@ fn dropped_mount_is_left_alone_and_found_again() {
 fn specification_widens_no_grant() {
     let home = Computer::new().adopted();
 
-    assert!(home.run(&home.head(), "db state conf").unwrap_err().contains("may only read"));
+    assert!(
+        home.run(&home.head(), "db state conf")
+            .unwrap_err()
+            .contains("may only read")
+    );
     home.run(&home.head(), "db other").unwrap();
 
     assert_eq!(home.folders.grants(&name()).unwrap().len(), 1);
@@ -223,7 +235,11 @@ fn own_copy_beside_a_place_with_files_is_refused_until_it_is_moved() {
     fs::write(home.path("later/rows"), "rows").unwrap();
     assert!(check().unwrap_err().to_string().contains("Covey's copy"));
     for _start in 0..2 {
-        assert!(home.run(&home.head(), "db later").unwrap_err().contains("Covey's copy"));
+        assert!(
+            home.run(&home.head(), "db later")
+                .unwrap_err()
+                .contains("Covey's copy")
+        );
     }
 
     fs::rename(own, home.path("moved")).unwrap();

@@ -115,8 +115,10 @@ impl DataFolders {
             let agent_entry = self.agent_entry(name);
             let _staging = agent_entry.staging.lock();
 
-            let content =
-                self.catalog(name).folder_snapshot().map(|snapshot| snapshot.files.content);
+            let content = self
+                .catalog(name)
+                .folder_snapshot()
+                .map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;
             self.restore_owners(name, content, FileOwners::Containers)?;
             fs::rename(self.agent_path(name).join(STAGED), self.path(name))?;
@@ -147,7 +149,9 @@ impl DataFolders {
 
     /// Ends the recorded write, if there is one, and undoes it unless it was committed.
     fn end_intent(&self, name: &Name) -> io::Result<()> {
-        let Some(intent) = self.place_record(name)?.intent else { return Ok(()) };
+        let Some(intent) = self.place_record(name)?.intent else {
+            return Ok(());
+        };
         let WriteIntent { fallback, target, commit } = intent;
 
         let catalog = self.catalog(name);

@@ -95,7 +95,9 @@ impl ProcessTree {
     /// Returns the sum of the working sets in KiB.
     pub(crate) fn resident_kib(&self) -> io::Result<u64> {
         let processes = self.open(co::PROCESS::QUERY_LIMITED_INFORMATION)?;
-        let counters = processes.iter().filter_map(|process| process.GetProcessMemoryInfo().ok());
+        let counters = processes
+            .iter()
+            .filter_map(|process| process.GetProcessMemoryInfo().ok());
         Ok(counters.map(|counters| counters.WorkingSetSize as u64 / 1_024).sum())
     }
 
@@ -107,7 +109,9 @@ impl ProcessTree {
 
     /// Kills the processes. Returns `true` if none is left.
     fn terminate(&self) -> bool {
-        let Ok(processes) = self.open(co::PROCESS::TERMINATE) else { return false };
+        let Ok(processes) = self.open(co::PROCESS::TERMINATE) else {
+            return false;
+        };
         for process in &processes {
             // The process may have ended already.
             let _ = process.TerminateProcess(KILLED);
@@ -162,7 +166,8 @@ pub(crate) fn command(_: &GuardProgram, program: &Path, setup: ProcessSetup) -> 
 /// Returns the id of the tree of a program.
 pub(crate) fn group_of(program: &Child) -> io::Result<Pid> {
     let id = program.id().and_then(|id| i32::try_from(id).ok());
-    id.map(Pid).ok_or_else(|| io::Error::other("the program has no process"))
+    id.map(Pid)
+        .ok_or_else(|| io::Error::other("the program has no process"))
 }
 
 /// Kills the processes at every request to end, because Windows has no signals.
@@ -208,8 +213,14 @@ pub(crate) fn signal_of(_: ExitStatus) -> Option<i32> {
 
 /// Returns the processes of a program, as a map from their ids to `group`.
 pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
-    let ids = ProcessTree::of(group).ok_or(io::ErrorKind::NotFound)?.job.query_process_id_list()?;
-    Ok(ids.into_iter().filter_map(|id| Some((id.try_into().ok()?, group))).collect())
+    let ids = ProcessTree::of(group)
+        .ok_or(io::ErrorKind::NotFound)?
+        .job
+        .query_process_id_list()?;
+    Ok(ids
+        .into_iter()
+        .filter_map(|id| Some((id.try_into().ok()?, group)))
+        .collect())
 }
 
 /// Paused processes; always empty, see [`CAN_PAUSE`].
@@ -251,7 +262,10 @@ mod tests {
             let guard = GuardProgram::installed().unwrap();
             let mut command = command(&guard, Path::new("cmd"), ProcessSetup::default());
             // The inner shell prints a line, and waits for input.
-            command.args(["/c", "cmd", "/k", "echo"]).stdin(Stdio::piped()).stdout(Stdio::piped());
+            command
+                .args(["/c", "cmd", "/k", "echo"])
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped());
             let (mut child, tree) = ProcessTree::spawn(command).unwrap();
             let _input = child.stdin.take();
             let mut output = BufReader::new(child.stdout.take().unwrap());

@@ -23,7 +23,9 @@ pub(crate) fn candidates(folder: &Path, command: &str) -> Vec<PathBuf> {
         return Vec::new();
     }
 
-    let listed = env::var("PATHEXT").unwrap_or_else(|_| EXTENSIONS.join(";")).to_lowercase();
+    let listed = env::var("PATHEXT")
+        .unwrap_or_else(|_| EXTENSIONS.join(";"))
+        .to_lowercase();
     let mut paths: Vec<PathBuf> = listed
         .split(';')
         .map(|extension| extension.trim_start_matches('.'))
@@ -66,7 +68,9 @@ pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
 }
 
 fn has_program_extension(path: &Path) -> bool {
-    let Some(extension) = path.extension() else { return false };
+    let Some(extension) = path.extension() else {
+        return false;
+    };
     EXTENSIONS.iter().any(|known| extension.eq_ignore_ascii_case(known))
 }
 
@@ -83,7 +87,9 @@ mod tests {
         let folders = ["system32", "WindowsApps", "bin"].map(|name| root.path().join(name));
         folders.iter().for_each(|folder| fs::create_dir(folder).unwrap());
         let files = "system32/sort.exe WindowsApps/python3.exe bin/python.exe bin/npx bin/npx.cmd";
-        files.split(' ').for_each(|file| fs::write(root.path().join(file), "").unwrap());
+        files
+            .split(' ')
+            .for_each(|file| fs::write(root.path().join(file), "").unwrap());
         let search_path = env::join_paths(folders).unwrap();
 
         for (command, file) in [

@@ -46,7 +46,8 @@ fn edit_that_is_taken_back_is_marked() {
 fn left_behind() -> (Disk, DataSnapshot) {
     let mut home = Disk::open(1, None);
     let last = home.write(1, 0);
-    home.catalog.record_holder(Disk::open(2, Some(&last)).catalog.holder.unwrap());
+    home.catalog
+        .record_holder(Disk::open(2, Some(&last)).catalog.holder.unwrap());
     (home, last)
 }
 

@@ -26,7 +26,9 @@ fn reverted_memory_makes_no_descendant_once_the_clock_is_set() {
     let copied = work(&mut server, 2..6);
 
     server.catalog = image;
-    server.catalog.capture(&Capture { boot_time: Wall(DAY), ..server.capture(10, DAY) });
+    server
+        .catalog
+        .capture(&Capture { boot_time: Wall(DAY), ..server.capture(10, DAY) });
 
     let reverted = server.catalog.folder_snapshot().unwrap();
     assert!(!reverted.includes(&copied) && copied.prevails_over(reverted));
@@ -52,7 +54,11 @@ fn reverted_memory_makes_no_ancestor_of_the_copy_on_the_standby() {
 fn years_of_restarts_keep_versions_small_and_conflicts_exact() {
     let mut server = Disk::open(1, None);
     let on_laptop = server.write(1, 0);
-    server.catalog.copies.writers.insert(NodeId([2; 32]), on_laptop.change.writer);
+    server
+        .catalog
+        .copies
+        .writers
+        .insert(NodeId([2; 32]), on_laptop.change.writer);
     let conflict = Disk::open(3, Some(&on_laptop)).write(2, 0);
     server.catalog.add(conflict.clone());
 
@@ -89,7 +95,9 @@ fn successor_that_only_started_yields_to_work() {
             server.catalog.after_restart();
         }
 
-        laptop.catalog.capture(&Capture { is_incidental: true, ..laptop.capture(2, 0) });
+        laptop
+            .catalog
+            .capture(&Capture { is_incidental: true, ..laptop.capture(2, 0) });
         let on_server = server.write(3, MINUTE);
 
         assert!(on_server.prevails_over(laptop.catalog.folder_snapshot().unwrap()));
@@ -121,7 +129,9 @@ fn access_rights_from_before_an_update_outlast_their_change() {
     let [mut before, mut after] = [server.capture(1, 0); 2];
     (before.files.content, after.files.content) = (ContentId([2; 32]), ContentId([3; 32]));
     server.catalog.capture(&before);
-    server.catalog.label(&version, Some(BeforeUpdate { first: 1, last: 1, at: Wall(0), term: 1 }));
+    server
+        .catalog
+        .label(&version, Some(BeforeUpdate { first: 1, last: 1, at: Wall(0), term: 1 }));
 
     server.catalog.capture(&after);
 

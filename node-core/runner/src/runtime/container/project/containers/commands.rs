@@ -29,7 +29,10 @@ impl ProjectContainers {
     pub(crate) async fn act(&self, service: &str, action: ServiceAction) -> Result<(), String> {
         let record = self.record();
         let statuses = self.statuses();
-        let project = record.project().filter(|project| !project.standalone).ok_or(NO_SERVICES)?;
+        let project = record
+            .project()
+            .filter(|project| !project.standalone)
+            .ok_or(NO_SERVICES)?;
         if !statuses.contains_key(service) {
             let names: Vec<String> = statuses.into_keys().collect();
             return Err(format!(

@@ -77,7 +77,9 @@ impl ProjectContainers {
 
     /// Ends the pause. Fails if the watchdog or a person has let a service run during it.
     pub(crate) async fn resume(&self) -> Result<(), String> {
-        let Some(pause) = self.pause.lock().take() else { return Ok(()) };
+        let Some(pause) = self.pause.lock().take() else {
+            return Ok(());
+        };
 
         // The snapshot is only consistent if each paused service is still paused, and each ended
         // service is still off.

@@ -55,7 +55,9 @@ impl InstanceContainer {
     /// none for an external network that is internal, or has the driver `macvlan`.
     pub(in crate::runtime::container) async fn has_unpublished_ports(&self) -> bool {
         let path = format!("/containers/{}/json", self.name);
-        let Ok(found) = self.engine.get::<Value>(&path).await else { return false };
+        let Ok(found) = self.engine.get::<Value>(&path).await else {
+            return false;
+        };
 
         let is_running = found.pointer("/State/Running") == Some(&Value::Bool(true));
         let requested = port_bindings(&found, "/HostConfig/PortBindings");
@@ -66,7 +68,9 @@ impl InstanceContainer {
 
 /// Returns the bindings of all ports in the map at `pointer` in the description of a container.
 fn port_bindings<'a>(description: &'a Value, pointer: &str) -> Vec<&'a Value> {
-    let Some(Value::Object(ports)) = description.pointer(pointer) else { return Vec::new() };
+    let Some(Value::Object(ports)) = description.pointer(pointer) else {
+        return Vec::new();
+    };
     ports.values().filter_map(Value::as_array).flatten().collect()
 }
 

@@ -31,7 +31,9 @@ pub(super) fn with_labels(
     }
     if let Some(name) = &project.compose_name {
         network.labels.insert(Project::COMPOSE_LABEL.to_owned(), name.clone());
-        network.labels.insert("com.docker.compose.network".to_owned(), key.to_owned());
+        network
+            .labels
+            .insert("com.docker.compose.network".to_owned(), key.to_owned());
     }
     network
 }
@@ -142,7 +144,9 @@ fn text_in<'a>(existing: &'a Value, section: &str, key: &str) -> Option<&'a str>
 }
 
 fn has_subnet(existing: &Value, subnet: &NetworkSubnet) -> bool {
-    let Some(Value::Array(ranges)) = existing.pointer("/IPAM/Config") else { return false };
+    let Some(Value::Array(ranges)) = existing.pointer("/IPAM/Config") else {
+        return false;
+    };
 
     ranges
         .iter()

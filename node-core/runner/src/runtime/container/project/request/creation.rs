@@ -63,8 +63,11 @@ impl Engine {
         request: &mut Value,
         joined_later: &Map<String, Value>,
     ) -> Result<(), EngineError> {
-        let first =
-            request.pointer(ENDPOINTS).and_then(Value::as_object).cloned().unwrap_or_default();
+        let first = request
+            .pointer(ENDPOINTS)
+            .and_then(Value::as_object)
+            .cloned()
+            .unwrap_or_default();
 
         let has_gateway = find_setting(&first, "GwPriority").is_some()
             || find_setting(joined_later, "GwPriority").is_some();

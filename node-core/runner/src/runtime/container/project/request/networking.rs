@@ -62,8 +62,11 @@ impl ProjectPlan<'_> {
                 "IPv6Address": endpoint.ipv6_address,
                 "LinkLocalIPs": endpoint.link_local_ips,
             });
-            let priority =
-                if endpoint.gw_priority == 0 { None } else { Some(endpoint.gw_priority) };
+            let priority = if endpoint.gw_priority == 0 {
+                None
+            } else {
+                Some(endpoint.gw_priority)
+            };
 
             let no_prefix = "";
             let settings = json!({
@@ -91,7 +94,10 @@ impl ProjectPlan<'_> {
         for binding in &service.bindings {
             for (number, target) in binding.pairs() {
                 let port = format!("{target}/{}", binding.protocol);
-                bindings.entry(port).or_default().push(host_binding(binding.address, number));
+                bindings
+                    .entry(port)
+                    .or_default()
+                    .push(host_binding(binding.address, number));
             }
         }
 
@@ -117,7 +123,9 @@ impl ProjectPlan<'_> {
     /// If a service in the project's network has the same name as such an agent, the name means the
     /// service. The agent is then only reachable as `NAME.localhost`.
     pub(super) fn extra_hosts(&self, service: &ProjectService) -> Vec<String> {
-        let Some(address) = self.node_address(service) else { return service.extra_hosts.clone() };
+        let Some(address) = self.node_address(service) else {
+            return service.extra_hosts.clone();
+        };
 
         let mut hosts = Vec::new();
         for host in &service.extra_hosts {
@@ -168,7 +176,11 @@ impl ProjectPlan<'_> {
         let connects_to_agents = !self.context.spec.depends_on.is_empty()
             || service.extra_hosts.iter().any(|host| host.ends_with(HOST_GATEWAY));
 
-        if route.network_mode.is_none() || connects_to_agents { Some(route) } else { None }
+        if route.network_mode.is_none() || connects_to_agents {
+            Some(route)
+        } else {
+            None
+        }
     }
 }
 

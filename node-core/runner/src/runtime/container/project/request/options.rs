@@ -55,8 +55,14 @@ impl ProjectPlan<'_> {
             };
 
             // The empty JSON pointer selects the top level of the request.
-            let section = if ProjectService::is_host_option(field) { "/HostConfig" } else { "" };
-            let Some(Value::Object(fields)) = body.pointer_mut(section) else { continue };
+            let section = if ProjectService::is_host_option(field) {
+                "/HostConfig"
+            } else {
+                ""
+            };
+            let Some(Value::Object(fields)) = body.pointer_mut(section) else {
+                continue;
+            };
 
             // Two objects are merged; any other option replaces the field.
             match (fields.entry(field.as_str()).or_insert(Value::Null), value) {

@@ -114,7 +114,9 @@ async fn requests(web: &Value) -> (Value, Value) {
 
 /// Returns the requests to Docker and to Podman without root for the service `name`.
 async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
-    let Runtime::Project(project) = spec.runtime.clone() else { panic!("{spec:?}") };
+    let Runtime::Project(project) = spec.runtime.clone() else {
+        panic!("{spec:?}")
+    };
     spec.depends_on = vec![Dependency { on: Name::new("db").unwrap(), loss: OnLoss::Ignore }];
     let mailbox = &Mailbox::new(&spec.limits);
     let (instance, _orders) = Instance::new(&spec, Epoch(7), None);
@@ -128,7 +130,9 @@ async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
     let rootless_route = NodeRoute { network_mode: Some("pasta"), ..route.clone() };
     let [networks, rootless] = [route, rootless_route].map(|route| {
         let mut networks = ProjectNetworks::default();
-        networks.node_addresses.insert("default".to_owned(), "10.89.0.1".to_owned());
+        networks
+            .node_addresses
+            .insert("default".to_owned(), "10.89.0.1".to_owned());
         networks.bridge_route = Some(route);
         networks
     });

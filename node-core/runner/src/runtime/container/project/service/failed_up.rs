@@ -33,11 +33,17 @@ impl RunningService<'_> {
         }
 
         sleep(COMPOSE_TIME).await;
-        let Some(stuck) = self.stuck_replacement().await else { return Ok(()) };
+        let Some(stuck) = self.stuck_replacement().await else {
+            return Ok(());
+        };
 
         // Without `force`, the engine keeps a container that has started meanwhile.
         let engine = &self.container.engine;
-        if engine.call(Method::DELETE, &format!("/containers/{}", stuck.id), None).await.is_err() {
+        if engine
+            .call(Method::DELETE, &format!("/containers/{}", stuck.id), None)
+            .await
+            .is_err()
+        {
             return Ok(());
         }
 
@@ -45,9 +51,14 @@ impl RunningService<'_> {
         self.log.write(LogStream::Host, error.clone());
 
         let spec = self.project.context.spec;
-        let may_start =
-            volumes::check_writers(engine, spec, self.project.programs.node).await.is_ok();
-        if may_start { Err(ExitReason::NotStarted { error }) } else { Ok(()) }
+        let may_start = volumes::check_writers(engine, spec, self.project.programs.node)
+            .await
+            .is_ok();
+        if may_start {
+            Err(ExitReason::NotStarted { error })
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns the container that Compose has created in place of this service, but cannot start.
@@ -65,7 +76,11 @@ impl RunningService<'_> {
 
         let is_replacement =
             found.label(Project::COMPOSE_LABEL)? == project.compose_name.as_ref()?;
-        if is_replacement && found.started_ns().is_none() { Some(found) } else { None }
+        if is_replacement && found.started_ns().is_none() {
+            Some(found)
+        } else {
+            None
+        }
     }
 }
 

@@ -31,7 +31,11 @@ impl RunningService<'_> {
         if action != ServiceAction::Start {
             // A restart is recorded as `Outdated` rather than `Stopped`. If the node dies halfway,
             // the next instance then replaces the container instead of leaving the service off.
-            let halt = if action == ServiceAction::Stop { Halt::Stopped } else { Halt::Outdated };
+            let halt = if action == ServiceAction::Stop {
+                Halt::Stopped
+            } else {
+                Halt::Outdated
+            };
             self.set_halt(Some(halt)).await;
 
             let _no_snapshot = self.containers().gate.read().await;
@@ -46,7 +50,9 @@ impl RunningService<'_> {
 
         if action != ServiceAction::Stop && engine.has_ended(&id).await {
             let _incomplete = timeout(POLL_INTERVAL, self.drain()).await;
-            self.start().await.map_err(|error| ExitReason::from(error).to_string())?;
+            self.start()
+                .await
+                .map_err(|error| ExitReason::from(error).to_string())?;
             self.set_halt(None).await;
         }
 
@@ -61,7 +67,9 @@ impl RunningService<'_> {
     /// Returns the exit reason of the project if the watchdog has stopped it.
     pub(super) async fn has_ended_by_hand(&mut self) -> Result<bool, ExitReason> {
         let InstanceContainer { engine, name: id, .. } = self.container.clone();
-        let Some(stacks) = &self.containers().stacks else { return Ok(false) };
+        let Some(stacks) = &self.containers().stacks else {
+            return Ok(false);
+        };
 
         let was_stopped = match engine.find_container(&id).await {
             Ok(Some(container)) => !container.is_running() && engine.was_stopped(&container).await,
@@ -96,7 +104,8 @@ impl RunningService<'_> {
 
             match self.container.engine.find_container(&self.container.name).await {
                 Ok(Some(container)) if container.is_running() => {
-                    self.log.write(LogStream::Host, format!("started {}", ServiceStatus::BY_HAND));
+                    self.log
+                        .write(LogStream::Host, format!("started {}", ServiceStatus::BY_HAND));
                     self.set_phase(ServicePhase::Starting, None);
                     self.set_halt(None).await;
                 }
@@ -117,8 +126,13 @@ impl RunningService<'_> {
     /// must be in the record for snapshots to pause it.
     async fn take_over_copy(&mut self) {
         let containers = self.containers();
-        let name = self.project.project.container_name(&containers.record().prefix, self.name);
-        let Ok(Some(copy)) = containers.engine.find_container(&name).await else { return };
+        let name = self
+            .project
+            .project
+            .container_name(&containers.record().prefix, self.name);
+        let Ok(Some(copy)) = containers.engine.find_container(&name).await else {
+            return;
+        };
 
         let agent = &self.project.context.spec.name;
         let has_own_labels = copy.label(NODE_LABEL) == Some(containers.node.to_string().as_str())
@@ -145,7 +159,8 @@ impl RunningService<'_> {
         if let Some(halt) = halt {
             self.show(halt);
             if let (ServicePhase::Stopped, fault) = describe(halt) {
-                self.log.write(LogStream::Host, fault.unwrap_or_else(|| "stopped".to_owned()));
+                self.log
+                    .write(LogStream::Host, fault.unwrap_or_else(|| "stopped".to_owned()));
             }
         }
 

@@ -93,7 +93,9 @@ impl Computer {
     /// Starts and ends an instance that changes nothing.
     pub(super) fn run(&self, start: &DataStart, mounts: &str) -> Result<(), String> {
         let result = self.folders.open(&name(), start, &[], Some(&self.project(mounts)));
-        result.map(|_| close(&self.folders)).map_err(|error| error.to_string())
+        result
+            .map(|_| close(&self.folders))
+            .map_err(|error| error.to_string())
     }
 
     pub(super) fn restore(&self, content: ContentId) {
@@ -113,7 +115,9 @@ impl Computer {
             fork: None,
         };
 
-        self.folders.recover_deleted(&name()).map_err(|error| error.to_string())?;
+        self.folders
+            .recover_deleted(&name())
+            .map_err(|error| error.to_string())?;
         let result = self.folders.apply_replacement(&name(), &self.head(), &replacement);
         result.map_err(|error| error.to_string())
     }
@@ -125,7 +129,9 @@ impl Computer {
         let copy = |from: &DataFolders, to: &DataFolders, start: &DataStart| {
             let snapshot = start.snapshot.clone().unwrap();
             while let Some(id) = to.content.missing(snapshot.files.content).unwrap().pop() {
-                to.content.put_object(&id, &from.content.object(&id).unwrap().unwrap()).unwrap();
+                to.content
+                    .put_object(&id, &from.content.object(&id).unwrap().unwrap())
+                    .unwrap();
             }
             to.add(&name(), snapshot).unwrap();
         };
@@ -143,8 +149,12 @@ impl Computer {
     /// Returns the start from the latest snapshot that has no edits.
     pub(super) fn head(&self) -> DataStart {
         let catalog = self.folders.catalog(&name());
-        let snapshot =
-            catalog.tips().filter(|tip| tip.precedence.edits.is_none()).last().unwrap().clone();
+        let snapshot = catalog
+            .tips()
+            .filter(|tip| tip.precedence.edits.is_none())
+            .last()
+            .unwrap()
+            .clone();
         let empty = DataStart::empty(snapshot.version.set);
         DataStart { snapshot: Some(snapshot), ..empty }
     }
@@ -170,7 +180,9 @@ impl Computer {
 
     /// Returns the path of a mount in the data folder.
     pub(super) fn key(&self, mount: &str) -> String {
-        self.project(mount).data_path(self.path(mount).to_str().unwrap()).unwrap()
+        self.project(mount)
+            .data_path(self.path(mount).to_str().unwrap())
+            .unwrap()
     }
 
     pub(super) fn project(&self, mounts: &str) -> Project {
@@ -205,11 +217,17 @@ fn load_as(node: NodeId, home: &Path) -> DataFolders {
 }
 
 fn close(folders: &DataFolders) {
-    folders.close(&name(), SnapshotContext::without_instance(SnapshotCause::Stopped)).unwrap();
+    folders
+        .close(&name(), SnapshotContext::without_instance(SnapshotCause::Stopped))
+        .unwrap();
 }
 
 fn shell(folder: &Path, script: &str) -> String {
-    let output = Command::new("sh").args(["-ec", script]).current_dir(folder).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-ec", script])
+        .current_dir(folder)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{script}: {output:?}");
     String::from_utf8(output.stdout).unwrap()
 }

@@ -16,10 +16,16 @@ fn grants_of_a_failed_apply_serve_no_later_specification() {
     let home = Computer::new().adopted();
     home.grant("db state conf other").unwrap();
 
-    home.folders.narrow_offers(&name(), DataSetId(1), &home.project(MOUNTS)).unwrap();
+    home.folders
+        .narrow_offers(&name(), DataSetId(1), &home.project(MOUNTS))
+        .unwrap();
 
     assert_eq!(needs(&home, "db conf other"), [GrantNeed::Access; 2]);
-    assert!(home.run(&home.head(), "db conf").unwrap_err().contains("may only read"));
+    assert!(
+        home.run(&home.head(), "db conf")
+            .unwrap_err()
+            .contains("may only read")
+    );
     home.grant("db conf").unwrap();
     home.run(&home.head(), "db conf other").unwrap();
     assert_eq!(home.folders.grants(&name()).unwrap().len(), 2);
@@ -30,7 +36,9 @@ fn offers_serve_no_other_stack_of_the_same_name() {
     for (set, count) in [(1, 3), (2, 0)] {
         let home = Computer::new();
         home.grant(MOUNTS).unwrap();
-        home.folders.narrow_offers(&name(), DataSetId(1), &home.project(MOUNTS)).unwrap();
+        home.folders
+            .narrow_offers(&name(), DataSetId(1), &home.project(MOUNTS))
+            .unwrap();
 
         home.run(&DataStart::empty(DataSetId(set)), MOUNTS).unwrap();
 
@@ -41,7 +49,9 @@ fn offers_serve_no_other_stack_of_the_same_name() {
 
 #[test]
 fn replaced_disk_needs_a_grant_and_a_missing_one_does_not() {
-    let Some(home) = Computer::with_disks().map(Computer::adopted) else { return };
+    let Some(home) = Computer::with_disks().map(Computer::adopted) else {
+        return;
+    };
     home.shell("cp -a user saved; umount -l user");
     assert_eq!(needs(&home, MOUNTS), []);
 
@@ -103,8 +113,11 @@ fn write_and_grant_follow_only_the_owners_links() {
     let home = Computer::new().adopted();
     home.shell("cd user; mkdir out; ln -s ../out db/out; ln -s db/out short; ln -s out own");
     fs::hard_link(home.path("conf"), home.path("hard")).unwrap();
-    let writes =
-        |path| home.folders.write_path(&home.path("own"), &home.path(path), b"new").is_ok();
+    let writes = |path| {
+        home.folders
+            .write_path(&home.path("own"), &home.path(path), b"new")
+            .is_ok()
+    };
 
     assert_eq!(["short/.env", "hard", "db/link"].map(writes), [false; 3]);
     assert!(home.grant("db short").unwrap_err().contains("a link"));
@@ -120,10 +133,17 @@ fn grant_of_a_volume_follows_no_new_link() {
     let home = Computer::new();
     let mut project = home.project("state");
     project.mounts.insert("files".into(), MountRecord::default());
-    project.services.get_mut("app").unwrap().volumes.push("files:/files".into());
+    project
+        .services
+        .get_mut("app")
+        .unwrap()
+        .volumes
+        .push("files:/files".into());
     let volumes = BTreeMap::from([("files".to_owned(), home.path("db"))]);
     home.folders.grant(&name(), &project, &volumes).unwrap();
-    home.folders.open(&name(), &DataStart::empty(DataSetId(1)), &[], Some(&project)).unwrap();
+    home.folders
+        .open(&name(), &DataStart::empty(DataSetId(1)), &[], Some(&project))
+        .unwrap();
 
     home.shell("cd user; mv db other; ln -s other db");
 
@@ -136,7 +156,12 @@ fn volume_within_another_place_is_refused() {
     let home = Computer::new();
     let mut project = home.project("db");
     project.mounts.insert("files".into(), MountRecord::default());
-    project.services.get_mut("app").unwrap().volumes.push("files:/files".into());
+    project
+        .services
+        .get_mut("app")
+        .unwrap()
+        .volumes
+        .push("files:/files".into());
     home.shell("mkdir user/db/inner");
     let volumes = BTreeMap::from([("files".to_owned(), home.path("db/inner"))]);
 
@@ -160,6 +185,8 @@ fn standby() -> (Computer, String) {
 }
 
 fn needs(home: &Computer, mounts: &str) -> Vec<GrantNeed> {
-    let needs = home.folders.grant_needs(&name(), &home.project(mounts), &BTreeMap::new());
+    let needs = home
+        .folders
+        .grant_needs(&name(), &home.project(mounts), &BTreeMap::new());
     needs.unwrap().into_values().collect()
 }

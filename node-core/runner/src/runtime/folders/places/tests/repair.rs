@@ -21,7 +21,9 @@ fn changes_after_an_interrupted_return_wait_for_a_person() {
         assert!(error.contains("use or discard"), "{error}");
         assert_eq!(home.listing(), edited);
         let side = conflict(&home).version;
-        home.folders.update(&name(), |catalog| catalog.release_edits(&side)).unwrap();
+        home.folders
+            .update(&name(), |catalog| catalog.release_edits(&side))
+            .unwrap();
         home.run(&home.head(), MOUNTS).unwrap();
         assert_eq!([home.read("state"), home.read("db/same")], ["changed", "db/same"]);
     }
@@ -71,7 +73,11 @@ fn restore_that_fails_after_its_checks_is_final() {
     let (head, before) = (home.head(), home.listing());
     home.folders.container_check = |paths| {
         let is_written = paths.iter().any(|path| path.join("same").exists());
-        if is_written { Err(io::Error::other("a container has started")) } else { Ok(()) }
+        if is_written {
+            Err(io::Error::other("a container has started"))
+        } else {
+            Ok(())
+        }
     };
 
     assert!(home.try_restore(first).unwrap_err().contains("has started"));
@@ -148,5 +154,9 @@ fn head_tree(home: &Computer) -> ContentId {
 
 fn conflict(home: &Computer) -> DataSnapshot {
     let catalog = home.folders.catalog(&name());
-    catalog.tips().find(|tip| tip.precedence.edits.is_some()).unwrap().clone()
+    catalog
+        .tips()
+        .find(|tip| tip.precedence.edits.is_some())
+        .unwrap()
+        .clone()
 }
