@@ -43,8 +43,6 @@ const EXCLUDED_PAGES: &[(&str, &str)] = &[
 /// Substitutions in the documented commands: documented text, replacement, and reason.
 const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("cargo xtask", ": cargo xtask", "it builds and tests Covey itself"),
-    // The two spaces match `covey node` before an aligned comment, but none of its subcommands.
-    ("covey node  ", ": covey node  ", "the test has started both nodes already"),
     (
         "--folder /srv/db -- postgres -D . -p 5432 -k ''",
         "-- python3 -m http.server 5432 --bind 127.0.0.1",
@@ -80,11 +78,6 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     (
         "covey coordination election observe",
         "until_output 'covey node ls' covey coordination election observe",
-        REASON_ENDLESS,
-    ),
-    (
-        "covey event tail",
-        "until_output 'covey event append test.told' covey event tail",
         REASON_ENDLESS,
     ),
     (

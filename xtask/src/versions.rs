@@ -29,9 +29,9 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
     ),
     (
         "node-core/node-logic/src/node/machine/start.rs",
-        "        self.out.event(EventKind::NodeStarted {",
+        "        self.data.begin(",
         "        self.out.event(EventKind::TideTurned { metres: 7 });
-        self.out.event(EventKind::NodeStarted {",
+        self.data.begin(",
     ),
     // New field of a specification, shown with the capabilities. The brace keeps the field last.
     (

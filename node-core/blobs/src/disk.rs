@@ -17,7 +17,7 @@ use std::{
 };
 
 use cap_std::fs::Metadata;
-pub(crate) use handle::{FolderHandle, Place};
+pub(crate) use handle::{EntryLocation, FolderHandle};
 #[cfg(not(unix))]
 pub(crate) use other::*;
 use serde::{Deserialize, Serialize};

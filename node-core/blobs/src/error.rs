@@ -35,7 +35,8 @@ pub enum ContentError {
     /// An object's bytes do not match the hash that is its id, or are not the expected page.
     #[error("the object {0} is damaged")]
     Corrupt(ObjectId),
-    /// The path leaves the folder, occurs twice, names a pipe or a device, or is invalid on Windows.
+    /// The path leaves the folder, occurs twice, names a pipe or a device, or is invalid on
+    /// Windows.
     #[error(
         "the path {path:?} cannot be stored: it has to be a file, folder or link, unique, inside \
          the folder, and have a name that this operating system allows"

@@ -128,8 +128,8 @@ fn move_entry(
     }
     source.unlock(&parent)?;
 
-    let from = source.handle.place(path)?;
-    let to = target.handle.place(path)?;
+    let from = source.handle.location(path)?;
+    let to = target.handle.location(path)?;
     let stat = from.stat()?;
     match from.rename(&to) {
         // Moving a folder rewrites its `..` entry, so the folder itself must be writable.
@@ -155,10 +155,10 @@ impl UnlockedFolder {
 
     /// Makes a subfolder writable until [`finish`](Self::finish).
     fn unlock(&mut self, folder: &TreePath) -> io::Result<()> {
-        let place = self.handle.place(folder)?;
-        let stat = place.stat()?;
+        let location = self.handle.location(folder)?;
+        let stat = location.stat()?;
         self.former.entry(folder.clone()).or_insert(stat);
-        disk::set_mode_and_time(&place, stat.mode | 0o700, None)
+        disk::set_mode_and_time(&location, stat.mode | 0o700, None)
     }
 
     /// Unlocks a subfolder. If it is missing, it is created empty, with the owner that it has in
@@ -176,11 +176,11 @@ impl UnlockedFolder {
             return Ok(false);
         }
 
-        let stat = source.place(folder)?.stat()?;
-        let place = self.handle.place(folder)?;
+        let stat = source.location(folder)?.stat()?;
+        let location = self.handle.location(folder)?;
         let owner = stat.inode.map(|inode| inode.owner);
-        place.create_folder()?;
-        disk::set_owner_and_extended(&place, &Attributes { owner, ..Attributes::default() })?;
+        location.create_folder()?;
+        disk::set_owner_and_extended(&location, &Attributes { owner, ..Attributes::default() })?;
 
         // `finish` gives the new folder the mode and the time of the original.
         self.former.insert(folder.clone(), stat);
@@ -193,9 +193,9 @@ impl UnlockedFolder {
         // Inner folders come first, because the former mode of a folder may forbid access to them.
         let mut paths = Vec::new();
         for (folder, stat) in self.former.iter().rev() {
-            let place = self.handle.place(folder)?;
-            disk::set_mode_and_time(&place, stat.mode, Some(stat.modified))?;
-            paths.push(place.path);
+            let location = self.handle.location(folder)?;
+            disk::set_mode_and_time(&location, stat.mode, Some(stat.modified))?;
+            paths.push(location.path);
         }
 
         if paths.is_empty() {

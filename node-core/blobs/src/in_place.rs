@@ -184,29 +184,34 @@ impl PlaceUpdate<'_> {
         let mut added = 0_u64;
         let mut freed = 0_u64;
 
-        self.store.visit_differences([self.present, self.target], &place.key, |path, old, new| {
-            if let Some(point) = place.mount_at(path)
-                && new.is_some_and(|new| new.size() > 0)
-            {
-                return Err(refusal(format!(
-                    "the snapshot has files in {}, where another disk is mounted; unmount it first",
-                    place.on_disk(point).display()
-                )));
-            }
-
-            if place.may_write(path) {
-                let old_size = self.size_on_disk(old)?;
-                let new_size = self.size_on_disk(new)?;
-                added = added.saturating_add(new_size.saturating_sub(old_size));
-
-                // Deletions happen before all writes, so we can count on their space. We cannot
-                // count on a shrinking file, which may be written after the growing ones.
-                if new.is_none() {
-                    freed = freed.saturating_add(old_size);
+        self.store.visit_differences(
+            [self.present, self.target],
+            &place.key,
+            |path, old, new| {
+                if let Some(point) = place.mount_at(path)
+                    && new.is_some_and(|new| new.size() > 0)
+                {
+                    return Err(refusal(format!(
+                        "the snapshot has files in {}, where another disk is mounted; unmount it \
+                     first",
+                        place.on_disk(point).display()
+                    )));
                 }
-            }
-            Ok(())
-        })?;
+
+                if place.may_write(path) {
+                    let old_size = self.size_on_disk(old)?;
+                    let new_size = self.size_on_disk(new)?;
+                    added = added.saturating_add(new_size.saturating_sub(old_size));
+
+                    // Deletions happen before all writes, so we can count on their space. We cannot
+                    // count on a shrinking file, which may be written after the growing ones.
+                    if new.is_none() {
+                        freed = freed.saturating_add(old_size);
+                    }
+                }
+                Ok(())
+            },
+        )?;
 
         Ok(added.saturating_sub(freed))
     }

@@ -150,7 +150,7 @@ impl Installation {
     /// I/O errors. Another installation completes this one.
     pub fn apply(self) -> io::Result<()> {
         for path in &self.obsolete {
-            self.folder.place(path)?.remove_file()?;
+            self.folder.location(path)?.remove_file()?;
         }
 
         // Sync the manifest and the files' bytes before moving anything. Otherwise a power failure
@@ -232,19 +232,19 @@ impl Installation {
         let now = i64::try_from(clock::wall().0.saturating_mul(1_000_000)).ok();
 
         for (path, stat) in &self.additions {
-            let target = self.folder.place(path)?;
+            let target = self.folder.location(path)?;
             if stat.kind == StatKind::Folder {
                 target.create_folder()?;
                 continue;
             }
 
-            let source = self.sent.place(path)?;
+            let source = self.sent.location(path)?;
             if stat.kind == StatKind::File {
                 disk::set_mode_and_time(&source, stat.mode, now)?;
             }
 
             // A file can be moved only out of a writable folder.
-            disk::set_mode_and_time(&self.sent.place(&path.parent())?, 0o700, None)?;
+            disk::set_mode_and_time(&self.sent.location(&path.parent())?, 0o700, None)?;
             source.rename(&target)?;
         }
 
@@ -462,7 +462,7 @@ fn manifest_path() -> TreePath {
 
 /// Reads the manifest of a folder. A missing or damaged one is empty, so all files count as data.
 fn read_manifest(folder: &FolderHandle) -> io::Result<Manifest> {
-    match disk::open_file(&folder.place(&manifest_path())?) {
+    match disk::open_file(&folder.location(&manifest_path())?) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Manifest::new()),
         file => decode_manifest(file?),
     }
@@ -481,9 +481,9 @@ fn decode_manifest(file: impl Read) -> io::Result<Manifest> {
 /// Returns the hash of a file or link; `None` if the path has neither.
 fn hash_of(folder: &FolderHandle, path: &TreePath) -> io::Result<Option<ObjectId>> {
     match folder.find(path)?.map(|stat| stat.kind) {
-        Some(StatKind::File) => file_hash(disk::open_file(&folder.place(path)?)?).map(Some),
+        Some(StatKind::File) => file_hash(disk::open_file(&folder.location(path)?)?).map(Some),
         Some(StatKind::Link) => {
-            let target = folder.place(path)?.read_link()?;
+            let target = folder.location(path)?.read_link()?;
             // A separate kind of hash keeps a link distinct from a file that has the same text.
             let hash = blake3::derive_key("link", target.as_os_str().as_encoded_bytes());
             Ok(Some(ObjectId(hash)))

@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    disk::{self, FolderHandle, Place, StatKind},
+    disk::{self, EntryLocation, FolderHandle, StatKind},
     path::{Bytes, TreePath},
 };
 
@@ -34,13 +34,13 @@ pub(crate) enum Source {
 impl OpenEntry {
     /// Opens the file of this kind at `path`; fails with `NotFound` if it has vanished.
     pub(crate) fn open(folder: &FolderHandle, path: &TreePath, kind: StatKind) -> io::Result<Self> {
-        Self::at(&folder.place(path)?, kind)
+        Self::at(&folder.location(path)?, kind)
     }
 
     /// Does the same as [`Self::open`], for a name in an open folder.
-    pub(crate) fn at(place: &Place, kind: StatKind) -> io::Result<Self> {
+    pub(crate) fn at(location: &EntryLocation, kind: StatKind) -> io::Result<Self> {
         if kind == StatKind::Link {
-            let target = match place.read_link() {
+            let target = match location.read_link() {
                 // A link that was replaced by another kind of file counts as vanished.
                 Err(error) if error.kind() == ErrorKind::InvalidInput => {
                     return Err(ErrorKind::NotFound.into());
@@ -55,9 +55,9 @@ impl OpenEntry {
         let source = if is_folder {
             Source::Folder
         } else {
-            Source::File(disk::open_file(place)?)
+            Source::File(disk::open_file(location)?)
         };
-        let extended = disk::extended_attributes(&place.pinned_path())?;
+        let extended = disk::extended_attributes(&location.pinned_path())?;
 
         Ok(Self { extended, source })
     }

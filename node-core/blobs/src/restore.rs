@@ -15,7 +15,7 @@ use covey_types::ContentId;
 
 use crate::{
     ContentError, ContentStore, LeftOut,
-    disk::{self, FolderHandle, Place, StatKind},
+    disk::{self, EntryLocation, FolderHandle, StatKind},
     page::{Attributes, Entry, EntryKind, FileContent},
     path::TreePath,
     tree::OnDamage,
@@ -56,24 +56,25 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::Missing`] if the root is not here. I/O errors, also if a file or link exists.
+    /// [`ContentError::Missing`] if the root is not here. I/O errors, also if a file or link
+    /// exists.
     pub fn salvage(&self, id: ContentId, folder: &Path) -> Result<Vec<LeftOut>, ContentError> {
         let _guard = self.guard();
         self.write_tree(id, folder, OnDamage::LeaveOut)
     }
 
-    /// Creates a file at `place`, a name in an open folder. After an error, no new file remains.
+    /// Creates a file at `location`, a name in an open folder. After an error, no new file remains.
     pub(crate) fn create_file(
         &self,
         content: &FileContent,
-        place: &Place,
+        location: &EntryLocation,
     ) -> Result<(), ContentError> {
-        let file = place.create_file()?;
+        let file = location.create_file()?;
 
-        let result = self.write_file(content, &file, &place.path);
+        let result = self.write_file(content, &file, &location.path);
         if result.is_err() {
             // The caller needs the error of the write, even if the removal fails too.
-            let _ = place.remove_file();
+            let _ = location.remove_file();
         }
 
         result
@@ -106,7 +107,7 @@ impl ContentStore {
         // mode of a folder may forbid changes in it.
         for (path, entry) in written_entries.iter().rev() {
             if entry.kind == StatKind::Folder {
-                disk::set_mode_and_time(&handle.place(path)?, entry.mode, entry.modified)?;
+                disk::set_mode_and_time(&handle.location(path)?, entry.mode, entry.modified)?;
             }
         }
 
@@ -120,14 +121,14 @@ impl ContentStore {
         folder: &FolderHandle,
         written_entries: &mut BTreeMap<TreePath, WrittenEntry>,
     ) -> Result<(), ContentError> {
-        let place = folder.place(&entry.path)?;
+        let location = folder.location(&entry.path)?;
         let kind = match &entry.kind {
             EntryKind::Folder => {
-                make_folder(&place)?;
+                make_folder(&location)?;
                 StatKind::Folder
             }
             EntryKind::Link { target } => {
-                disk::link(target, &place)?;
+                disk::link(target, &location)?;
                 StatKind::Link
             }
             EntryKind::File { content, same_as } => {
@@ -136,9 +137,9 @@ impl ContentStore {
                     && let Some(written) = written_entries.get(first)
                     && written.kind == StatKind::File
                 {
-                    place.create_hard_link(&folder.place(first)?)?;
+                    location.create_hard_link(&folder.location(first)?)?;
                 } else {
-                    self.create_file(content, &place)?;
+                    self.create_file(content, &location)?;
                 }
                 StatKind::File
             }
@@ -148,12 +149,12 @@ impl ContentStore {
         let Attributes { mode, modified, .. } = entry.attributes;
         written_entries.insert(entry.path.clone(), WrittenEntry { kind, mode, modified });
 
-        disk::set_owner_and_extended(&place, &entry.attributes)?;
+        disk::set_owner_and_extended(&location, &entry.attributes)?;
         match kind {
-            StatKind::File => disk::set_mode_and_time(&place, mode, modified)?,
+            StatKind::File => disk::set_mode_and_time(&location, mode, modified)?,
             // The folder stays writable until its files are written.
             StatKind::Folder if mode & 0o700 != 0o700 => {
-                disk::set_mode_and_time(&place, 0o700, None)?;
+                disk::set_mode_and_time(&location, 0o700, None)?;
             }
             StatKind::Folder | StatKind::Link | StatKind::Special => {}
         }
@@ -163,30 +164,30 @@ impl ContentStore {
 }
 
 /// Sets all attributes of a file or folder.
-pub(crate) fn set_attributes(place: &Place, attributes: &Attributes) -> io::Result<()> {
-    disk::set_owner_and_extended(place, attributes)?;
-    disk::set_mode_and_time(place, attributes.mode, attributes.modified)
+pub(crate) fn set_attributes(location: &EntryLocation, attributes: &Attributes) -> io::Result<()> {
+    disk::set_owner_and_extended(location, attributes)?;
+    disk::set_mode_and_time(location, attributes.mode, attributes.modified)
 }
 
 /// Removes the entries of a failed restore as far as possible, each folder after its files.
 fn remove_written(folder: &FolderHandle, written_entries: &BTreeMap<TreePath, WrittenEntry>) {
     for (path, entry) in written_entries.iter().rev() {
-        let Ok(place) = folder.place(path) else { continue };
+        let Ok(location) = folder.location(path) else { continue };
 
         // Errors are expected: a folder may have existed before, and contain other files.
         let _ = if entry.kind == StatKind::Folder {
-            place.remove_folder()
+            location.remove_folder()
         } else {
-            place.remove_file()
+            location.remove_file()
         };
     }
 }
 
 /// Creates a folder, unless it exists. Fails if a file or link has its name.
-fn make_folder(place: &Place) -> io::Result<()> {
-    match place.create_folder() {
+fn make_folder(location: &EntryLocation) -> io::Result<()> {
+    match location.create_folder() {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {
-            if place.stat()?.kind == StatKind::Folder {
+            if location.stat()?.kind == StatKind::Folder {
                 Ok(())
             } else {
                 Err(error)

@@ -74,7 +74,7 @@ impl FolderStamps {
             if stat.kind == StatKind::Folder {
                 let is_new = !self.0.contains_key(&path);
                 if !is_new || is_python_cache(&path) {
-                    let _ = folder.place(&path).and_then(|place| place.remove_folder());
+                    let _ = folder.location(&path).and_then(|location| location.remove_folder());
                 }
                 continue;
             }
@@ -83,7 +83,7 @@ impl FolderStamps {
             if may_be_data && changed_groups.contains(&group_of(&path)) {
                 has_written_file = true;
             } else {
-                let _ = folder.place(&path).and_then(|place| place.remove_file());
+                let _ = folder.location(&path).and_then(|location| location.remove_file());
             }
         }
 

@@ -21,7 +21,7 @@ use covey_types::ContentId;
 
 use crate::{
     ContentError, ContentStore, builder,
-    disk::{self, FolderHandle, Place, Stat, StatKind},
+    disk::{self, EntryLocation, FolderHandle, Stat, StatKind},
     incremental::matching_chunks,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Root},
     path::{PathCheck, TreePath},
@@ -157,11 +157,11 @@ impl ContentStore {
         Ok(())
     }
 
-    /// Patches the file at `place` by writing only the chunks that differ. `old_content` is
+    /// Patches the file at `location` by writing only the chunks that differ. `old_content` is
     /// its current content, if known. Returns `false` if the file has to be replaced instead.
     fn patch_file(
         &self,
-        place: &Place,
+        location: &EntryLocation,
         stat: &Stat,
         old_content: Option<&FileContent>,
         content: &FileContent,
@@ -178,7 +178,7 @@ impl ContentStore {
                     return Ok(false);
                 }
 
-                let disk_bytes = place.parent.read(&place.name);
+                let disk_bytes = location.parent.read(&location.name);
                 return Ok(disk_bytes.is_ok_and(|disk_bytes| disk_bytes == bytes.0));
             }
         };
@@ -190,7 +190,7 @@ impl ContentStore {
             Some(FileContent::Inline(_)) | None => None,
         };
         if chunks_on_disk.is_none()
-            && let Ok(file) = disk::open_file(place)
+            && let Ok(file) = disk::open_file(location)
         {
             chunks_on_disk = matching_chunks(&file, &chunks).ok();
         }
@@ -209,11 +209,11 @@ impl ContentStore {
         if stat.has_hard_links() {
             return Ok(false);
         }
-        let Ok(file) = place.open_for_writing() else {
+        let Ok(file) = location.open_for_writing() else {
             return Ok(false);
         };
 
-        self.write_chunks(&chunks, &file, Some(&place.path))?;
+        self.write_chunks(&chunks, &file, Some(&location.path))?;
         file.set_len(list.size())?;
         Ok(true)
     }
@@ -301,7 +301,7 @@ impl Update<'_> {
         file: Option<&DiskEntry>,
         old_entry: Option<&Entry>,
     ) -> Result<(), ContentError> {
-        let place = self.folder.place(&entry.path)?;
+        let location = self.folder.location(&entry.path)?;
         let kind_on_disk = file.map(|file| file.stat.kind);
         let mut first_path = None;
 
@@ -309,24 +309,24 @@ impl Update<'_> {
             EntryKind::Folder => {
                 if kind_on_disk != Some(StatKind::Folder) {
                     self.clear_path(&entry.path, file)?;
-                    place.create_folder()?;
+                    location.create_folder()?;
                 }
 
-                disk::set_owner_and_extended(&place, &entry.attributes)?;
+                disk::set_owner_and_extended(&location, &entry.attributes)?;
                 // The folder stays writable until `finish` sets its final mode.
-                disk::set_mode_and_time(&place, entry.attributes.mode | 0o700, None)?;
+                disk::set_mode_and_time(&location, entry.attributes.mode | 0o700, None)?;
             }
             EntryKind::Link { target } => {
                 let has_target = kind_on_disk == Some(StatKind::Link)
-                    && place
+                    && location
                         .read_link()
                         .is_ok_and(|to| to.as_os_str().as_encoded_bytes() == target.0);
                 if !has_target {
                     self.clear_path(&entry.path, file)?;
-                    disk::link(target, &place)?;
+                    disk::link(target, &location)?;
                 }
 
-                disk::set_owner_and_extended(&place, &entry.attributes)?;
+                disk::set_owner_and_extended(&location, &entry.attributes)?;
             }
             EntryKind::File { content, same_as } => {
                 let link_source = same_as
@@ -339,7 +339,7 @@ impl Update<'_> {
                         stat.id().is_some() && file.is_some_and(|file| file.stat.id() == stat.id());
                     if !is_linked {
                         self.clear_path(&entry.path, file)?;
-                        place.create_hard_link(&source)?;
+                        location.create_hard_link(&source)?;
                     }
                 } else {
                     let old_content = old_entry.and_then(Entry::content);
@@ -347,17 +347,17 @@ impl Update<'_> {
                         Some(DiskEntry { stat, same_as: None, .. })
                             if stat.kind == StatKind::File =>
                         {
-                            self.store.patch_file(&place, stat, old_content, content)?
+                            self.store.patch_file(&location, stat, old_content, content)?
                         }
                         _ => false,
                     };
                     if !is_patched {
                         self.clear_path(&entry.path, file)?;
-                        self.store.create_file(content, &place)?;
+                        self.store.create_file(content, &location)?;
                     }
                 }
 
-                set_attributes(&place, &entry.attributes)?;
+                set_attributes(&location, &entry.attributes)?;
             }
         }
 
@@ -367,15 +367,15 @@ impl Update<'_> {
 
     /// Finds the file at `path`, so that `link` can be made a hard link to it. Returns `None`
     /// unless it is a regular file of the tree that sorts before `link`, and so is up to date.
-    fn find_link_source(&self, path: &TreePath, link: &TreePath) -> Option<(Place, Stat)> {
+    fn find_link_source(&self, path: &TreePath, link: &TreePath) -> Option<(EntryLocation, Stat)> {
         let is_inside = path < link && path.is_valid() && self.folders.contains_key(&path.parent());
         if !is_inside {
             return None;
         }
 
-        let place = self.folder.place(path).ok()?;
-        let stat = place.stat().ok().filter(|stat| stat.kind == StatKind::File)?;
-        Some((place, stat))
+        let location = self.folder.location(path).ok()?;
+        let stat = location.stat().ok().filter(|stat| stat.kind == StatKind::File)?;
+        Some((location, stat))
     }
 
     /// Deletes the files on the disk that sort before the path `next` and are not in the tree. With
@@ -398,7 +398,7 @@ impl Update<'_> {
         if let Some(folder) = self.folders.get(&parent)
             && folder.mode & 0o700 != 0o700
         {
-            disk::set_mode_and_time(&self.folder.place(&parent)?, folder.mode | 0o700, None)?;
+            disk::set_mode_and_time(&self.folder.location(&parent)?, folder.mode | 0o700, None)?;
         }
         self.unsynced.insert(parent, None);
 
@@ -412,10 +412,10 @@ impl Update<'_> {
                     .count();
                 self.disk_entries = self.disk_entries.get(inner_count..).unwrap_or_default();
 
-                let place = self.folder.place(path)?;
-                folder::remove(&place.pinned_path())
+                let location = self.folder.location(path)?;
+                folder::remove(&location.pinned_path())
             }
-            Some(_) => self.folder.place(path)?.remove_file(),
+            Some(_) => self.folder.location(path)?.remove_file(),
             None => Ok(()),
         }
     }
@@ -436,12 +436,12 @@ impl Update<'_> {
 
         // Inner entries come first, because the final mode of a folder may forbid changes in it.
         for (path, same_as) in mem::take(&mut self.unsynced).into_iter().rev() {
-            let place = self.folder.place(&path)?;
+            let location = self.folder.location(&path)?;
             if let Some(PendingAttributes { mode, modified }) = self.folders.get(&path) {
-                disk::set_mode_and_time(&place, *mode, *modified)?;
+                disk::set_mode_and_time(&location, *mode, *modified)?;
             }
 
-            let file = DiskEntry::new(path, place.stat()?, same_as);
+            let file = DiskEntry::new(path, location.stat()?, same_as);
             if let Some(position) = self.positions.get(&file.path)
                 && let Some(leaf) = self.leaves.get_mut(position.leaf)
                 && let Some(stamp) = leaf.stamps.get_mut(position.entry)
@@ -457,7 +457,7 @@ impl Update<'_> {
             }
 
             if file.stat.kind != StatKind::Link {
-                paths.push(place.path);
+                paths.push(location.path);
             }
         }
 

@@ -236,7 +236,7 @@ pub(crate) fn unsaved(
         }
     }
 
-    paths.retain(|path| !root.place(path).is_ok_and(|place| disk::is_socket(&place)));
+    paths.retain(|path| !root.location(path).is_ok_and(|location| disk::is_socket(&location)));
     Ok(paths)
 }
 

@@ -104,7 +104,11 @@ const SYNONYMS: &[&[&str]] = &[
 /// Keep your containers and programs running on the computers in your home.
 #[derive(Debug, Parser)]
 #[command(name = "covey", version, arg_required_else_help = true)]
-#[command(infer_subcommands = true, disable_help_subcommand = true, mut_subcommands = with_synonyms)]
+#[command(
+    infer_subcommands = true,
+    disable_help_subcommand = true,
+    mut_subcommands = with_synonyms
+)]
 pub(super) struct Covey {
     #[command(flatten)]
     pub(super) place: NodeSelector,

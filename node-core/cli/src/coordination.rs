@@ -203,6 +203,7 @@ async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<(
             let proposal_result = client
                 .request(&ProposeDecision { question, value, key: None })
                 .await?;
+
             let answer = proposal_result
                 .decision
                 .as_ref()
@@ -213,6 +214,7 @@ async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<(
             let response = client
                 .request(&ReadDecision { question: question.clone(), stale })
                 .await?;
+
             let answer = response.found.as_ref().map(|decision| decision.value.clone());
             print_or_fail(out, &response, answer, || {
                 CliError::Failed(format!("{question} is not decided"))
@@ -224,6 +226,7 @@ async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<(
                 .await?;
         }
     }
+
     Ok(())
 }
 

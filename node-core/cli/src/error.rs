@@ -63,7 +63,7 @@ pub(super) enum CliError {
     )]
     MalformedResponse(#[source] Option<Box<dyn Error + Send + Sync>>),
     /// An operation of the operating system failed.
-    #[error("cannot {what}")]
+    #[error("cannot {what}: {source}")]
     Io {
         /// Operation that failed.
         what: &'static str,

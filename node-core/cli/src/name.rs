@@ -42,6 +42,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
         NameVerb::Search { terms, count: true, .. } => {
             let terms = search_terms(client, terms).await?;
             let count = client.request(&CountNames { terms }).await?;
+
             let qualifier = if count.exact { "" } else { "at least " };
             out.result(&count, || format!("{qualifier}{}", count.count));
             Ok(())
@@ -57,6 +58,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
             let holder = client
                 .request_within(&WaitForName { name, timeout_ms }, limit)
                 .await?;
+
             let node_names = node::names(client).await?;
             out.result(&holder, || format!("{}  {}", node_names.of(holder.node), holder.node));
             Ok(())

@@ -212,7 +212,10 @@ pub(super) fn failure(error: &CliError) -> String {
     let mut text = format!("covey: {error}");
     let mut source = error.source();
     while let Some(cause) = source {
-        text = format!("{text}: {cause}");
+        // Some errors already include their cause in their own text.
+        if !text.ends_with(&cause.to_string()) {
+            text = format!("{text}: {cause}");
+        }
         source = cause.source();
     }
 

@@ -38,6 +38,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
                 let key = Name::new(&key).map_err(|error| CliError::Usage(error.to_string()))?;
                 changes.push((key, Some(value)));
             }
+
             change(client, out, changes, change_args).await
         }
         SettingVerb::Unset { keys, how: change_args } => {

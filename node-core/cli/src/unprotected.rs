@@ -7,13 +7,13 @@
 
 use covey_node::control::ListAgents;
 use covey_node_logic::node::AgentView;
-use covey_types::{Name, agent::UnprotectedPlace};
+use covey_types::{Name, agent::UnprotectedLocation};
 
 use crate::{CliResult, client::Client, out::Out};
 
 /// Returns the warning about the unprotected places of the agent `name`; `None` if it has none.
-pub(crate) fn sentence(name: &Name, places: &[UnprotectedPlace]) -> Option<String> {
-    let places = UnprotectedPlace::list(places)?;
+pub(crate) fn sentence(name: &Name, places: &[UnprotectedLocation]) -> Option<String> {
+    let places = UnprotectedLocation::list(places)?;
     Some(format!(
         "{name} has no snapshots of {places}: Covey doesn't copy, export or roll back these files."
     ))
@@ -29,14 +29,16 @@ pub(crate) async fn print_uncopied(client: &Client, out: &Out, name: &Name) -> C
     print_each(client, out, Some(name), uncopied_sentence).await
 }
 
-fn uncopied_sentence(name: &Name, places: &[UnprotectedPlace]) -> Option<String> {
+fn uncopied_sentence(name: &Name, places: &[UnprotectedLocation]) -> Option<String> {
     let uncopied: Vec<_> = places
         .iter()
-        .filter(|place| matches!(place, UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_)))
+        .filter(|place| {
+            matches!(place, UnprotectedLocation::Excluded(_) | UnprotectedLocation::Link(_))
+        })
         .cloned()
         .collect();
 
-    let places = UnprotectedPlace::list(&uncopied)?;
+    let places = UnprotectedLocation::list(&uncopied)?;
     Some(format!("The copy for {name} leaves out {places}: keep your originals."))
 }
 
@@ -45,7 +47,7 @@ async fn print_each(
     client: &Client,
     out: &Out,
     name: Option<&Name>,
-    sentence: fn(&Name, &[UnprotectedPlace]) -> Option<String>,
+    sentence: fn(&Name, &[UnprotectedLocation]) -> Option<String>,
 ) -> CliResult<()> {
     if out.json {
         return Ok(());
@@ -75,8 +77,8 @@ mod tests {
     #[test]
     fn copy_of_a_folder_names_only_what_it_leaves_out() {
         let places = [
-            UnprotectedPlace::Path("/srv".to_owned()),
-            UnprotectedPlace::Excluded("films/**".to_owned()),
+            UnprotectedLocation::Path("/srv".to_owned()),
+            UnprotectedLocation::Excluded("films/**".to_owned()),
         ];
 
         let text = uncopied_sentence(&Name::new("tv").unwrap(), &places).unwrap();

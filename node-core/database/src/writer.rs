@@ -254,9 +254,11 @@ impl StoreWriter {
                     None => pending().await,
                 }
             };
+
+            let has_reports = !self.waiting_reports.is_empty();
             tokio::select! {
                 () = timer => {}
-                permit = self.events.reserve(), if !self.waiting_reports.is_empty() => match permit {
+                permit = self.events.reserve(), if has_reports => match permit {
                     Ok(permit) => {
                         if let Some(event) = self.waiting_reports.pop_front() {
                             permit.send(event);

@@ -191,12 +191,12 @@ fn local_agent(
         *value = expand(value, variables).map_err(with_service_name)?;
     }
 
-    // Every variable in `env` counts as a credential, whatever its name.
-    let sources = server
-        .env
-        .keys()
-        .map(|name| (name.clone(), "env".to_owned()))
-        .collect();
+    // Assistants pass API keys in `env`, so every variable there counts as a credential, whatever
+    // its name. This map tells `access::derive` so, and names the section that defines each one.
+    let mut credential_sources = BTreeMap::new();
+    for variable in server.env.keys() {
+        credential_sources.insert(variable.clone(), "env".to_owned());
+    }
 
     let name = agent_name(source.options.prefix.as_ref(), &service)?;
     let mut spec = server_spec(name, server, project_folder(source)).map_err(with_service_name)?;
@@ -207,7 +207,11 @@ fn local_agent(
     }
 
     let mut agent = ImportedAgent::new(service, spec);
-    let origins = VariableOrigins { references: variables, sources, plain: &source.options.plain };
+    let origins = VariableOrigins {
+        references: variables,
+        sources: credential_sources,
+        plain: &source.options.plain,
+    };
     access::derive(&mut agent, &origins, notes)?;
     Ok(agent)
 }

@@ -155,7 +155,7 @@ impl ClusterContents {
             new.inherit_mounts(old);
         }
         spec.inherit_containers(old);
-        spec.runtime.inherit_images(&old.runtime);
+        spec.runtime.inherit_image_state(&old.runtime);
 
         spec
     }

@@ -72,7 +72,7 @@ impl ClusterContents {
         let lists: [(&str, BTreeSet<&str>); 3] = [
             (
                 "Keep this file private. It seems to have passwords in",
-                passwords.places.iter().map(String::as_str).collect(),
+                passwords.fields.iter().map(String::as_str).collect(),
             ),
             (
                 "In the file, as plain text: the values of the secrets",

@@ -1,7 +1,7 @@
 //! Passwords in the texts that a cluster stores without encryption.
 //!
 //! Secrets are encrypted, but a user may also have typed a password into a command or a label. An
-//! export, and the report on a stolen computer, use this search to warn about such places.
+//! export, and the report on a stolen computer, use this search to warn about such fields.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ pub struct PlainPasswords {
     /// Secrets whose value also occurs in a plain text.
     pub secrets: BTreeSet<SecretName>,
     /// Fields that have the value of a secret or look like a password, such as `shop: db.command`.
-    pub places: BTreeSet<String>,
+    pub fields: BTreeSet<String>,
 }
 
 impl ClusterContents {
@@ -52,7 +52,7 @@ impl ClusterContents {
         }
 
         if has_secret || field.looks_like_password() {
-            found.places.insert(format!("{owner}: {}", field.name()));
+            found.fields.insert(format!("{owner}: {}", field.name()));
         }
     }
 }

@@ -110,6 +110,7 @@ fn collect(path: &[String], value: &Value, fields: &mut Vec<PlainField>) {
         Value::String(text) if !text.is_empty() => {
             fields.push(PlainField { path: path.to_vec(), text: text.clone() });
         }
+
         Value::Array(items) => {
             // Compose splits a command into words, and so also splits a password that has spaces.
             // A list of strings is therefore joined into one text.
@@ -122,6 +123,7 @@ fn collect(path: &[String], value: &Value, fields: &mut Vec<PlainField>) {
                 }
             }
         }
+
         Value::Object(entries) => {
             // Skip identifier fields, but not a label or service that happens to be called `user`.
             let is_map = path.last().is_some_and(|key| MAP_FIELDS.contains(&key.as_str()));
@@ -133,6 +135,7 @@ fn collect(path: &[String], value: &Value, fields: &mut Vec<PlainField>) {
                 }
             }
         }
+
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }

@@ -14,7 +14,7 @@ use std::{
 use covey_types::{
     Name,
     agent::{
-        AgentExit, AgentPhase, AgentSpec, MountClass, ProjectDocument, Runtime, UnprotectedPlace,
+        AgentExit, AgentPhase, AgentSpec, MountClass, ProjectDocument, Runtime, UnprotectedLocation,
     },
     secret::{SecretName, SecretValue},
 };
@@ -289,7 +289,7 @@ impl ImportPlan {
 
         // Warn about files that get no snapshots. Where mounts have classes, those show it already.
         for agent in agents.iter().filter(|agent| !agent.has_mount_classes()) {
-            if let Some(places) = UnprotectedPlace::list(&agent.spec.unprotected_places()) {
+            if let Some(places) = UnprotectedLocation::list(&agent.spec.unprotected_places()) {
                 let note = format!(
                     "back up {places} yourself: no snapshot, export or rollback includes these files"
                 );

@@ -187,7 +187,7 @@ fn second_apply_changes_nothing_whatever_the_cluster_has_chosen() {
     images
         .values_mut()
         .for_each(|image| image.digest = Some(format!("sha256:{}", "0".repeat(64))));
-    spec.runtime.fill_pins(&images);
+    spec.runtime.add_missing_pins(&images);
     *on = Some("desk".to_owned());
 
     assert_eq!(summary(&cluster.compare(&plan)), ["Keep db"]);
@@ -342,7 +342,7 @@ x-covey:
         );
     }
     assert_eq!(
-        Vec::from_iter(cluster.plain_passwords().places),
+        Vec::from_iter(cluster.plain_passwords().fields),
         [
             "shop/backup: env.PASSWORD",
             "shop: cache.command",

@@ -283,6 +283,7 @@ impl Fabric {
     fn on_event(&mut self, event: SwarmEvent<FabricBehaviourEvent>) {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour(event),
+
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
                 self.on_established(peer_id, connection_id, endpoint.get_remote_address());
             }
@@ -296,6 +297,7 @@ impl Fabric {
             SwarmEvent::IncomingConnectionError { send_back_addr, error, .. } => {
                 tracing::debug!(address = %send_back_addr, %error, "incoming connection failed");
             }
+
             SwarmEvent::NewListenAddr { address, .. } => {
                 self.listening.push(address);
                 self.publish_listen_addresses();

@@ -57,5 +57,5 @@ pub use handle::Net;
 pub use interfaces::{ipv4_addresses, is_on_link};
 pub use limits::MAX_FRAME;
 pub use networks::local_networks;
-pub use start::{PendingFabric, start};
+pub use start::{PendingFabric, StartedNet, start};
 pub use uplink::probe_uplink;

@@ -33,7 +33,7 @@ use tokio::{
 
 use self::{
     packet::Beacon,
-    state::{BeaconMeaning, BeaconState},
+    state::{BeaconMeaning, BeaconState, DueBeacon},
 };
 use super::{
     address,
@@ -199,7 +199,7 @@ pub(super) async fn run(
 
 /// Sends a beacon on each link on which one is due, and records the results for the diagnosis.
 fn send_due_beacons(beacons: &Beacons, node: NodeId, instance: u64, now: Instant) {
-    for (link, port, is_query) in beacons.with(|state| state.take_due_beacons(now)) {
+    for DueBeacon { link, port, is_query } in beacons.with(|state| state.take_due_beacons(now)) {
         let beacon = Beacon { node, instance, port, index: link.index, is_query };
         let error = socket::send(&link, &beacon.encode())
             .err()

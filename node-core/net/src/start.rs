@@ -31,6 +31,17 @@ use super::{
 /// because one sign is enough to start a check.
 const DUPLICATE_CAPACITY: usize = 8;
 
+/// The networks of a node, as [`start`] returns them.
+#[derive(Debug)]
+pub struct StartedNet {
+    /// Handle for commands to both networks.
+    pub net: Net,
+    /// Events of both networks.
+    pub events: mpsc::Receiver<NetEvent>,
+    /// The fabric, which the caller has yet to start.
+    pub fabric: PendingFabric,
+}
+
 /// Fabric whose port is open, but which does not serve members until it gets a [`FrameSink`] for
 /// incoming traffic. The sink cannot be an argument of [`start`], because building it usually needs
 /// the [`Net`] that `start` returns.
@@ -56,9 +67,7 @@ impl fmt::Debug for PendingFabric {
 /// # Errors
 ///
 /// See [`NetError`]; no port stays open.
-pub fn start(
-    config: NetConfig,
-) -> Result<(Net, mpsc::Receiver<NetEvent>, PendingFabric), NetError> {
+pub fn start(config: NetConfig) -> Result<StartedNet, NetError> {
     let key = peer_id::keypair(config.key).ok_or_else(bad_key)?;
     let node = peer_id::node_of(&key.public().to_peer_id()).ok_or_else(bad_key)?;
 
@@ -168,7 +177,7 @@ pub fn start(
         ports: (config.lobby_port, config.fabric_port),
     };
     let net = Net::new(node, table, book, lobby, fabric, evidence_sources, tasks);
-    Ok((net, event_receiver, PendingFabric(Box::new(start_fabric))))
+    Ok(StartedNet { net, events: event_receiver, fabric: PendingFabric(Box::new(start_fabric)) })
 }
 
 fn bad_key() -> NetError {

@@ -29,7 +29,7 @@ mod watch;
 
 pub use covey_types::metric::{Metric, MetricKind, MetricUnit, UnknownMetric};
 pub use histogram::{Histogram, bucket_of};
-pub use judge::{AgentVitals, AlertEvaluator, Vitals};
+pub use judge::{AgentVitals, AlertEvaluator, AlertReading, Vitals};
 pub use point::{Point, narrow};
 pub use record::{MetricRecord, MetricSource, SourceSummary};
 pub use recorder::{Recorder, Sample};

@@ -85,7 +85,8 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     let (store, stored) = Store::open(&options.path(DATABASE), id, store_events).await?;
 
     let guard_program = find_guard_program(&options)?;
-    let (net, from_net, fabric) = covey_net::start(net_config(&options, key.to_bytes(), &stored))?;
+    let covey_net::StartedNet { net, events: from_net, fabric } =
+        covey_net::start(net_config(&options, key.to_bytes(), &stored))?;
     // The incarnation numbers the starts of this node, so that peers can tell its runs apart.
     let incarnation = store.next_incarnation(clock::wall()).await?;
 

@@ -232,7 +232,13 @@ async fn agent_answers_elsewhere_after_its_node_was_killed() {
     let [a, b, c] = &nodes;
     join(b, a, Role::Operator).await;
     join(c, a, Role::Operator).await;
-    wait_until(b, |views| alive_count(views) == 3).await;
+    // A node that lacks the record of `c` cannot place an agent there, and would take it itself.
+    for node in [a, b] {
+        wait_until(node, |views| {
+            alive_count(views) == 3 && views.nodes.iter().all(|node| node.cpus > 0)
+        })
+        .await;
+    }
     let start = Command::StartAgent {
         spec: Box::new(support::builtin("hello", Builtin::Echo)),
         pin: Some(c.id()),

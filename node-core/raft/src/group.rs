@@ -440,14 +440,14 @@ impl RaftGroup {
 
         let mut leader = self.leader.clone();
         tokio::select! {
-                    biased;
-                    response = call => response,
-        // A deposed leader may never respond, so we stop waiting and let the caller retry. The
-        // proposal number keeps the retry from being applied a second time.
-                    _ = leader.wait_for(|leader| *leader != Some(leader_id)) => {
-                        Err(RaftCallError::TimedOut)
-                    }
-                }
+            biased;
+            response = call => response,
+            // A deposed leader may never respond, so we stop waiting and let the caller retry. The
+            // proposal number keeps the retry from being applied a second time.
+            _ = leader.wait_for(|leader| *leader != Some(leader_id)) => {
+                Err(RaftCallError::TimedOut)
+            }
+        }
     }
 
     /// Catches up with the leader if this node does not know all of the tasks `ids` yet. A task

@@ -94,6 +94,7 @@ impl RaftGroup {
                     // Give the candidate a full election timeout before competing with it.
                     self.calls.timing().reset_silence();
                 }
+
                 RaftResponse::Vote(response)
             }
             RaftRequest::PreVote { last } => {
@@ -103,6 +104,7 @@ impl RaftGroup {
                 self.on_leader_message(from, rpc.vote);
                 RaftResponse::Install(self.raft.install_snapshot(rpc).await)
             }
+
             RaftRequest::Identify => {
                 // If openraft cannot tell, say yes. A wrong "no" could make the sender found a
                 // second Raft group for the same cluster.
@@ -117,6 +119,7 @@ impl RaftGroup {
             RaftRequest::ReadIndex => {
                 RaftResponse::ReadIndex(self.read_index(self.ack_timeout()).await)
             }
+
             RaftRequest::Leave => self.remove_leaving_voter(from).await,
             RaftRequest::TimeoutNow => {
                 if self.start_election().await {

@@ -40,8 +40,9 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-pub use self::measure::AgentMeasure;
+pub use self::measure::{AgentMeasure, HealthReport};
 pub use self::requirements::{abandoned_folder, check_requirement, engine_folder};
+pub use self::stacks::StoppedServicesReport;
 use crate::{
     call::{LocalCall, LocalCallError},
     config::HostConfig,

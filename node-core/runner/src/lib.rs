@@ -56,7 +56,10 @@ mod sandbox;
 mod secret_mask;
 pub mod sharded;
 
-pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement, engine_folder};
+pub use agents::{
+    AgentMeasure, HealthReport, Host, StoppedServicesReport, abandoned_folder, check_requirement,
+    engine_folder,
+};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;

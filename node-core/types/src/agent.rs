@@ -73,7 +73,7 @@ pub use runtime::{Builtin, Program, Runtime, RuntimeKind, SpecFile, Stdio, relat
 pub use spec::{AgentLimits, AgentSpec, SpecError};
 pub use state::AgentState;
 pub use status::{AgentExit, AgentPhase, AgentStatus, ExitReason};
-pub use unprotected::{UnprotectedPlace, may_hold_data};
+pub use unprotected::{UnprotectedLocation, may_hold_data};
 
 use crate::ids::NodeId;
 

@@ -518,7 +518,7 @@ impl Link {
 
 impl std::fmt::Debug for NodeSignature {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Seal(..)")
+        f.write_str("NodeSignature(..)")
     }
 }
 

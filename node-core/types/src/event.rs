@@ -23,7 +23,7 @@ pub use body::EventBody;
 pub use extended::{ExtendedPayload, Repeats};
 pub use id::{EventId, EventNameError, EventType};
 pub use minute::{BudgetVerdict, EventBudget};
-pub use report::{AppEvent, BatchPlace, EventClass, ReportError};
+pub use report::{AppEvent, BatchPosition, EventClass, ReportError};
 
 pub use crate::excerpt::Excerpt;
 use crate::{
@@ -276,8 +276,8 @@ pub enum EventKind {
     PersonAnswered { question: u64, answer: Option<Excerpt>, in_time: bool },
     /// All steps of a workflow have ended.
     WorkflowDone { workflow: Name },
-    /// A workflow failed or was cancelled, and has undone its effects; `reason` lists the steps whose
-    /// effects remain.
+    /// A workflow failed or was cancelled, and has undone its effects; `reason` lists the steps
+    /// whose effects remain.
     WorkflowFailed { workflow: Name, reason: Excerpt },
     /// The reporting node deleted `count` old snapshots of an agent, to make room for a new one.
     DataHistoryShed { name: Name, count: u64 },
@@ -292,7 +292,8 @@ pub enum EventKind {
     /// Covey's own tools and for refused calls. For a prompt or a resource, `tool` holds the MCP
     /// method.
     AssistantCalled { client: Name, agent: Option<Name>, tool: Excerpt, outcome: AssistantOutcome },
-    /// A user wrote a new version of the specification of an agent, which takes effect by an update.
+    /// A user wrote a new version of the specification of an agent, which takes effect by an
+    /// update.
     AgentUpdateRequested { name: Name },
     /// The new version of an agent or a replica has passed its trial on the reporting node.
     AgentUpdated { name: Name },
@@ -303,7 +304,8 @@ pub enum EventKind {
     DataReplaced { name: Name, by: NodeId, restored: bool },
     /// A restore, a put, an import or an export has failed.
     DataOperationFailed { name: Name, reason: Excerpt },
-    /// The reporting node deleted the leftover files of `count` runs early, because its disk was full.
+    /// The reporting node deleted the leftover files of `count` runs early, because its disk was
+    /// full.
     LeftoversEvicted { count: u64 },
     /// A browser was paired with the reporting node; `role` is that of the device.
     DevicePaired { device: Name, role: String },
@@ -382,7 +384,7 @@ impl EventRecord {
     pub fn ends_batch(&self) -> bool {
         self.report()
             .and_then(|report| report.batch)
-            .is_none_or(BatchPlace::is_last)
+            .is_none_or(BatchPosition::is_last)
     }
 }
 

@@ -74,7 +74,8 @@ pub enum ExecOutput {
 }
 
 impl ExecCommand {
-    /// Value of `TERM` in a terminal. Every system knows this type, unlike those of newer emulators.
+    /// Value of `TERM` in a terminal. Every system knows this type, unlike those of newer
+    /// emulators.
     pub const TERMINAL_TYPE: &str = "xterm-256color";
     /// Maximum number of bytes in one chunk of input or output. A chunk and its header must fit
     /// into one message of the tunnel between two nodes.

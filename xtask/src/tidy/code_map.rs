@@ -126,8 +126,11 @@ mod tests {
     #[test]
     fn folder_missing_from_drawing_or_tree_is_found() {
         let drawing = "node-core/\n  node/src/\n    rpc/\n    gone/\n";
-        let tree =
-            files(&["node-core/node/src/rpc/a.rs", "node-core/node/src/guard/a.rs", "ui/a.ts"]);
+        let tree = files(&[
+            "node-core/node/src/rpc/a.rs",
+            "node-core/node/src/call_limits/a.rs",
+            "ui/a.ts",
+        ]);
 
         assert_eq!(
             findings(&page(drawing), &tree),

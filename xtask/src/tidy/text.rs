@@ -51,12 +51,12 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
     out
 }
 
-/// Returns `true` if a file opens with a comment, or is of a kind that needs none.
 /// Returns `true` if `line` mentions `folder`, other than as a module below `src`.
 fn mentions_folder(line: &str, folder: &str) -> bool {
     line.replace("src/", "").contains(folder)
 }
 
+/// Returns `true` if a file opens with a comment, or is of a kind that needs none.
 fn has_head(path: &str, content: &str) -> bool {
     if path.ends_with(".rs") {
         content.starts_with("//!")

@@ -28,9 +28,9 @@ pub(crate) struct FolderHandle {
 }
 
 /// Location of one directory entry: an open parent folder and a name, like the arguments of
-/// `openat`. The entry need not exist yet. This type is unrelated to `OutsidePlace`.
+/// `openat`. The entry need not exist yet.
 #[derive(Debug)]
-pub(crate) struct Place {
+pub(crate) struct EntryLocation {
     pub(crate) parent: Arc<Dir>,
     /// Single component; `.` for the folder itself.
     pub(crate) name: PathBuf,
@@ -57,13 +57,13 @@ impl FolderHandle {
     }
 
     /// Returns the location of the folder itself.
-    pub(crate) fn root(&self) -> Place {
-        Place { parent: Arc::clone(&self.dir), name: ".".into(), path: self.path.clone() }
+    pub(crate) fn root(&self) -> EntryLocation {
+        EntryLocation { parent: Arc::clone(&self.dir), name: ".".into(), path: self.path.clone() }
     }
 
     /// Opens the parent folder of `path`, and returns the entry's location. Fails with `NotFound`
     /// if a link on the way leads out of this folder.
-    pub(crate) fn place(&self, path: &TreePath) -> io::Result<Place> {
+    pub(crate) fn location(&self, path: &TreePath) -> io::Result<EntryLocation> {
         let relative = path.to_path();
         let Some(name) = relative.file_name() else {
             return Ok(self.root());
@@ -76,14 +76,14 @@ impl FolderHandle {
             _ => Arc::clone(&self.dir),
         };
 
-        Ok(Place { parent, name: name.into(), path: self.path.join(&relative) })
+        Ok(EntryLocation { parent, name: name.into(), path: self.path.join(&relative) })
     }
 
     /// Returns the metadata of the entry at a path; `None` if there is none.
     pub(crate) fn find(&self, path: &TreePath) -> io::Result<Option<Stat>> {
         use ErrorKind::{NotADirectory, NotFound};
 
-        match self.place(path).and_then(|place| place.stat()) {
+        match self.location(path).and_then(|location| location.stat()) {
             Ok(stat) => Ok(Some(stat)),
             Err(error) if matches!(error.kind(), NotFound | NotADirectory) => Ok(None),
             Err(error) => Err(error),
@@ -100,7 +100,7 @@ impl FolderHandle {
     }
 }
 
-impl Place {
+impl EntryLocation {
     /// Reads the metadata, without following a symbolic link.
     pub(crate) fn stat(&self) -> io::Result<Stat> {
         Ok(Stat::from_metadata(&self.parent.symlink_metadata(&self.name)?))

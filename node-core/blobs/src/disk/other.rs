@@ -10,7 +10,7 @@ use std::{
 
 use cap_std::fs::Metadata;
 
-use super::{Inode, Place};
+use super::{EntryLocation, Inode};
 use crate::{
     page::{Attributes, FileOwner},
     path::Bytes,
@@ -42,13 +42,13 @@ pub(crate) fn is_media_error(_: &io::Error) -> bool {
 }
 
 /// Returns `false`, because sockets cannot be told from other files.
-pub(crate) fn is_socket(_: &Place) -> bool {
+pub(crate) fn is_socket(_: &EntryLocation) -> bool {
     false
 }
 
 /// Opens a file for reading.
-pub(crate) fn open_file(place: &Place) -> io::Result<File> {
-    Ok(place.parent.open(&place.name)?.into_std())
+pub(crate) fn open_file(location: &EntryLocation) -> io::Result<File> {
+    Ok(location.parent.open(&location.name)?.into_std())
 }
 
 /// Fills `bytes` from `offset` in a file.
@@ -62,7 +62,7 @@ pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<
 }
 
 /// Fails, because symbolic links need a special privilege on Windows.
-pub(crate) fn link(_: &Bytes, _: &Place) -> io::Result<()> {
+pub(crate) fn link(_: &Bytes, _: &EntryLocation) -> io::Result<()> {
     Err(io::Error::new(ErrorKind::Unsupported, "this system restores no symbolic links"))
 }
 
@@ -72,23 +72,27 @@ pub(crate) fn extended_attributes(_: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
 }
 
 /// Does nothing. Restored files belong to the user who runs the node.
-pub(crate) fn set_owner_and_extended(_: &Place, _: &Attributes) -> io::Result<()> {
+pub(crate) fn set_owner_and_extended(_: &EntryLocation, _: &Attributes) -> io::Result<()> {
     Ok(())
 }
 
 /// Fails, because files have no numeric owners.
-pub(crate) fn change_owner(_: &Place, _: FileOwner) -> io::Result<()> {
+pub(crate) fn change_owner(_: &EntryLocation, _: FileOwner) -> io::Result<()> {
     Err(ErrorKind::Unsupported.into())
 }
 
 /// Sets the modification time of a file. Folders are skipped, because they cannot be opened like
 /// files.
-pub(crate) fn set_mode_and_time(place: &Place, _: u32, modified: Option<i64>) -> io::Result<()> {
+pub(crate) fn set_mode_and_time(
+    location: &EntryLocation,
+    _: u32,
+    modified: Option<i64>,
+) -> io::Result<()> {
     if let Some(modified) = modified
         && let Ok(nanos) = u64::try_from(modified)
-        && place.parent.is_file(&place.name)
+        && location.parent.is_file(&location.name)
     {
-        place
+        location
             .open_for_writing()?
             .set_modified(UNIX_EPOCH + Duration::from_nanos(nanos))?;
     }

@@ -1,8 +1,8 @@
 //! File operations on Unix: owners, modes, times, links and extended attributes.
 //!
-//! Most functions take a `Place`, which is a name in a folder that is already open. A program
-//! therefore cannot redirect them to other files by replacing a subfolder with a symbolic link
-//! (invariant O4 in the crate docs).
+//! Most functions take an `EntryLocation`, which is a name in a folder that is already open. A
+//! program therefore cannot redirect them to other files by replacing a subfolder with a symbolic
+//! link (invariant O4 in the crate docs).
 
 use std::{
     fs::File,
@@ -17,7 +17,7 @@ use rustix::{
     io::Errno,
 };
 
-use super::{FileId, Inode, Place, StatKind};
+use super::{EntryLocation, FileId, Inode, StatKind};
 use crate::{
     page::{Attributes, FileOwner},
     path::{Bytes, system_name},
@@ -61,20 +61,20 @@ pub(crate) fn is_media_error(error: &io::Error) -> bool {
     matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG))
 }
 
-/// Returns `true` if a socket is at this place.
-pub(crate) fn is_socket(place: &Place) -> bool {
-    place
+/// Returns `true` if a socket is at this location.
+pub(crate) fn is_socket(location: &EntryLocation) -> bool {
+    location
         .parent
-        .symlink_metadata(&place.name)
+        .symlink_metadata(&location.name)
         .is_ok_and(|file| file.file_type().is_socket())
 }
 
 /// Opens a regular file for reading. Fails with `NotFound` if it was replaced with a link, a pipe
 /// or a folder.
-pub(crate) fn open_file(place: &Place) -> io::Result<File> {
+pub(crate) fn open_file(location: &EntryLocation) -> io::Result<File> {
     // Without `NONBLOCK`, opening a pipe would wait for a writer.
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-    let file = match rustix::fs::openat(&*place.parent, &place.name, flags, Mode::empty()) {
+    let file = match rustix::fs::openat(&*location.parent, &location.name, flags, Mode::empty()) {
         Err(Errno::LOOP | Errno::NXIO) => return Err(ErrorKind::NotFound.into()),
         result => File::from(result?),
     };
@@ -92,11 +92,11 @@ pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<
 }
 
 /// Creates a symbolic link.
-pub(crate) fn link(target: &Bytes, place: &Place) -> io::Result<()> {
-    place
+pub(crate) fn link(target: &Bytes, location: &EntryLocation) -> io::Result<()> {
+    location
         .parent
-        .symlink_contents(system_name(&target.0), &place.name)
-        .map_err(|error| place.detect_collision(error))
+        .symlink_contents(system_name(&target.0), &location.name)
+        .map_err(|error| location.detect_collision(error))
 }
 
 /// Returns the extended attributes of a file or folder as (name, value) pairs, sorted by name.
@@ -134,17 +134,20 @@ pub(crate) fn extended_attributes(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>
 /// the node runs as `root`.
 ///
 /// Both steps may alter the file's mode, so call [`set_mode_and_time`] afterwards.
-pub(crate) fn set_owner_and_extended(place: &Place, attributes: &Attributes) -> io::Result<()> {
+pub(crate) fn set_owner_and_extended(
+    location: &EntryLocation,
+    attributes: &Attributes,
+) -> io::Result<()> {
     use ErrorKind::{InvalidInput, PermissionDenied};
 
-    let stat = place.stat()?;
+    let stat = location.stat()?;
 
     // The owner comes first, because changing it clears the capabilities of a file, which are an
     // extended attribute.
     if let Some(owner) = attributes.owner
         && stat.inode.is_some_and(|inode| inode.owner != owner)
     {
-        match change_owner(place, owner) {
+        match change_owner(location, owner) {
             // The node is not `root`, or the ids do not exist in its user namespace.
             Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied) => {}
             result => result?,
@@ -154,18 +157,18 @@ pub(crate) fn set_owner_and_extended(place: &Place, attributes: &Attributes) -> 
     if stat.kind == StatKind::Link {
         Ok(())
     } else {
-        set_extended(place, &attributes.extended)
+        set_extended(location, &attributes.extended)
     }
 }
 
 /// Gives a file, folder or link to `owner`.
-pub(crate) fn change_owner(place: &Place, owner: FileOwner) -> io::Result<()> {
-    lchown(place.pinned_path(), Some(owner.user), Some(owner.group))
+pub(crate) fn change_owner(location: &EntryLocation, owner: FileOwner) -> io::Result<()> {
+    lchown(location.pinned_path(), Some(owner.user), Some(owner.group))
 }
 
 /// Replaces the extended attributes with `desired`. If any differ, the mode is left at `0o700`.
-fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
-    let path = place.pinned_path();
+fn set_extended(location: &EntryLocation, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
+    let path = location.pinned_path();
     let path = path.as_path();
     let current = extended_attributes(path)?;
     if current == desired {
@@ -173,9 +176,9 @@ fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
     }
 
     // Setting user attributes needs write access.
-    place
+    location
         .parent
-        .set_permissions(&place.name, Permissions::from_mode(0o700))?;
+        .set_permissions(&location.name, Permissions::from_mode(0o700))?;
 
     for (name, _) in &current {
         let is_desired = desired.iter().any(|(desired_name, _)| desired_name == name);
@@ -208,12 +211,16 @@ fn tolerate_refusal(name: &Bytes, result: Result<(), Errno>) -> Result<(), Errno
 
 /// Sets the mode and the modification time of a file or folder, where they differ. If `modified` is
 /// `None`, the time is left alone.
-pub(crate) fn set_mode_and_time(place: &Place, mode: u32, modified: Option<i64>) -> io::Result<()> {
-    let stat = place.stat()?;
+pub(crate) fn set_mode_and_time(
+    location: &EntryLocation,
+    mode: u32,
+    modified: Option<i64>,
+) -> io::Result<()> {
+    let stat = location.stat()?;
     if stat.mode != mode {
-        place
+        location
             .parent
-            .set_permissions(&place.name, Permissions::from_mode(mode & 0o7777))?;
+            .set_permissions(&location.name, Permissions::from_mode(mode & 0o7777))?;
     }
 
     if let Some(time) = modified
@@ -225,7 +232,12 @@ pub(crate) fn set_mode_and_time(place: &Place, mode: u32, modified: Option<i64>)
         };
         let last_access = Timespec { tv_sec: 0, tv_nsec: UTIME_OMIT };
         let times = Timestamps { last_access, last_modification };
-        rustix::fs::utimensat(&*place.parent, &place.name, &times, AtFlags::SYMLINK_NOFOLLOW)?;
+        rustix::fs::utimensat(
+            &*location.parent,
+            &location.name,
+            &times,
+            AtFlags::SYMLINK_NOFOLLOW,
+        )?;
     }
 
     Ok(())

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     ContentError,
-    disk::{self, FolderHandle, Place, Stat, StatKind},
+    disk::{self, EntryLocation, FolderHandle, Stat, StatKind},
     excluded_files::move_files,
     file_proxy::outside,
     open_entry::OpenEntry,
@@ -101,8 +101,8 @@ fn answer(
         },
         Request::SetOwners(owners) => {
             for (path, owner) in owners {
-                let place = handle.place(&path)?;
-                set_owner(&place, owner).map_err(|error| error.at(&place.path))?;
+                let location = handle.location(&path)?;
+                set_owner(&location, owner).map_err(|error| error.at(&location.path))?;
             }
             disk::sync_volume(folder)?;
             Ok((Response::Done, None))
@@ -115,7 +115,7 @@ fn answer(
         }
         Request::Reclaim => {
             for entry in walk::walk(&handle, &[])? {
-                disk::change_owner(&handle.place(&entry.path)?, node_owner)?;
+                disk::change_owner(&handle.location(&entry.path)?, node_owner)?;
             }
             disk::change_owner(&handle.root(), node_owner)?;
             Ok((Response::Done, None))
@@ -132,15 +132,15 @@ fn check_inside(root: &Path, folder: &Path) -> Result<(), ContentError> {
 
 /// Changes the owner of a file. `chown` clears the setuid and setgid bits, so the mode is set again
 /// afterwards.
-fn set_owner(place: &Place, owner: FileOwner) -> Result<(), ContentError> {
-    let stat = place.stat()?;
+fn set_owner(location: &EntryLocation, owner: FileOwner) -> Result<(), ContentError> {
+    let stat = location.stat()?;
     if stat.inode.is_some_and(|inode| inode.owner == owner) {
         return Ok(());
     }
 
-    disk::change_owner(place, owner)?;
+    disk::change_owner(location, owner)?;
     if stat.kind != StatKind::Link {
-        disk::set_mode_and_time(place, stat.mode, None)?;
+        disk::set_mode_and_time(location, stat.mode, None)?;
     }
 
     Ok(())

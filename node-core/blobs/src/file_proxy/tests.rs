@@ -1,4 +1,5 @@
-//! Tests of a proxy in a thread. It has the rights of the test, which may change owners only as `root`.
+//! Tests of a proxy in a thread. It has the rights of the test, which may change owners only as
+//! `root`.
 
 use std::{
     fs,

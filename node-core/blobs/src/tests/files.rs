@@ -488,8 +488,8 @@ fn existing_name_that_is_not_listed_is_a_collision() {
     let handle = FolderHandle::open(folder.path()).unwrap();
 
     let kinds = ["photos", "Photos"].map(|name| {
-        let place = handle.place(&TreePath::default().join(OsStr::new(name))).unwrap();
-        place.detect_collision(io::ErrorKind::AlreadyExists.into()).kind()
+        let location = handle.location(&TreePath::default().join(OsStr::new(name))).unwrap();
+        location.detect_collision(io::ErrorKind::AlreadyExists.into()).kind()
     });
 
     assert_eq!(kinds, [io::ErrorKind::AlreadyExists, io::ErrorKind::InvalidFilename]);

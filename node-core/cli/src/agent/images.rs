@@ -11,7 +11,7 @@ use covey_os::clock;
 use covey_types::{
     Name,
     agent::{
-        UnprotectedPlace,
+        UnprotectedLocation,
         image::{UpdateMode, UpdatePolicy},
     },
 };
@@ -75,7 +75,7 @@ fn describe(name: &Name, view: &ImagesView, names: &NodeNameTable) -> String {
         lines.push(format!("Could not check {error}"));
     }
 
-    lines.push(match (view.mode, UnprotectedPlace::list(&view.obstacles)) {
+    lines.push(match (view.mode, UnprotectedLocation::list(&view.obstacles)) {
         (UpdateMode::Off, _) => "Covey doesn't look for updates.".to_owned(),
         (UpdateMode::Notify, _) => "Covey looks for updates daily, and tells you.".to_owned(),
         (UpdateMode::Automatic, None) => {

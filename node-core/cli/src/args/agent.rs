@@ -26,7 +26,7 @@ use crate::{
     time::parse_time,
 };
 use data::DataArgs;
-use place::PlaceArgs;
+use place::PlacementArgs;
 
 pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
 pub(crate) use update::{ImagesArgs, RollbackArgs, SetAgentArgs, UpdateTarget, UpdateVerb};
@@ -193,7 +193,14 @@ pub(crate) struct StartArgs {
     pub(crate) spec: Option<PathBuf>,
     /// Share a hosted model API, such as `https://api.example.com/v1`, or a remote MCP server (add
     /// `--mcp`). Pass its key with `--secret`
-    #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "messages", "memory", "start_timeout", "stop_timeout"])]
+    #[arg(
+        long,
+        group = "what",
+        conflicts_with_all = [
+            "image", "file", "env", "folder", "port", "tcp", "messages", "memory",
+            "start_timeout", "stop_timeout",
+        ]
+    )]
     pub(crate) url: Option<String>,
     /// Program to run, with its arguments
     ///
@@ -218,7 +225,13 @@ pub(crate) struct StartArgs {
     #[arg(long, value_name = "PATH", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) file: Vec<String>,
     /// Set an environment variable
-    #[arg(long, short, value_name = "K=V", value_parser = pair, conflicts_with_all = ["builtin", "spec"])]
+    #[arg(
+        long,
+        short,
+        value_name = "K=V",
+        value_parser = pair,
+        conflicts_with_all = ["builtin", "spec"]
+    )]
     pub(crate) env: Vec<(String, String)>,
     /// Pass a secret from `covey secret set` as an environment variable
     #[arg(long, value_name = "NAME", conflicts_with = "builtin")]
@@ -278,7 +291,7 @@ pub(crate) struct StartArgs {
     #[command(flatten)]
     pub(crate) confinement: ConfinementArgs,
     #[command(flatten)]
-    pub(crate) place: PlaceArgs,
+    pub(crate) place: PlacementArgs,
     /// When to restart the agent after it exits
     #[arg(long, value_parser = choice::<RestartPolicy>(RESTARTS))]
     pub(crate) restart: Option<RestartPolicy>,

@@ -20,7 +20,10 @@ pub(crate) struct ImportArgs {
     pub(crate) files: Vec<PathBuf>,
     /// Share the model servers that run on this computer, such as Ollama and LM Studio, with the
     /// cluster
-    #[arg(long, conflicts_with_all = ["files", "prune", "prefix", "with_profile", "replace", "plain"])]
+    #[arg(
+        long,
+        conflicts_with_all = ["files", "prune", "prefix", "with_profile", "replace", "plain"]
+    )]
     pub(crate) running: bool,
     #[command(flatten)]
     pub(crate) consent: ImportConsent,

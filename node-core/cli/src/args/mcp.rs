@@ -32,7 +32,12 @@ pub(crate) struct ScopeArgs {
     #[arg(long, value_name = "ACCESS", value_parser = choice::<McpAccess>(MCP_ACCESS))]
     pub(crate) covey: Option<McpAccess>,
     /// Also offer a tool that asks a person, or the models of the cluster
-    #[arg(long, value_name = "WHOM", value_delimiter = ',', value_parser = choice::<McpAdviser>(MCP_ADVISERS))]
+    #[arg(
+        long,
+        value_name = "WHOM",
+        value_delimiter = ',',
+        value_parser = choice::<McpAdviser>(MCP_ADVISERS)
+    )]
     pub(crate) ask: Vec<McpAdviser>,
     /// Offer just two tools that find and call the others. Use this if your assistant limits the
     /// number of tools

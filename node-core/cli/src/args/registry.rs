@@ -8,7 +8,7 @@ pub(crate) enum RegistryVerb {
     #[command(after_help = "Examples:\n  covey registry login ghcr.io\n  \
         covey registry login ghcr.io --user ada < token.txt")]
     Login {
-        /// Host of the registry. Docker.io for Docker Hub
+        /// Host of the registry. Use `docker.io` for Docker Hub
         registry: String,
         /// Your user name. You then type the password, or pass it on standard input. Default: the
         /// login from `docker login`

@@ -7,7 +7,7 @@
 use covey_node::control::{DataHistory, ListAgents, SnapshotStanding};
 use covey_types::{
     Name,
-    agent::{RuntimeKind, UnprotectedPlace},
+    agent::{RuntimeKind, UnprotectedLocation},
 };
 
 use crate::{CliError, CliResult, client::Client};
@@ -50,7 +50,7 @@ impl Omissions {
     }
 
     /// Records the omissions of one agent. `data` is `None` if the agent has no data folder.
-    fn add(&mut self, name: &Name, data: Option<&DataHistory>, places: &[UnprotectedPlace]) {
+    fn add(&mut self, name: &Name, data: Option<&DataHistory>, places: &[UnprotectedLocation]) {
         if let Some(data) = data {
             let has_conflict = data
                 .snapshots
@@ -66,7 +66,7 @@ impl Omissions {
 
         for place in places {
             // The user has excluded these files on purpose, so they don't fail the export.
-            if !matches!(place, UnprotectedPlace::Excluded(_)) {
+            if !matches!(place, UnprotectedLocation::Excluded(_)) {
                 self.places.push(format!("{place} of {name}"));
             }
         }
@@ -97,8 +97,8 @@ impl Omissions {
 }
 
 /// Returns the suffix ", without …" that lists `places`; an empty string if there are none.
-pub(super) fn omitted_suffix(places: &[UnprotectedPlace]) -> String {
-    UnprotectedPlace::list(places)
+pub(super) fn omitted_suffix(places: &[UnprotectedLocation]) -> String {
+    UnprotectedLocation::list(places)
         .map(|list| format!(", without {list}"))
         .unwrap_or_default()
 }
@@ -124,9 +124,9 @@ mod tests {
         let name = Name::new("wiki").unwrap();
         let mut omissions = Omissions::default();
 
-        omissions.add(&name, None, &[UnprotectedPlace::Excluded("cache/**".to_owned())]);
+        omissions.add(&name, None, &[UnprotectedLocation::Excluded("cache/**".to_owned())]);
         assert!(omissions.check().is_ok());
-        omissions.add(&name, None, &[UnprotectedPlace::Path("/srv/db".to_owned())]);
+        omissions.add(&name, None, &[UnprotectedLocation::Path("/srv/db".to_owned())]);
 
         let Err(CliError::Failed(text)) = omissions.check() else {
             panic!()

@@ -36,6 +36,7 @@ use super::{
     failover, http,
     view::{ComputerView, DemoView, Step, SwitchComputer},
 };
+use crate::CliResult;
 
 /// Commands that would connect the demo to other computers, or remove one of its computers.
 const REFUSED_COMMANDS: [&str; 15] = [
@@ -174,16 +175,16 @@ impl Proxy {
     /// Parses the arguments of `demo.switch` or `node.wake`. The demo treats `node.wake` as a
     /// switch, because real wake-up packets would reach the LAN.
     fn parse_switch(&self, body: &[u8]) -> Option<SwitchComputer> {
-        let Ok(WakeNode { node }) = serde_json::from_slice::<WakeNode>(body) else {
-            return serde_json::from_slice(body).ok();
-        };
+        // The two commands have different fields, so the body shows which of them this is.
+        if let Ok(WakeNode { node }) = serde_json::from_slice::<WakeNode>(body) {
+            let computer = self.cluster.with_id(node)?;
+            return Some(SwitchComputer { computer: computer.name.to_owned(), on: true });
+        }
 
-        let computer = self.cluster.with_id(node)?;
-        Some(SwitchComputer { computer: computer.name.to_owned(), on: true })
+        serde_json::from_slice::<SwitchComputer>(body).ok()
     }
 
-    /// Switches a computer on or off. Before switching it off, waits until the guest book's entries
-    /// have been copied, so that the failover loses none.
+    /// Switches a computer on or off, after any earlier switches have finished.
     async fn switch(&self, request: SwitchComputer) -> Response {
         let Some(computer) = self.cluster.named(&request.computer) else {
             return refusal("The demo has no such computer.", "Choose desk, attic or studio.");
@@ -195,16 +196,23 @@ impl Proxy {
         let result = if request.on {
             computer.switch_on(&self.cluster.program).await
         } else {
-            failover::await_copy(&self.cluster, computer).await
+            self.switch_off_safely(computer).await
         };
-        if let Err(error) = result {
-            return refusal(&format!("The switch failed: {error}."), "Try again in a moment.");
-        }
-        if !request.on {
-            computer.switch_off().await;
-        }
 
-        Json(()).into_response()
+        match result {
+            Ok(()) => Json(()).into_response(),
+            Err(error) => {
+                refusal(&format!("The switch failed: {error}."), "Try again in a moment.")
+            }
+        }
+    }
+
+    /// Switches a computer off once the guest book's entries have been copied to another computer,
+    /// so that the failover loses none.
+    async fn switch_off_safely(&self, computer: &Computer) -> CliResult<()> {
+        failover::await_copy(&self.cluster, computer).await?;
+        computer.switch_off().await;
+        Ok(())
     }
 
     /// Abandons the switches that are under way, and switches all computers off.

@@ -144,6 +144,11 @@ impl StackChange<'_> {
             let base = DraftBase::Stored { revision: stored.revision.clone() };
             let files = Some(vec![StackFile { name: file.name.clone(), text }]);
             let Err(error) = self.apply(StackDraft { base, files, ..draft.clone() }).await else {
+                if self.consent.dry_run {
+                    // Nothing was stored, so this file has the only copy of the edits.
+                    let kept = path.keep().map_err(|error| failed(error.error))?;
+                    self.out.note(&format!("your text is in {}", kept.display()));
+                }
                 return Ok(());
             };
 

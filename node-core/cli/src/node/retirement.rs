@@ -3,6 +3,8 @@
 //! A retirement removes a member without losing data: its agents and snapshots first move to the
 //! other computers.
 
+use std::io::{self, IsTerminal};
+
 use covey_node::control::{ErrorCode, GetRetirement, RetireNode, RetirementView};
 use covey_types::Name;
 
@@ -27,6 +29,11 @@ pub(super) async fn run(client: &Client, out: &Out, member: &str, dry_run: bool)
             .await?;
         out.result(&view, || plan_text(&view));
         return Ok(());
+    }
+
+    let may_ask = !out.json && io::stdin().is_terminal() && io::stderr().is_terminal();
+    if may_ask && !out.confirm(&format!("Remove {member} from the cluster for good?")) {
+        return Err(CliError::Failed("nothing was changed".to_owned()));
     }
 
     out.note(&format!("moving the agents and snapshots of {member} ..."));

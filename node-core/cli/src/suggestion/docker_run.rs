@@ -47,10 +47,11 @@ pub(super) fn tip(arguments: &[OsString]) -> Option<String> {
             "for a command, use `covey run -d -- COMMAND`; for a container, use: {}",
             run.start_line()?
         )),
-        Err(_) if verb == "run" && words.iter().any(|word| CONTAINER_OPTIONS.contains(word)) => Some(
-            "`covey start NAME --image IMAGE` runs a container, with -p, -v and -e. For Docker's \
-             other options, write a compose file and run `covey apply`".to_owned(),
-        ),
+        Err(_) if verb == "run" && words.iter().any(|word| CONTAINER_OPTIONS.contains(word)) => {
+            let tip = "`covey start NAME --image IMAGE` runs a container, with -p, -v and -e. For \
+                       Docker's other options, write a compose file and run `covey apply`";
+            Some(tip.to_owned())
+        }
         _ => None,
     }
 }

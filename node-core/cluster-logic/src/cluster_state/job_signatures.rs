@@ -52,6 +52,7 @@ impl Proposal {
                     let terms = JobTerms { max_starts: Some(task.attempts), ..JobTerms::default() };
                     submitted.push((task, terms));
                 }
+
                 submitted
             }
             Self::Schedules(

@@ -89,7 +89,7 @@ macro_rules! schema {
             }
         }
 
-/// All settings, sorted by key.
+        /// All settings, sorted by key.
         pub const SCHEMA: &[Setting] = &[$(Setting {
             key: $key,
             scope: SettingScope::$scope,

@@ -53,6 +53,7 @@ impl Tasks {
                         started += 1;
                     }
                 }
+
                 Ok(TaskResponse::AttemptsChanged(started))
             }
             TaskCommand::Settle(settlements) => {
@@ -62,6 +63,7 @@ impl Tasks {
                         ended += 1;
                     }
                 }
+
                 Ok(TaskResponse::AttemptsChanged(ended))
             }
             TaskCommand::Cancel(ids) => self.cancel(context.clock, ids, bills),
@@ -76,6 +78,7 @@ impl Tasks {
                         expired += 1;
                     }
                 }
+
                 Ok(TaskResponse::AttemptsChanged(expired))
             }
             TaskCommand::SetStrategy { queue, strategy } => self.set_strategy(queue, strategy),

@@ -75,6 +75,7 @@ impl ServiceReader<'_> {
                     .pairs_of("services")
                     .iter()
                     .find(|(_, other)| other.text_of("container_name") == Some(container));
+
                 match owner {
                     Some((owner, _)) => ServiceNetwork::Service(owner.clone()),
                     None => ServiceNetwork::Container(container.to_owned()),
@@ -96,6 +97,7 @@ impl ServiceReader<'_> {
                     external: true,
                     ..ProjectNetwork::default()
                 };
+
                 self.parts.project.networks.insert(key.clone(), network);
                 service.networks.insert(key, NetworkEndpoint::default());
                 ServiceNetwork::Project

@@ -24,7 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::{
     Lobby,
     requests::RequestOrigin,
-    targets::{DueTarget, SearchPlace, TargetId, Targets},
+    targets::{DueTarget, SearchLocation, TargetId, Targets},
 };
 use crate::{
     address::{self, TypedAddress},
@@ -130,7 +130,7 @@ impl Lobby {
             .targets
             .take_due(now, |node| connected_members.contains(node));
 
-        for DueTarget { id: target, place, node } in due_targets {
+        for DueTarget { id: target, location, node } in due_targets {
             // An open connection already shows that the expected node is there.
             if let Some(node) = node
                 && peer_of(node).is_some_and(|peer| self.swarm.is_connected(&peer))
@@ -139,14 +139,14 @@ impl Lobby {
                 continue;
             }
 
-            match place {
-                SearchPlace::Address { typed, .. } => self.dials.resolve(target, typed),
-                SearchPlace::Dns { address, .. } => {
+            match location {
+                SearchLocation::Address { typed, .. } => self.dials.resolve(target, typed),
+                SearchLocation::Dns { address, .. } => {
                     let attempt = self.dials.begin(DialPurpose::Search(target));
                     self.dial_unknown_peers(attempt, &[address]);
                 }
-                SearchPlace::Book(node) => self.dial_target(target, node, self.book.lobby(node)),
-                SearchPlace::SameMachine { node, addresses, .. } => {
+                SearchLocation::Book(node) => self.dial_target(target, node, self.book.lobby(node)),
+                SearchLocation::SameMachine { node, addresses, .. } => {
                     self.dial_target(target, node, addresses);
                 }
             }
@@ -338,14 +338,15 @@ impl Lobby {
     }
 
     fn on_target_failed(&mut self, target: TargetId, failure: &DialAddressError) {
-        let Some(place) = self.dials.targets.record_failure(target, failure, Instant::now()) else {
+        let Some(location) = self.dials.targets.record_failure(target, failure, Instant::now())
+        else {
             return;
         };
-        tracing::debug!(?place, %failure, "dial attempt found no node");
+        tracing::debug!(?location, %failure, "dial attempt found no node");
 
         // A node on this machine that refuses connections has exited without removing its address
         // file.
-        if let SearchPlace::SameMachine { file, .. } = place
+        if let SearchLocation::SameMachine { file, .. } = location
             && *failure == DialAddressError::Refused
         {
             self.dials.tasks.spawn(same_machine::remove_stale(file.clone()));

@@ -19,7 +19,7 @@ use libp2p::PeerId;
 
 use super::{
     Lobby,
-    targets::{SearchPlace, Targets},
+    targets::{SearchLocation, Targets},
 };
 use crate::{
     address::TypedAddress,
@@ -52,7 +52,7 @@ pub(super) struct Discovery {
 #[derive(Debug, Default)]
 pub(crate) struct Search {
     /// Configured addresses, and members from the address book. Emptied by `take_targets`.
-    places: Vec<SearchPlace>,
+    locations: Vec<SearchLocation>,
     /// DNS names to look up.
     pub(crate) names: Vec<DnsName>,
     pub(super) invalid_settings: Vec<InvalidSetting>,
@@ -85,8 +85,8 @@ impl Search {
             match TypedAddress::parse(text) {
                 Ok(typed) => {
                     search
-                        .places
-                        .push(SearchPlace::Address { text: text.as_str().into(), typed });
+                        .locations
+                        .push(SearchLocation::Address { text: text.as_str().into(), typed });
                 }
                 Err(error) => search.record_invalid_setting(SourceKind::Address, text, error),
             }
@@ -104,7 +104,7 @@ impl Search {
             .iter()
             .map(|peer| peer.node)
             .filter(|node| *node != own_id);
-        search.places.extend(known_nodes.map(SearchPlace::Book));
+        search.locations.extend(known_nodes.map(SearchLocation::Book));
         search
     }
 
@@ -115,13 +115,13 @@ impl Search {
             .push(InvalidSetting { kind, text: text.to_owned(), error });
     }
 
-    /// Moves `places` into a new dial schedule, in which all of them are due at once.
+    /// Moves `locations` into a new dial schedule, in which all of them are due at once.
     pub(super) fn take_targets(&mut self, now: Instant) -> Targets {
         let mut targets = Targets::default();
         // No name has been looked up yet. Its addresses become targets after the first lookup.
         targets.names = self.names.iter().map(|name| (Arc::clone(&name.text), None)).collect();
-        for place in std::mem::take(&mut self.places) {
-            targets.add(place, now);
+        for location in std::mem::take(&mut self.locations) {
+            targets.add(location, now);
         }
 
         targets

@@ -9,7 +9,7 @@ use covey_types::DurationExt as _;
 
 use super::{
     Lobby,
-    targets::{SearchPlace, Target},
+    targets::{SearchLocation, Target},
 };
 use crate::{
     diagnostics::{SourceKind, SourceReport, SourceState},
@@ -28,7 +28,7 @@ impl Lobby {
 
         let targets = &self.dials.targets;
         for target in targets.targets.values() {
-            if let SearchPlace::Address { text, .. } = &target.place {
+            if let SearchLocation::Address { text, .. } = &target.location {
                 reports.push(summarise(SourceKind::Address, text, &[target]));
             }
         }
@@ -68,7 +68,8 @@ impl Lobby {
             return failure_report(SourceKind::SameMachine, folder, error);
         }
 
-        let targets = self.targets_at(|place| matches!(place, SearchPlace::SameMachine { .. }));
+        let targets =
+            self.targets_at(|location| matches!(location, SearchLocation::SameMachine { .. }));
         if targets.is_empty() {
             // The folder is polled continuously, and an empty folder is not a failure.
             return source_report(SourceKind::SameMachine, folder, SourceState::NoneFound);
@@ -78,7 +79,7 @@ impl Lobby {
     }
 
     fn address_book_report(&self) -> SourceReport {
-        let targets = self.targets_at(|place| matches!(place, SearchPlace::Book(_)));
+        let targets = self.targets_at(|location| matches!(location, SearchLocation::Book(_)));
         if targets.is_empty() {
             return source_report(SourceKind::AddressBook, NO_TARGET, SourceState::NoneFound);
         }
@@ -92,8 +93,8 @@ impl Lobby {
             return source_report(SourceKind::Dns, name, SourceState::Searching);
         };
 
-        let targets = self.targets_at(|place| match place {
-            SearchPlace::Dns { name: source, .. } => source == name,
+        let targets = self.targets_at(|location| match location {
+            SearchLocation::Dns { name: source, .. } => source == name,
             _ => false,
         });
         let mut report = summarise(SourceKind::Dns, name, &targets);
@@ -109,13 +110,13 @@ impl Lobby {
         report
     }
 
-    /// Returns the targets whose `SearchPlace` satisfies `predicate`.
-    fn targets_at(&self, predicate: impl Fn(&SearchPlace) -> bool) -> Vec<&Target> {
+    /// Returns the targets whose `SearchLocation` satisfies `predicate`.
+    fn targets_at(&self, predicate: impl Fn(&SearchLocation) -> bool) -> Vec<&Target> {
         self.dials
             .targets
             .targets
             .values()
-            .filter(|target| predicate(&target.place))
+            .filter(|target| predicate(&target.location))
             .collect()
     }
 }

@@ -1,9 +1,9 @@
 //! Schedule of the dials with which discovery looks for other nodes.
 //!
-//! A *place* says where to look: a configured address, an address from DNS, a member in the address
-//! book, or another node on this machine. A *target* is a place together with its schedule. If a
-//! node was found there, the target is dialled again at a fixed interval; otherwise with
-//! exponential back-off. This module only keeps the schedule; `dials` makes the connections.
+//! A *location* says where to look: a configured address, an address from DNS, a member in the
+//! address book, or another node on this machine. A *target* is a location together with its
+//! schedule. If a node was found there, the target is dialled again at a fixed interval; otherwise
+//! with exponential back-off. This module only keeps the schedule; `dials` makes the connections.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,9 +28,9 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TargetId(u64);
 
-/// Place to search for a node.
+/// Location to search for a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum SearchPlace {
+pub(super) enum SearchLocation {
     /// Address from the settings.
     Address { text: Arc<str>, typed: TypedAddress },
     /// One of the addresses to which a configured DNS name resolves.
@@ -53,7 +53,7 @@ pub(super) struct LastAttempt<E> {
 #[derive(Debug)]
 pub(super) struct DueTarget {
     pub(super) id: TargetId,
-    pub(super) place: SearchPlace,
+    pub(super) location: SearchLocation,
     /// Node that is expected at the target, if known.
     pub(super) node: Option<NodeId>,
 }
@@ -67,10 +67,10 @@ pub(super) struct Targets {
     next_id: u64,
 }
 
-/// Place to search, with its schedule.
+/// Location to search, with its schedule.
 #[derive(Debug)]
 pub(super) struct Target {
-    pub(super) place: SearchPlace,
+    pub(super) location: SearchLocation,
     /// Node last found or expected at the target.
     pub(super) node: Option<NodeId>,
     pub(super) last_attempt: Option<LastAttempt<DialAddressError>>,
@@ -91,7 +91,7 @@ impl Target {
     }
 }
 
-impl SearchPlace {
+impl SearchLocation {
     /// Returns the discovery source of a node found here.
     pub(super) fn discovery_method(&self) -> DiscoveryMethod {
         match self {
@@ -105,37 +105,39 @@ impl SearchPlace {
 
 impl Targets {
     /// Adds a target that is due at once.
-    pub(super) fn add(&mut self, place: SearchPlace, now: Instant) {
-        let node = match &place {
-            SearchPlace::Address { .. } | SearchPlace::Dns { .. } => None,
-            SearchPlace::Book(node) | SearchPlace::SameMachine { node, .. } => Some(*node),
+    pub(super) fn add(&mut self, location: SearchLocation, now: Instant) {
+        let node = match &location {
+            SearchLocation::Address { .. } | SearchLocation::Dns { .. } => None,
+            SearchLocation::Book(node) | SearchLocation::SameMachine { node, .. } => Some(*node),
         };
         let backoff = DIAL_BACKOFF_MIN;
         let target =
-            Target { place, node, last_attempt: None, next: now, backoff, is_dialled: false };
+            Target { location, node, last_attempt: None, next: now, backoff, is_dialled: false };
 
         self.targets.insert(TargetId(self.next_id), target);
         self.next_id += 1;
     }
 
-    /// Adds a target unless its place is already known.
-    fn add_if_new(&mut self, place: SearchPlace, now: Instant) {
-        if !self.targets.values().any(|target| target.place == place) {
-            self.add(place, now);
+    /// Adds a target unless its location is already known.
+    fn add_if_new(&mut self, location: SearchLocation, now: Instant) {
+        if !self.targets.values().any(|target| target.location == location) {
+            self.add(location, now);
         }
     }
 
     /// Replaces the targets for other nodes on this machine; unchanged targets keep their schedule.
     pub(super) fn set_neighbours(&mut self, neighbours: Vec<LocalInstance>, now: Instant) {
-        self.targets.retain(|_, target| match &target.place {
-            SearchPlace::SameMachine { file, addresses, .. } => neighbours
+        self.targets.retain(|_, target| match &target.location {
+            SearchLocation::SameMachine { file, addresses, .. } => neighbours
                 .iter()
                 .any(|instance| instance.file == *file && instance.addresses == *addresses),
-            SearchPlace::Address { .. } | SearchPlace::Dns { .. } | SearchPlace::Book(_) => true,
+            SearchLocation::Address { .. }
+            | SearchLocation::Dns { .. }
+            | SearchLocation::Book(_) => true,
         });
 
         for LocalInstance { node, addresses, file } in neighbours {
-            self.add_if_new(SearchPlace::SameMachine { node, addresses, file }, now);
+            self.add_if_new(SearchLocation::SameMachine { node, addresses, file }, now);
         }
     }
 
@@ -146,17 +148,17 @@ impl Targets {
             .insert(Arc::clone(&name), Some(LastAttempt { at: now, error }));
         let Ok(addresses) = result else { return };
 
-        self.targets.retain(|_, target| match &target.place {
-            SearchPlace::Dns { name: source, address } => {
+        self.targets.retain(|_, target| match &target.location {
+            SearchLocation::Dns { name: source, address } => {
                 *source != name || addresses.contains(address)
             }
-            SearchPlace::Address { .. }
-            | SearchPlace::Book(_)
-            | SearchPlace::SameMachine { .. } => true,
+            SearchLocation::Address { .. }
+            | SearchLocation::Book(_)
+            | SearchLocation::SameMachine { .. } => true,
         });
 
         for address in addresses {
-            self.add_if_new(SearchPlace::Dns { name: Arc::clone(&name), address }, now);
+            self.add_if_new(SearchLocation::Dns { name: Arc::clone(&name), address }, now);
         }
     }
 
@@ -195,7 +197,11 @@ impl Targets {
             }
 
             target.is_dialled = true;
-            due_targets.push(DueTarget { id: *id, place: target.place.clone(), node: target.node });
+            due_targets.push(DueTarget {
+                id: *id,
+                location: target.location.clone(),
+                node: target.node,
+            });
         }
 
         due_targets
@@ -214,22 +220,22 @@ impl Targets {
         target.last_attempt = Some(LastAttempt { at: now, error: None });
         target.backoff = DIAL_BACKOFF_MIN;
         target.next = now + FOUND_INTERVAL;
-        Some(target.place.discovery_method())
+        Some(target.location.discovery_method())
     }
 
-    /// Records a failed attempt and doubles the back-off; returns the place.
+    /// Records a failed attempt and doubles the back-off; returns the location.
     pub(super) fn record_failure(
         &mut self,
         id: TargetId,
         failure: &DialAddressError,
         now: Instant,
-    ) -> Option<&SearchPlace> {
+    ) -> Option<&SearchLocation> {
         let target = self.targets.get_mut(&id)?;
         target.is_dialled = false;
         target.last_attempt = Some(LastAttempt { at: now, error: Some(failure.clone()) });
         target.next = now + target.backoff;
         target.backoff = (target.backoff * 2).min(DIAL_BACKOFF_MAX);
-        Some(&target.place)
+        Some(&target.location)
     }
 }
 
@@ -243,7 +249,7 @@ mod tests {
     fn failed_dials_back_off() {
         let start = Instant::now();
         let mut targets = Targets::default();
-        targets.add(SearchPlace::Book(NODE), start);
+        targets.add(SearchLocation::Book(NODE), start);
         let mut now = start;
         let mut pauses = Vec::new();
 
@@ -262,7 +268,7 @@ mod tests {
     fn reached_target_is_not_dialled() {
         let now = Instant::now();
         let mut targets = Targets::default();
-        targets.add(SearchPlace::Book(NODE), now);
+        targets.add(SearchLocation::Book(NODE), now);
 
         assert!(targets.take_due(now, |_| true).is_empty());
         assert_eq!(targets.take_due(now + FOUND_INTERVAL, |_| false).len(), 1);

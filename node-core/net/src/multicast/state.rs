@@ -58,6 +58,16 @@ struct LinkState {
     receive_error: Option<MulticastFailure>,
 }
 
+/// Beacon that has to be sent now.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct DueBeacon {
+    pub(super) link: MulticastLink,
+    /// Port of the lobby on that link; 0 if it does not listen there.
+    pub(super) port: u16,
+    /// Whether the beacon asks other nodes to respond.
+    pub(super) is_query: bool,
+}
+
 /// Meaning of a received beacon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum BeaconMeaning {
@@ -183,9 +193,8 @@ impl BeaconState {
         state.receive_error = receive_error;
     }
 
-    /// Returns the beacons that are due, and records them as sent. Each consists of the link, the
-    /// lobby port on that link, and `true` for a query.
-    pub(super) fn take_due_beacons(&mut self, now: Instant) -> Vec<(MulticastLink, u16, bool)> {
+    /// Returns the beacons that are due, and records them as sent.
+    pub(super) fn take_due_beacons(&mut self, now: Instant) -> Vec<DueBeacon> {
         if self.listening.is_empty() {
             return Vec::new();
         }
@@ -204,7 +213,7 @@ impl BeaconState {
             // Receivers ignore such a beacon, so two such nodes would both stay "alone", and would
             // query each other forever.
             let is_query = port != 0 && (state.is_query || is_alone);
-            beacons.push((link.clone(), port, is_query));
+            beacons.push(DueBeacon { link: link.clone(), port, is_query });
 
             state.is_query = false;
             state.last_sent_at = Some(now);
@@ -385,7 +394,13 @@ mod tests {
     #[test]
     fn beacons_name_the_port_of_their_link_and_become_rarer() {
         let (mut state, mut now) = two_links();
-        assert_eq!(state.take_due_beacons(now), [(link(1), 4_700, true), (link(2), 0, false)]);
+        assert_eq!(
+            state.take_due_beacons(now),
+            [
+                DueBeacon { link: link(1), port: 4_700, is_query: true },
+                DueBeacon { link: link(2), port: 0, is_query: false }
+            ]
+        );
         let mut pauses = Vec::new();
 
         for _ in 0..8 {
@@ -407,7 +422,10 @@ mod tests {
         assert!(state.set_listening(listening.to_vec(), now));
 
         assert!(state.take_due_beacons(now).is_empty(), "two beacons are {MIN_INTERVAL:?} apart");
-        assert_eq!(state.take_due_beacons(now + MIN_INTERVAL), [(link(2), 4_700, true)]);
+        assert_eq!(
+            state.take_due_beacons(now + MIN_INTERVAL),
+            [DueBeacon { link: link(2), port: 4_700, is_query: true }]
+        );
         assert!(!state.set_listening(listening.to_vec(), now));
     }
 
@@ -426,7 +444,7 @@ mod tests {
 
         assert_eq!(
             state.take_due_beacons(now + MIN_INTERVAL),
-            [(link(1), 4_700, false)],
+            [DueBeacon { link: link(1), port: 4_700, is_query: false }],
             "the response is not a query: the peer is already known"
         );
         assert_eq!(state.nodes_since(now), BTreeMap::from([(OTHER.node, vec![FROM])]));
@@ -462,7 +480,10 @@ mod tests {
         assert_eq!(state.fault(), Some(failure.to_string()));
         // Once the fault is gone, the link sends a query.
         state.set_receive_state(&link(1), None, start + MIN_INTERVAL);
-        assert_eq!(state.take_due_beacons(start + MIN_INTERVAL), [(link(1), 4_700, true)]);
+        assert_eq!(
+            state.take_due_beacons(start + MIN_INTERVAL),
+            [DueBeacon { link: link(1), port: 4_700, is_query: true }]
+        );
         assert_eq!(state.fault(), None);
     }
 }

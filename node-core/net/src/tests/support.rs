@@ -18,7 +18,7 @@ use tokio::{
     task::JoinSet,
 };
 
-use crate::{FrameSink, Net, NetConfig, NetEvent, TrafficClass, start};
+use crate::{FrameSink, Net, NetConfig, NetEvent, StartedNet, TrafficClass, start};
 
 /// Timeout of every wait, with a margin for a busy machine.
 pub(super) const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -82,7 +82,7 @@ pub(super) fn config(seed: u8) -> NetConfig {
 impl Peer {
     pub(super) async fn start(config: NetConfig) -> Self {
         let frames = Arc::new(Frames::default());
-        let (net, events, fabric) = start(config).unwrap();
+        let StartedNet { net, events, fabric } = start(config).unwrap();
         fabric.start(Arc::clone(&frames) as _);
         let mut peer = Self { net, events, frames, fabric: vec![], lobby: vec![] };
         while peer.fabric.is_empty() || peer.lobby.is_empty() {

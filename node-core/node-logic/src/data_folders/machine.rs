@@ -190,9 +190,11 @@ impl DataService {
             InternalEvent::SharedChanged(SharedKey::Spec(name) | SharedKey::Intent(name)) => {
                 self.expect_first_data(name, view);
             }
+
             InternalEvent::AgentAwaitsData(spec, epoch) => {
                 self.provide_data(spec, *epoch, view, out);
             }
+
             InternalEvent::Synced(node) => {
                 self.synced.insert(*node);
             }
@@ -201,6 +203,7 @@ impl DataService {
                 if *liveness == Liveness::Present {
                     self.synced.remove(node);
                 }
+
                 self.dirty.extend(self.agents.keys().cloned());
             }
             InternalEvent::Resumed => {

@@ -11,7 +11,7 @@ use std::{
 };
 
 use covey_types::{
-    event::{AppEvent, BatchPlace, EventClass, EventId, EventKind, EventRecord, ReportError},
+    event::{AppEvent, BatchPosition, EventClass, EventId, EventKind, EventRecord, ReportError},
     hlc::Stamp,
     ids::{NodeId, Ticket},
     limits::PUSH_DELAY,
@@ -257,7 +257,7 @@ impl EventStore {
         let count = u32::try_from(reports.len()).unwrap_or(u32::MAX);
         for (index, report) in (0..).zip(reports) {
             let batch = if count > 1 {
-                Some(BatchPlace { index, size: count })
+                Some(BatchPosition { index, size: count })
             } else {
                 None
             };

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_types::{
     event::{
-        AppEvent, BatchPlace, EventBody, EventClass, EventId, EventKind, EventRecord, EventType,
+        AppEvent, BatchPosition, EventBody, EventClass, EventId, EventKind, EventRecord, EventType,
         ReportError,
     },
     hlc::{Clock, Stamp},
@@ -155,7 +155,7 @@ fn returning_origin_is_acknowledged_again() {
 #[test]
 fn partial_batch_is_not_accepted() {
     let mut store = Store::new();
-    let batch_event = |index| event(OTHER, 2 + u64::from(index), batch_place(index, 3));
+    let batch_event = |index| event(OTHER, 2 + u64::from(index), batch_position(index, 3));
     let batch: Vec<_> = (0..3).map(batch_event).collect();
     let events = [vec![event(OTHER, 1, None)], batch.clone()].concat();
 
@@ -515,11 +515,11 @@ fn report() -> AppEvent {
     AppEvent { kind, body, correlation: None, parent: None, class, batch: None, source: None }
 }
 
-fn batch_place(index: u32, size: u32) -> Option<BatchPlace> {
-    Some(BatchPlace { index, size })
+fn batch_position(index: u32, size: u32) -> Option<BatchPosition> {
+    Some(BatchPosition { index, size })
 }
 
-fn event(origin: NodeId, seq: u64, batch: Option<BatchPlace>) -> Arc<EventRecord> {
+fn event(origin: NodeId, seq: u64, batch: Option<BatchPosition>) -> Arc<EventRecord> {
     let stamp = Stamp { wall: Wall(seq), counter: 0, node: origin };
     let kind = EventKind::Reported(AppEvent { batch, ..report() });
     Arc::new(EventRecord { origin, seq, stamp, actor: None, payload: kind })

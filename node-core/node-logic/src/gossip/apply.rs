@@ -46,6 +46,7 @@ impl GossipState {
                     .filter(|(key, stamp)| self.shared.is_newer(key, *stamp))
                     .map(|(key, _)| key)
                     .collect();
+
                 if !missing_keys.is_empty() {
                     send(from, SyncMessage::WantShared(missing_keys), out);
                 }

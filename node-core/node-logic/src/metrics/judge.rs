@@ -28,8 +28,17 @@ pub struct Vitals {
     /// How far the other members' clocks are ahead of this node's, in milliseconds.
     pub clock_offset: Option<f32>,
     pub agents: Vec<AgentVitals>,
-    /// Readings of user-defined rules and of failed requests, as rule, subject and value.
-    pub readings: Vec<(AlertRule, Subject, Option<f32>)>,
+    /// Readings of user-defined rules and of failed requests.
+    pub readings: Vec<AlertReading>,
+}
+
+/// Current value of what an alert rule watches, for one subject.
+#[derive(Clone, Debug, PartialEq)]
+pub struct AlertReading {
+    pub rule: AlertRule,
+    pub subject: Subject,
+    /// `None` if there is no measurement.
+    pub value: Option<f32>,
 }
 
 /// Measurements of an agent.
@@ -118,7 +127,7 @@ impl AlertEvaluator {
             readings.add(AlertRule::Restarts, &subject, Some(history.exit_count()));
         }
 
-        for (rule, subject, value) in &vitals.readings {
+        for AlertReading { rule, subject, value } in &vitals.readings {
             readings.add(*rule, subject, *value);
         }
 

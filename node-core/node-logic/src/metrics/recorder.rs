@@ -11,13 +11,11 @@ use std::{
 };
 
 use covey_cluster_logic::settings::MetricRules;
-use covey_types::{
-    NodeId,
-    alert::{AlertRule, Subject},
-};
+use covey_types::{NodeId, alert::AlertRule};
 
 use super::{
-    Histogram, Metric, MetricKind, MetricRecord, MetricSource, MetricUnit, Point, SourceSummary,
+    AlertReading, Histogram, Metric, MetricKind, MetricRecord, MetricSource, MetricUnit, Point,
+    SourceSummary,
 };
 
 /// Measurements of a source in one second.
@@ -214,11 +212,7 @@ impl Recorder {
     /// Returns the current value for each user-defined rule and each subject that the rule covers
     /// on the node `me`.
     #[must_use]
-    pub fn readings(
-        &self,
-        me: NodeId,
-        rules: &MetricRules,
-    ) -> Vec<(AlertRule, Subject, Option<f32>)> {
+    pub fn readings(&self, me: NodeId, rules: &MetricRules) -> Vec<AlertReading> {
         let mut readings = Vec::new();
         for rule in rules.iter() {
             let Some(metric) = rule.metric() else { continue };
@@ -227,11 +221,11 @@ impl Recorder {
                 if let Some(subject) = source.subject(me)
                     && rule.covers(&subject)
                 {
-                    readings.push((
-                        AlertRule::Own(rule.name),
+                    readings.push(AlertReading {
+                        rule: AlertRule::Own(rule.name),
                         subject,
-                        self.latest(source, metric),
-                    ));
+                        value: self.latest(source, metric),
+                    });
                 }
             }
         }

@@ -213,6 +213,7 @@ impl Registry {
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.on_liveness(*node, *liveness, gossip, out);
             }
+
             InternalEvent::SharedChanged(
                 SharedKey::Spec(name) | SharedKey::Update(name) | SharedKey::UpdateFailure(name),
             ) => self.on_spec(name, gossip, out),
@@ -223,6 +224,7 @@ impl Registry {
             InternalEvent::SharedChanged(SharedKey::Cleanup(namespace)) => {
                 self.follow_cleanup(namespace, gossip, out);
             }
+
             InternalEvent::AgentRunning(spec, epoch) => {
                 self.handed_off.remove(&spec.name);
                 self.on_agent_started(now, spec, *epoch, out);
@@ -236,6 +238,7 @@ impl Registry {
             InternalEvent::AgentGone(name, epoch) => {
                 self.on_agent_gone(name, *epoch, gossip, out);
             }
+
             // The lease may have expired while the computer slept.
             InternalEvent::Resumed => self.invalidate_grants(gossip, out),
             _ => {}

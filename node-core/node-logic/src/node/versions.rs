@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentSpec, Replacement, SpecError, UnprotectedPlace,
+        AgentSpec, Replacement, SpecError, UnprotectedLocation,
         difference::{self, FieldChange},
     },
     alert::Subject,
@@ -326,7 +326,7 @@ fn failure_reason(update: Update<'_>) -> Option<String> {
         }
     }
 
-    Some(match UnprotectedPlace::list(&update.spec.unprotected_places()) {
+    Some(match UnprotectedLocation::list(&update.spec.unprotected_places()) {
         Some(places) => format!("{reason}; its changes to {places} were not rolled back"),
         None => reason,
     })

@@ -10,7 +10,7 @@ use covey_types::{
     ContentId,
     agent::{
         AgentExit, AgentKind, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime,
-        SupervisionGroup, UnprotectedPlace,
+        SupervisionGroup, UnprotectedLocation,
     },
     certificate::Role,
     credits::Ask,
@@ -320,8 +320,8 @@ pub struct AgentView {
     pub data: Option<DataView>,
     /// Folders and volumes that the agent may write to, but that no snapshot includes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<UnprotectedPlace>>")]
-    pub unprotected: Vec<UnprotectedPlace>,
+    #[ts(optional, as = "Option<Vec<UnprotectedLocation>>")]
+    pub unprotected: Vec<UnprotectedLocation>,
     /// Supervision group of the agent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]

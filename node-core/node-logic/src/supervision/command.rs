@@ -142,7 +142,7 @@ impl Supervision {
         }
 
         if let Some(previous) = previous {
-            spec.runtime.inherit_images(&previous.spec.runtime);
+            spec.runtime.inherit_image_state(&previous.spec.runtime);
             replacement::check_continuity(&spec, &previous, restores_data, view)?;
             replacement::skip_abandoned_images(&mut spec, gossip);
             return self.replace_agent(spec, intent, &previous, view, out);

@@ -109,8 +109,9 @@ impl ReportingNodes {
         }
     }
 
-    /// Ends the wait for the records of a restarted node.
-    pub(super) fn end_return(&mut self, node: NodeId) {
+    /// Forgets the stacks that `record_withdrawal` remembered for a restarted `node`. Called once
+    /// its new records have arrived, because they say which stacks still run.
+    pub(super) fn forget_returning_stacks(&mut self, node: NodeId) {
         self.returning.retain(|_, host| host.node != node);
     }
 
@@ -173,9 +174,14 @@ impl Forwarding {
     /// target goes offline or takes too long.
     fn is_under_way(&self, view: LocalView<'_>) -> bool {
         let ForwardingRecord { to, version: awaited_version } = self.record;
+        let has_reported = view
+            .gossip
+            .agent_records_version(to)
+            .is_some_and(|version| version >= awaited_version);
+
         view.now.at.since(self.received_at) < ForwardingRecord::LIFETIME
             && view.membership.is_present(to)
-            && view.gossip.agent_records_version(to) < Some(awaited_version)
+            && !has_reported
     }
 }
 

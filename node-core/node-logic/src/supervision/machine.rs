@@ -357,7 +357,7 @@ impl Supervision {
     /// Handles the end of a synchronization, after which we have all records of `node`.
     fn on_synced(&mut self, node: NodeId, view: LocalView<'_>) {
         if view.membership.is_present(node) {
-            self.holders.end_return(node);
+            self.holders.forget_returning_stacks(node);
         }
 
         if self.settles_at.is_some() {

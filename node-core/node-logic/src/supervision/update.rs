@@ -300,7 +300,7 @@ pub fn needs_restart(running: &AgentSpec, desired: &AgentSpec) -> bool {
         restart: desired.restart,
         ..running.clone()
     };
-    adjusted.runtime.align_images(&desired.runtime);
+    adjusted.runtime.mask_image_bookkeeping(&desired.runtime);
     adjusted.set_document(desired.document().cloned());
 
     adjusted != *desired || running.secret_changes() != desired.secret_changes()

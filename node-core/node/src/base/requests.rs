@@ -55,7 +55,7 @@ pub(crate) struct NodeReader(pub(crate) Box<dyn FnOnce(&Node) + Send>);
 
 impl fmt::Debug for NodeReader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Look")
+        f.write_str("NodeReader")
     }
 }
 

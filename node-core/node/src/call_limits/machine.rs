@@ -35,7 +35,7 @@ use tokio::{
 use super::{
     Permit,
     gates::{Gate, Gates},
-    permit::BulkheadPlace,
+    permit::BulkheadPosition,
     rates::TakenTokens,
     unpublished::UnpublishedChanges,
 };
@@ -81,7 +81,7 @@ struct GateEntry {
     pass: CallPass,
     /// New state of the circuit breaker, if the call changed it.
     breaker_change: Option<BreakerChange>,
-    place: BulkheadPlace,
+    position: BulkheadPosition,
     /// Signals that a queued call has got a slot; `None` if the call need not wait.
     admission: Option<oneshot::Receiver<()>>,
 }
@@ -211,12 +211,12 @@ impl Guard {
         };
 
         let gate = self.inner.gates.open(name, now);
-        let GateEntry { pass, breaker_change, place, mut admission } =
+        let GateEntry { pass, breaker_change, position, mut admission } =
             gate.lock().enter(name, now, &breaker_rule, &bulkhead_rule)?;
 
         // Create the permit before waiting. If the call is cancelled during the wait, dropping the
         // permit removes it from the queue.
-        let mut permit = Permit::new(self.clone(), gate, pass, place);
+        let mut permit = Permit::new(self.clone(), gate, pass, position);
 
         if let Some(admission) = &mut admission {
             let wait_deadline = deadline.min(tokio::time::Instant::now() + bulkhead_rule.wait);
@@ -377,9 +377,9 @@ impl Gate {
             sender
         });
 
-        let place = match entry {
-            Ok(BulkheadEntry::Runs) => BulkheadPlace::Running,
-            Ok(BulkheadEntry::Waits(ticket)) => BulkheadPlace::Queued(ticket),
+        let position = match entry {
+            Ok(BulkheadEntry::Runs) => BulkheadPosition::Running,
+            Ok(BulkheadEntry::Waits(ticket)) => BulkheadPosition::Queued(ticket),
             Err(full) => {
                 self.rejected_by_bulkhead += 1;
                 // The call won't be made, so hand its pass back without a verdict. A half-open
@@ -390,7 +390,7 @@ impl Gate {
             }
         };
 
-        Ok(GateEntry { pass, breaker_change, place, admission })
+        Ok(GateEntry { pass, breaker_change, position, admission })
     }
 
     fn view(&self, name: Name, now: Instant) -> GateView {
@@ -455,7 +455,7 @@ pub(super) fn millis(span: Duration) -> u64 {
 
 impl fmt::Debug for GuardInner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Guard")
+        f.debug_struct("GuardInner")
             .field("rules", &self.rules.load())
             .finish_non_exhaustive()
     }

@@ -20,14 +20,14 @@ pub(crate) struct Permit {
     gate: SharedGate,
     /// `None` once the result is reported.
     pass: Option<CallPass>,
-    place: BulkheadPlace,
+    position: BulkheadPosition,
     /// Tokens taken from rate limits for the call.
     pub(super) tokens: TakenTokens,
 }
 
 /// Position of a call in its bulkhead.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum BulkheadPlace {
+pub(super) enum BulkheadPosition {
     Running,
     Queued(QueueTicket),
     /// The call has left the bulkhead.
@@ -48,27 +48,27 @@ impl Permit {
         guard: Guard,
         gate: SharedGate,
         pass: CallPass,
-        place: BulkheadPlace,
+        position: BulkheadPosition,
     ) -> Self {
-        Self { guard, gate, pass: Some(pass), place, tokens: TakenTokens::default() }
+        Self { guard, gate, pass: Some(pass), position, tokens: TakenTokens::default() }
     }
 
     /// Ends the wait in the queue. `was_admitted` is `false` after a timeout; the call is then
     /// rejected, unless it got a slot in the meantime.
     pub(super) fn end_wait(&mut self, was_admitted: bool) -> Result<(), BulkheadFull> {
-        let BulkheadPlace::Queued(ticket) = self.place else {
+        let BulkheadPosition::Queued(ticket) = self.position else {
             return Ok(());
         };
 
         let mut gate = self.gate.lock();
         if !was_admitted && gate.bulkhead.cancel(ticket) {
-            self.place = BulkheadPlace::None;
+            self.position = BulkheadPosition::None;
             gate.rejected_by_bulkhead += 1;
             let (running, queued) = gate.bulkhead.counts();
             return Err(BulkheadFull { running, queued });
         }
 
-        self.place = BulkheadPlace::Running;
+        self.position = BulkheadPosition::Running;
         Ok(())
     }
 
@@ -104,11 +104,11 @@ impl Permit {
         let rules = self.guard.inner.rules.load();
         let mut gate = self.gate.lock();
 
-        let holds_slot = match std::mem::replace(&mut self.place, BulkheadPlace::None) {
-            BulkheadPlace::Running => true,
+        let holds_slot = match std::mem::replace(&mut self.position, BulkheadPosition::None) {
+            BulkheadPosition::Running => true,
             // If the ticket is no longer queued, the call got a slot just as it gave up.
-            BulkheadPlace::Queued(ticket) => !gate.bulkhead.cancel(ticket),
-            BulkheadPlace::None => false,
+            BulkheadPosition::Queued(ticket) => !gate.bulkhead.cancel(ticket),
+            BulkheadPosition::None => false,
         };
         if holds_slot {
             gate.bulkhead.leave();

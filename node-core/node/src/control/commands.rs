@@ -804,7 +804,7 @@ commands! {
     "metrics.load" metrics::compare: GetLoad => LoadView,
         Observer Read "Compare the load" "Show the load of every computer in a time range, with its \
         busiest agents and jobs." ["busy", "night", "history", "gpu", "temperature"];
-    "metrics.now" metrics::now: GetMetricsNow => Vec<MetricsNow>,
+    "metrics.now" metrics::read_latest: GetMetricsNow => Vec<MetricsNow>,
         Observer Read "Show current metrics" "Show the latest value of every metric."
         ["top", "busy", "ps"];
     "metrics.export" metrics::export: ExportMetrics => MetricsExport,

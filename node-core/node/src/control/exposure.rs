@@ -43,10 +43,14 @@ pub(super) async fn get(control: &Control, request: GetExposure) -> ApiResult<Ex
     };
 
     // Every member stores the specifications, so whatever they contain in plain text is exposed.
-    let PlainPasswords { mut secrets, places: password_fields } = plain_passwords(control).await?;
-    secrets.extend(held.secrets);
-    held.secrets = secrets.into_iter().collect();
-    let passwords = password_fields.into_iter().collect();
+    let plain_text = plain_passwords(control).await?;
+    let passwords = plain_text.fields.into_iter().collect();
+
+    // A secret is exposed if its value occurs in such a text, or if the member was given it. The
+    // set lists each of them once, in order.
+    let mut exposed_secrets = plain_text.secrets;
+    exposed_secrets.extend(held.secrets);
+    held.secrets = exposed_secrets.into_iter().collect();
 
     // Losing the member may have cost the Raft group its majority. The report is still needed then,
     // so read the schedules from the local replica instead of waiting for the group.

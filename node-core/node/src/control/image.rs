@@ -11,7 +11,7 @@ use covey_runner::{LoginCheck, RegistryLogin};
 use covey_types::{
     Name,
     agent::{
-        AgentSpec, Runtime, UnprotectedPlace,
+        AgentSpec, Runtime, UnprotectedLocation,
         difference::FieldChange,
         image::{ServiceImages, UpdateMode, UpdatePolicy, login_secret, registry_host},
     },
@@ -115,7 +115,7 @@ pub(super) async fn pull(
     // now.
     if images.values().any(|image| image.hash().is_none()) {
         let running = ask_about_images(control, &name, ImageAction::Pin).await?;
-        set_pins(control, &name, &running).await?;
+        replace_pins(control, &name, &running).await?;
 
         for service in &services {
             let is_pinned = running.get(service).is_some_and(|image| image.hash().is_some());
@@ -127,7 +127,7 @@ pub(super) async fn pull(
     }
 
     let newer = ask_about_images(control, &name, ImageAction::Pull(services)).await?;
-    set_pins(control, &name, &newer).await
+    replace_pins(control, &name, &newer).await
 }
 
 pub(super) async fn set_updates(control: &Control, request: SetAgentUpdates) -> ApiResult<()> {
@@ -141,7 +141,7 @@ pub(super) async fn set_updates(control: &Control, request: SetAgentUpdates) -> 
     // An automatic update runs unattended, and relies on the rollback. If the agent keeps data in
     // places that a rollback can't restore, the user has to accept that risk explicitly.
     if spec.update_mode() == UpdateMode::Automatic
-        && let Some(places) = UnprotectedPlace::list(&spec.update_obstacles())
+        && let Some(places) = UnprotectedLocation::list(&spec.update_obstacles())
     {
         let reason = format!("Covey can't restore {places} if an automatic update fails");
         let next = "To accept that, name each with `--without-rollback`.";
@@ -191,14 +191,14 @@ async fn tagged_images(control: &Control, name: &Name) -> ApiResult<ServiceImage
 /// Updates an agent to use the image digests in `pins`, and returns the changed fields.
 ///
 /// The specification is read again here, because someone may have edited it during a long pull.
-async fn set_pins(
+async fn replace_pins(
     control: &Control,
     name: &Name,
     pins: &ServiceImages,
 ) -> ApiResult<Vec<FieldChange>> {
     let current = spec_in_effect(control, name).await?;
     let mut spec = AgentSpec::clone(&current);
-    spec.runtime.set_pins(pins);
+    spec.runtime.replace_pins(pins);
     if spec == *current {
         return Ok(Vec::new());
     }

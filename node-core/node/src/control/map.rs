@@ -82,8 +82,8 @@ pub struct MapPreviewView {
 
 requests_with! {
     {}
-/// Lists at most 200 maps and single jobs of the cluster: unfinished ones first, then the newest.
-/// They are followed by this node's older detached maps, which run without a client.
+    /// Lists at most 200 maps and single jobs of the cluster: unfinished ones first, then the
+    /// newest. They are followed by this node's older detached maps, which run without a client.
     ListMaps
 }
 
@@ -94,11 +94,11 @@ requests_with! {
     }
     /// Lists at most 200 jobs of a map, the failed ones first.
     ListMapItems
-/// Cancels the queued and running jobs of a map, and starts no further jobs.
+    /// Cancels the queued and running jobs of a map, and starts no further jobs.
     CancelMap
-/// Retries the failed and cancelled jobs of a map that this node started.
+    /// Retries the failed and cancelled jobs of a map that this node started.
     ResumeMap
-/// Starts a new copy of a finished map of this node, with the current contents of its files.
+    /// Starts a new copy of a finished map of this node, with the current contents of its files.
     RepeatMap
 }
 

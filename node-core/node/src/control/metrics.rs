@@ -125,8 +125,9 @@ pub struct HeatRow {
 }
 
 pub(super) async fn list(control: &Control, _: ListMetrics) -> ApiResult<Vec<MetricRow>> {
-    // The metrics that agents define themselves are only known from their latest values.
-    let latest = now(control, GetMetricsNow::default()).await?;
+    // Agents can define metrics of their own. No list of those exists, so we collect them from the
+    // values that were reported last.
+    let latest = read_latest(control, GetMetricsNow::default()).await?;
     let agent_defined_metrics: BTreeSet<Metric> = latest
         .iter()
         .flat_map(|row| &row.values)
@@ -194,11 +195,8 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
         .collect();
 
     let records = histories.iter().flat_map(MemberHistory::records);
-    let sum = SeriesSum::new(window, records, |source| match subject.agent() {
-        Some(_) if unrelated_agents.contains(source) => None,
-        Some(agent) => replica_number(source, agent),
-        // A node counts as a single replica.
-        None => Some(1),
+    let sum = SeriesSum::new(window, records, |source| {
+        replica_in_sum(source, &subject, &unrelated_agents)
     });
 
     // The selected metrics come first, followed by any that the agent reports itself.
@@ -215,6 +213,24 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
         series,
         silent: history::missing(&histories),
     })
+}
+
+/// Returns which replica of `subject` the measurements of `source` count for, or `None` to leave
+/// them out of the sum.
+fn replica_in_sum(
+    source: &MetricSource,
+    subject: &Subject,
+    unrelated_agents: &BTreeSet<MetricSource>,
+) -> Option<u32> {
+    let Some(agent) = subject.agent() else {
+        // The subject is a node, which counts as its own first and only replica.
+        return Some(1);
+    };
+    if unrelated_agents.contains(source) {
+        return None;
+    }
+
+    replica_number(source, agent)
 }
 
 pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatView> {

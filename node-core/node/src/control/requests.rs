@@ -43,7 +43,7 @@ requests_with! {
     ListModelKeys
     /// Reads the certificates of this node, after an attempt to obtain missing ones.
     GetHttps
-/// Removes the cluster's certificate authority; user-supplied certificates stay.
+    /// Removes the cluster's certificate authority; user-supplied certificates stay.
     RemoveAuthority
     /// Lists the devices that are paired with this node.
     ListDevices
@@ -55,8 +55,8 @@ requests_with! {
     /// without the lost voters. Voters that return follow the new generation, and changes that only
     /// they held are lost.
     RecoverGroup
-/// Sets the Raft group's damaged store aside and starts over with an empty one, if no other node
-/// can restore it. The cluster loses everything in that store.
+    /// Sets the Raft group's damaged store aside and starts over with an empty one, if no other
+    /// node can restore it. The cluster loses everything in that store.
     QuarantineGroup
     /// Reads statistics of the stored events.
     GetEventStatistics
@@ -84,7 +84,7 @@ requests_with! {
     ListModelCopies
     /// Withdraws the join request of this node.
     Withdraw
-/// Accepts an offer to join a cluster, by confirming that both nodes show the same code.
+    /// Accepts an offer to join a cluster, by confirming that both nodes show the same code.
     ConfirmCode
     /// Lists schedules with their latest runs.
     ListSchedules
@@ -96,7 +96,7 @@ requests_with! {
     ListSecrets
     /// Lists running sessions and retained past sessions, latest first.
     ListSessions
-/// Lists how agents performed in past sessions, which can determine the weight of their votes.
+    /// Lists how agents performed in past sessions, which can determine the weight of their votes.
     ListParticipantRecords
     /// Lists the available protocols with their options.
     ListProtocols
@@ -106,7 +106,7 @@ requests_with! {
     GetBalancer
     /// Reads whether a successor of lost admins can be accepted, and who awaits a confirmation.
     GetSuccession
-/// Replaces this node's access token, and closes everything that was opened with the old one.
+    /// Replaces this node's access token, and closes everything that was opened with the old one.
     ReplaceToken
     /// Reads the token with which Prometheus reads the metrics of the cluster from this node.
     GetMetricsToken

@@ -23,7 +23,7 @@ use crate::{
 
 requests_with! {
     {}
-/// Lists the Compose projects on the reachable computers.
+    /// Lists the Compose projects on the reachable computers.
     ListFoundStacks
     /// Reads the progress of the adoptions and releases on this computer.
     GetStackProgress
@@ -31,9 +31,9 @@ requests_with! {
 
 requests_with! {
     { pub name: Name }
-/// Shows what releasing a stack would do, and changes nothing.
+    /// Shows what releasing a stack would do, and changes nothing.
     PreviewRelease
-/// Cancels the initial copy of a stack's data, and the adoption or update that it is part of.
+    /// Cancels the initial copy of a stack's data, and the adoption or update that it is part of.
     CancelStackCopy
 }
 
@@ -119,14 +119,19 @@ pub(super) async fn release(control: &Control, request: ReleaseStack) -> ApiResu
         plan.files.clear();
     }
 
-    // The release continues even if the client disconnects, so it can't borrow from this request.
-    let commands = control.clone();
-    let work = async move {
-        let error = stacks::release(&commands, &plan).await.err();
-        Ok::<_, PlanError>(ReleaseOutcome { error })
-    };
-    Ok(control
-        .data
-        .run(&control.node, [request.name], Box::pin(work))
-        .await?)
+    // `run` finishes the work even if the client disconnects, so the work can't borrow from this
+    // request.
+    let work = Box::pin(carry_out_release(control.clone(), plan));
+    let outcome = control.data.run(&control.node, [request.name], work).await?;
+    Ok(outcome)
+}
+
+/// Releases a stack. A failure is part of the outcome, because it also describes the state in which
+/// the stack was left. The `Result` is only there because `DataOperations::run` requires one.
+async fn carry_out_release(
+    control: Control,
+    plan: ReleasePlan,
+) -> Result<ReleaseOutcome, PlanError> {
+    let error = stacks::release(&control, &plan).await.err();
+    Ok(ReleaseOutcome { error })
 }

@@ -32,7 +32,7 @@ requests_with! {
         /// Name of the agent, or of one of its replicas.
         pub name: Name,
     }
-/// Lists the retained versions of an agent's specification, the latest first.
+    /// Lists the retained versions of an agent's specification, the latest first.
     GetAgentHistory
 }
 
@@ -115,10 +115,10 @@ pub(super) async fn roll_back(
 
     if let Runtime::Project(project) = &mut spec.runtime {
         // A rollback should not change the policy for image updates. Clear the old version's
-        // policy, so that `inherit_images` fills in the current one.
+        // policy, so that `inherit_image_state` fills in the current one.
         project.updates = None;
         spec.runtime
-            .inherit_images(&spec_in_effect(control, &name).await?.runtime);
+            .inherit_image_state(&spec_in_effect(control, &name).await?.runtime);
         fetch_images(control, &spec, number).await?;
     }
 

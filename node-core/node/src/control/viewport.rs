@@ -75,10 +75,10 @@ impl DeferredChanges {
         }
 
         tokio::select! {
-        // The subscriber has scrolled, so a row with deferred changes may now be visible.
-                    _ = self.rows.changed() => {}
-                    () = tokio::time::sleep_until(self.last_turn_at + Self::MAX_TURN_INTERVAL) => {}
-                }
+            // The subscriber has scrolled, so a row with deferred changes may now be visible.
+            _ = self.rows.changed() => {}
+            () = tokio::time::sleep_until(self.last_turn_at + Self::MAX_TURN_INTERVAL) => {}
+        }
     }
 
     /// Returns the changes to send now: `changes` without deferred fields, plus deferred fields

@@ -163,7 +163,8 @@ impl Agents for HostedAgents {
         message: AgentMessage,
         deadline: Instant,
     ) -> Result<Bytes, RpcFault> {
-        let AgentMessage { method, params, key, answered, priority, begun, trace } = message;
+        let AgentMessage { method, params, key, expects_response, priority, begun, trace } =
+            message;
         let call = covey_runner::LocalCall {
             method,
             params,
@@ -171,7 +172,7 @@ impl Agents for HostedAgents {
             start_signal: begun,
             priority,
             key,
-            expects_response: answered,
+            expects_response,
             trace,
         };
 

@@ -22,6 +22,7 @@ use covey_node_logic::{
 };
 use covey_os::{clock::Clock, entropy, timer};
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
+use covey_runner::{HealthReport, StoppedServicesReport};
 use covey_types::{
     Name, NodeId, Ticket, lease::LockKey, limits::TIMER_SLACK, node_summary::MachineLoad,
 };
@@ -544,10 +545,10 @@ impl Driver {
         self.save_addresses().await;
         self.report_problems().await;
 
-        for (name, epoch, health) in self.parts.host.project_health() {
+        for HealthReport { name, epoch, health } in self.parts.host.project_health() {
             self.handle(Input::ProjectHealth { name, epoch, health }).await;
         }
-        for (name, epoch, services) in self.parts.host.stopped_services() {
+        for StoppedServicesReport { name, epoch, services } in self.parts.host.stopped_services() {
             self.handle(Input::StoppedServices { name, epoch, services }).await;
         }
 

@@ -68,7 +68,7 @@ async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
         // There is a new change. Give others a moment to join its batch.
         tokio::select! {
             () = sleep(BATCH_DELAY) => {}
-            _batch_full = head.wait_for(|current_head| *current_head >= seen_head + BATCH_SIZE) => {}
+            _batch_full = head.wait_for(|current| *current >= seen_head + BATCH_SIZE) => {}
         }
     }
 }

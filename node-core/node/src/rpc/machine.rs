@@ -293,7 +293,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<SignedValue, FailedAttempt> {
         let Route { node, epoch, token: _ } = route;
         let name = &call.name;
-        let timeouts = CallTimeouts { until: deadline, handling: call.handling_timeout };
+        let timeouts = CallTimeouts::new(deadline, call.handling_timeout);
 
         let result = if node == self.shared.id {
             let delivered = self.deliver_message(name, epoch, call.into(), timeouts).await;
@@ -537,7 +537,7 @@ impl From<&RpcCall> for AgentMessage {
             method: Arc::clone(&call.method),
             params: call.params.clone(),
             key: call.key.clone(),
-            answered: call.expects_response,
+            expects_response: call.expects_response,
             priority: call.priority,
             begun: None,
             trace: call.trace,

@@ -32,7 +32,7 @@ pub(crate) struct AgentMessage {
     pub(crate) key: Option<Arc<str>>,
     /// `true` if the caller expects a response; `false` for a notification, which completes once
     /// the agent's mailbox has accepted the message.
-    pub(crate) answered: bool,
+    pub(crate) expects_response: bool,
     /// Priority in the agent's mailbox.
     pub(crate) priority: TaskPriority,
     /// Channel that is set to `true` once the agent begins to handle the message. If it is present,

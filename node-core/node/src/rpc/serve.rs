@@ -53,14 +53,31 @@ struct ServedCall {
     _permit: AdmittedCall,
 }
 
-/// Timeouts of a call.
+/// How long a caller waits.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct CallTimeouts {
-    /// Deadline for the response. If `handling` is set, the deadline for the agent to begin the
-    /// call.
-    pub(super) until: Instant,
-    /// Timeout for the agent, counted from the moment it begins the call.
-    pub(super) handling: Option<Duration>,
+pub(super) enum CallTimeouts {
+    /// One deadline covers both the wait in the agent's mailbox and the agent's work.
+    Total { respond_by: Instant },
+    /// The agent has to begin the call by `begin_by`, and then has the time `handling` to respond.
+    /// Only a call with an idempotency key gets that extra time.
+    Split { begin_by: Instant, handling: Duration },
+}
+
+impl CallTimeouts {
+    pub(super) fn new(deadline: Instant, handling: Option<Duration>) -> Self {
+        match handling {
+            Some(handling) => Self::Split { begin_by: deadline, handling },
+            None => Self::Total { respond_by: deadline },
+        }
+    }
+
+    /// Returns the time at which the caller gives up if the call is still in the mailbox.
+    fn first_deadline(self) -> Instant {
+        match self {
+            Self::Total { respond_by } => respond_by,
+            Self::Split { begin_by, .. } => begin_by,
+        }
+    }
 }
 
 /// Minimum time for an agent to begin a call with an idempotency key. Such a call always runs to
@@ -94,12 +111,15 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<(), Box<dyn std::error::Error>> {
         let (head, body) = frame::decode(frame)?;
 
-        // `deliver` has counted this frame, but copies of logs are not messages of agents.
+        // `received` measures the traffic of agents, which excludes background copies of logs.
+        // `deliver` counts every frame before its kind is known, so take this one back.
         if matches!(head, FrameHead::LogCopies { .. }) {
             link.received.fetch_sub(1, Ordering::Relaxed);
         }
 
-        if !self.authorise(from, &head) {
+        let is_permitted = self.role_of(from).is_some_and(|role| role >= head.required_role());
+        if !is_permitted {
+            self.refuse_if_request(from, &head);
             return Err("the role of the peer does not permit the frame".into());
         }
 
@@ -172,13 +192,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         Ok(())
     }
 
-    /// Returns `true` if the role of `from` permits a frame; otherwise refuses a request.
-    fn authorise(&self, from: NodeId, head: &FrameHead<'_>) -> bool {
-        if self.role_of(from) >= Some(head.required_role()) {
-            return true;
-        }
-
-        // The sender of a request is told, so that it does not wait for its deadline.
+    /// Tells the sender of a request that it was refused, so that it does not wait for its
+    /// deadline. Nobody waits for an answer to the other kinds of frames.
+    fn refuse_if_request(&self, from: NodeId, head: &FrameHead<'_>) {
         if let FrameHead::Call { id, .. }
         | FrameHead::Keyed { id, .. }
         | FrameHead::Logs { id, .. }
@@ -186,7 +202,6 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         {
             self.refuse(from, *id, RpcFault::Refused);
         }
-        false
     }
 
     /// Begins to serve a call, or refuses it if the link has too much work in progress.
@@ -196,9 +211,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             return self.refuse(from, id, RpcFault::Busy);
         };
 
-        let until = Instant::now() + Duration::from_millis(left_ms.into());
+        let deadline = Instant::now() + Duration::from_millis(left_ms.into());
         let handling = handling_ms.map(|ms| Duration::from_millis(ms.into()));
-        let timeouts = CallTimeouts { until, handling };
+        let timeouts = CallTimeouts::new(deadline, handling);
         let served_call = ServedCall { from, id, name, epoch, message, timeouts, signed, _permit };
         self.poll_or_spawn(self.clone().serve(served_call));
     }
@@ -236,7 +251,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         };
         let Some(frame) = frame else { return };
 
-        let send_deadline = timeouts.until.max(Instant::now() + RESPONSE_SEND_TIMEOUT);
+        let send_deadline = timeouts.first_deadline().max(Instant::now() + RESPONSE_SEND_TIMEOUT);
         self.send_response(from, frame, send_deadline).await;
     }
 
@@ -250,8 +265,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         timeouts: CallTimeouts,
     ) -> Result<Bytes, RpcFault> {
         let Some(key) = message.key.clone() else {
-            let response = self.shared.agents.call((name, epoch), message, timeouts.until);
-            return timeout_at(timeouts.until, response)
+            let deadline = timeouts.first_deadline();
+            let response = self.shared.agents.call((name, epoch), message, deadline);
+            return timeout_at(deadline, response)
                 .await
                 .unwrap_or(Err(RpcFault::TimedOut));
         };
@@ -280,13 +296,15 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         message: AgentMessage,
         timeouts: CallTimeouts,
     ) {
-        let until = match timeouts.handling {
-            Some(_) => timeouts.until,
-            None => timeouts.until.max(Instant::now() + KEYED_TIMEOUT),
+        let begin_by = match timeouts {
+            CallTimeouts::Split { begin_by, .. } => begin_by,
+            // Keep the call queued after this caller has given up, because it may retry.
+            CallTimeouts::Total { respond_by } => respond_by.max(Instant::now() + KEYED_TIMEOUT),
         };
 
+        // With `begun` set, the deadline limits only the wait in the mailbox.
         let message = AgentMessage { begun: Some(execution.begun.clone()), ..message };
-        let result = self.shared.agents.call((&name, epoch), message, until).await;
+        let result = self.shared.agents.call((&name, epoch), message, begin_by).await;
         execution.finish(result);
     }
 
@@ -360,7 +378,7 @@ fn new_message(
         // Frames share a large read buffer, which a slow agent must not keep alive.
         params: Bytes::copy_from_slice(params),
         key: key.map(Into::into),
-        answered: expects_response,
+        expects_response,
         priority,
         begun: None,
         trace,
@@ -373,9 +391,9 @@ async fn wait_for_result(
     timeouts: CallTimeouts,
 ) -> Result<Bytes, RpcFault> {
     let KeyedProgress { mut begun, mut result } = progress;
-    let until = match timeouts.handling {
-        None => timeouts.until,
-        Some(handling) => {
+    let respond_by = match timeouts {
+        CallTimeouts::Total { respond_by } => respond_by,
+        CallTimeouts::Split { handling, .. } => {
             // This wait needs no timeout: `execute_keyed` ends at the deadline if the agent has not
             // begun, and dropping its `KeyedExecution` sets `begun`.
             let _ = begun.wait_for(|begun| *begun).await;
@@ -383,7 +401,7 @@ async fn wait_for_result(
         }
     };
 
-    match timeout_at(until, result.wait_for(Option::is_some)).await {
+    match timeout_at(respond_by, result.wait_for(Option::is_some)).await {
         Ok(Ok(result)) => result.clone().unwrap_or(Err(RpcFault::TimedOut)),
         // The executing task was dropped: the node is stopping.
         Ok(Err(_)) => Err(RpcFault::Crashed),

@@ -681,7 +681,7 @@ impl Agents for FakeAgents {
         }
         match &*message.method {
             _ if !is_running => Err(RpcFault::NotHere),
-            _ if !message.answered => Ok(Bytes::new()),
+            _ if !message.expects_response => Ok(Bytes::new()),
             "echo" => Ok(message.params),
             "later" => {
                 tokio::time::sleep(Duration::from_secs(3)).await;

@@ -300,7 +300,7 @@ impl KeyState {
 /// Hashes the parts of a message that a retry must repeat exactly.
 fn digest(message: &AgentMessage) -> blake3::Hash {
     let mut hasher = blake3::Hasher::new();
-    hasher.update(&[u8::from(message.answered)]);
+    hasher.update(&[u8::from(message.expects_response)]);
     // The length marks where the method ends and the parameters begin.
     hasher.update(&(message.method.len() as u64).to_le_bytes());
     hasher.update(message.method.as_bytes());
@@ -400,7 +400,15 @@ mod tests {
         let begun = None;
         let method = method.into();
         let params = Bytes::new();
-        AgentMessage { method, params, key: None, answered: true, priority, begun, trace: None }
+        AgentMessage {
+            method,
+            params,
+            key: None,
+            expects_response: true,
+            priority,
+            begun,
+            trace: None,
+        }
     }
 
     fn name() -> Name {

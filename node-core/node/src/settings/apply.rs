@@ -130,18 +130,18 @@ impl SettingsFollower {
                 }
             };
             tokio::select! {
-                            () = node_stop => return,
-                            result = group_changes.changed() => if result.is_err() { return },
-                            result = raft_fault.changed() => {
-            // `changed` has just marked the fault as seen. Undo that, so that
-            // `record_quarantine` notices it in the next round.
-                                raft_fault.mark_changed();
-                                if result.is_err() { return }
-                            }
-                            () = wait_for_entry(&mut changes) => {}
-                            () = settings.changed() => {}
-                            () = retry => {}
-                        }
+                () = node_stop => return,
+                result = group_changes.changed() => if result.is_err() { return },
+                result = raft_fault.changed() => {
+                    // `changed` has just marked the fault as seen. Undo that, so that
+                    // `record_quarantine` notices it in the next round.
+                    raft_fault.mark_changed();
+                    if result.is_err() { return }
+                }
+                () = wait_for_entry(&mut changes) => {}
+                () = settings.changed() => {}
+                () = retry => {}
+            }
         }
     }
 

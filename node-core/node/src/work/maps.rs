@@ -29,7 +29,7 @@ pub use download::{Downloads, FetchPattern};
 pub use expansion::{MapCommand, MapJob, split_input};
 pub use files::{UploadRetries, check_paths, pack};
 pub(crate) use plan::{MapPlan, PreparedJobs, find_inputs};
-pub(crate) use runner::{EndedJob, JobSupply, MapEvent, MapOptions};
+pub(crate) use runner::{EndedJob, JobSupply, MapChannels, MapEvent, MapOptions};
 pub use view::{MapItemView, MapKind, MapView};
 
 use std::{
@@ -48,10 +48,7 @@ use covey_types::NodeId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
-use tokio::{
-    sync::{mpsc, watch},
-    task::spawn_blocking,
-};
+use tokio::{sync::watch, task::spawn_blocking};
 
 use self::{runner::MapRunner, view::MapJobs};
 use crate::{
@@ -227,10 +224,7 @@ impl MapRecord {
 
 impl Maps {
     /// Creates the runner of a map whose owner is a client, and the client's ends of its channels.
-    pub(crate) fn attach(
-        &self,
-        options: MapOptions,
-    ) -> (MapRunner, JobSupply, mpsc::Receiver<MapEvent>) {
+    pub(crate) fn attach(&self, options: MapOptions) -> (MapRunner, MapChannels) {
         MapRunner::new(self, self.new_id(), options)
     }
 

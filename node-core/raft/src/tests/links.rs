@@ -25,8 +25,8 @@ use crate::{
     types::{LogEntry, LogId, RaftNode, Types, Vote},
 };
 
-/// A follower that recently acknowledged an entry is sent the commit index one-way. The next heartbeat
-/// still requires its response.
+/// A follower that recently acknowledged an entry is sent the commit index one-way. The next
+/// heartbeat still requires its response.
 #[tokio::test(start_paused = true)]
 async fn follower_that_answered_recently_receives_the_commit_index() {
     let (transport, mut link) = new_link().await;

@@ -15,6 +15,14 @@ use covey_types::{
 use super::Host;
 use crate::{job::JobMeasure, method_counters::MethodMeasure, runtime::instance::Instance};
 
+/// Health of one instance of a stack.
+#[derive(Debug)]
+pub struct HealthReport {
+    pub name: Name,
+    pub epoch: Epoch,
+    pub health: ProjectHealth,
+}
+
 /// Metrics of one instance; `None` for values that cannot be measured.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentMeasure {
@@ -93,12 +101,16 @@ impl Host {
 
     /// Returns the health of the stacks on this node, except those that are still being prepared.
     #[must_use]
-    pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
+    pub fn project_health(&self) -> Vec<HealthReport> {
         let mut projects = Vec::new();
         for agent in self.table.all() {
             let instance = &agent.instance;
             if let Some(health) = instance.project_health() {
-                projects.push((instance.name.clone(), instance.epoch, health));
+                projects.push(HealthReport {
+                    name: instance.name.clone(),
+                    epoch: instance.epoch,
+                    health,
+                });
             }
         }
 

@@ -208,7 +208,9 @@ impl Host {
     pub async fn probe_path(&self, path: &Path, max_files: u64) -> io::Result<PathProbe> {
         let path = path.to_owned();
         self.inner
-            .on_disk(move |folders| folders.reach(|files| files.probe(&path, max_files)))
+            .on_disk(move |folders| {
+                folders.with_proxy_fallback(|files| files.probe(&path, max_files))
+            })
             .await
     }
 

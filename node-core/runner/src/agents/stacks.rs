@@ -20,6 +20,14 @@ use crate::runtime::{container::detached, table::InstanceLookup, workload::NO_SE
 /// Interval at which the end or the removal of containers is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The services that a person has stopped in one instance of a stack.
+#[derive(Debug)]
+pub struct StoppedServicesReport {
+    pub name: Name,
+    pub epoch: Epoch,
+    pub services: BTreeSet<String>,
+}
+
 impl Host {
     /// Returns the stacks that the previous process of this node has left running.
     pub async fn running_stacks(&self) -> Vec<Name> {
@@ -88,12 +96,16 @@ impl Host {
 
     /// Returns the services that a person has stopped, for each instance that has its containers.
     #[must_use]
-    pub fn stopped_services(&self) -> Vec<(Name, Epoch, BTreeSet<String>)> {
+    pub fn stopped_services(&self) -> Vec<StoppedServicesReport> {
         let mut stopped = Vec::new();
         for agent in self.table.all() {
             let instance = &agent.instance;
             if let Some(project) = instance.project() {
-                stopped.push((instance.name.clone(), instance.epoch, project.stopped_services()));
+                stopped.push(StoppedServicesReport {
+                    name: instance.name.clone(),
+                    epoch: instance.epoch,
+                    services: project.stopped_services(),
+                });
             }
         }
 

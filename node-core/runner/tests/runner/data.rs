@@ -8,7 +8,7 @@ use covey_types::{
     Epoch, NodeId, Wall,
     agent::{
         AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome, DataSetId,
-        DataStart, ExitReason, Runtime, Stdio, UnprotectedPlace,
+        DataStart, ExitReason, Runtime, Stdio, UnprotectedLocation,
     },
 };
 
@@ -315,7 +315,10 @@ async fn snapshot_names_the_links_to_data_outside_of_its_folder() {
     let second = run_instance(&mut world, 2, &first, 2).await;
 
     let places = spec().places_outside(second.snapshot.as_ref());
-    assert_eq!(places[1..], ["db", "uploads"].map(|link| UnprotectedPlace::Link(link.to_owned())));
+    assert_eq!(
+        places[1..],
+        ["db", "uploads"].map(|link| UnprotectedLocation::Link(link.to_owned()))
+    );
 }
 
 #[cfg(target_os = "linux")]
@@ -454,7 +457,8 @@ async fn failed_start(world: &mut World, epoch: u64, start: &DataStart) -> Strin
     wait_for_exit(world).await.to_string()
 }
 
-/// Runs `test` again in a private mount namespace, if the system allows one. Returns `true` in there.
+/// Runs `test` again in a private mount namespace, if the system allows one. Returns `true` in
+/// there.
 #[cfg(target_os = "linux")]
 fn enter_mount_namespace(test: &str) -> bool {
     const MARK: &str = "IN_MOUNT_NAMESPACE";

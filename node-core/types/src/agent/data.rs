@@ -26,8 +26,8 @@ use crate::{
     time::Wall,
 };
 
-/// Folder that an agent keeps: it stays on its node when the agent restarts, and is on the next node
-/// when the agent moves or its node is lost.
+/// Folder that an agent keeps: it stays on its node when the agent restarts, and is on the next
+/// node when the agent moves or its node is lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default, rename_all = "snake_case")]
 pub struct DataFolder {

@@ -149,9 +149,11 @@ impl Runtime {
         })
     }
 
-    /// Adds the missing pins from `images`. A service that is not among them gets the pin of
-    /// another service with the same image.
-    pub fn fill_pins(&mut self, images: &ServiceImages) {
+    /// Pins the services that have no image id yet. Never changes a digest or id that is set.
+    ///
+    /// A service takes its own entry of `images`, or else another service's entry for the same
+    /// image name. A newly added worker thus runs the same image as the existing web service.
+    pub fn add_missing_pins(&mut self, images: &ServiceImages) {
         let Self::Project(project) = self else { return };
 
         for (name, service) in &mut project.services {
@@ -167,9 +169,9 @@ impl Runtime {
         }
     }
 
-    /// Replaces the pins of the services in `images`, except where the service's image name has
-    /// changed in the meantime.
-    pub fn set_pins(&mut self, images: &ServiceImages) {
+    /// Switches services to the pins in `images`, as an image update does. A service is left alone
+    /// if a user has given it another image name since `images` was looked up.
+    pub fn replace_pins(&mut self, images: &ServiceImages) {
         let Self::Project(project) = self else { return };
 
         for (name, service) in &mut project.services {
@@ -181,8 +183,12 @@ impl Runtime {
         }
     }
 
-    /// Completes an edited runtime with the pins, skipped images and update policy of `old`.
-    pub fn inherit_images(&mut self, old: &Self) {
+    /// Carries the image state of the `old` version over to this edited one, before it is stored.
+    ///
+    /// A compose file usually has no pins, so applying it again would otherwise update every image.
+    /// Services with an unchanged image name keep their pins. Skipped images are kept too, and so
+    /// is the update policy unless the edit sets one.
+    pub fn inherit_image_state(&mut self, old: &Self) {
         if let (Self::Project(project), Self::Project(old)) = (&mut *self, old) {
             if project.updates.is_none() {
                 project.updates.clone_from(&old.updates);
@@ -197,13 +203,15 @@ impl Runtime {
             }
         }
 
-        self.fill_pins(&old.images());
+        self.add_missing_pins(&old.images());
     }
 
-    /// Copies from `other` the values that do not affect a running container: pins that are still
-    /// missing here, skipped images and the update policy. A comparison with `other` then no longer
-    /// sees them as a reason to restart.
-    pub fn align_images(&mut self, other: &Self) {
+    /// Prepares a scratch copy of a runtime for a comparison with `other` that decides whether
+    /// containers must restart.
+    ///
+    /// Skipped images, the update policy and pins that are still missing here do not affect a
+    /// running container. They are copied from `other`, so that they don't count as differences.
+    pub fn mask_image_bookkeeping(&mut self, other: &Self) {
         if let (Self::Project(project), Self::Project(other)) = (&mut *self, other) {
             project.updates.clone_from(&other.updates);
             for (name, service) in &mut project.services {
@@ -214,7 +222,7 @@ impl Runtime {
             }
         }
 
-        self.fill_pins(&other.images());
+        self.add_missing_pins(&other.images());
     }
 
     /// Marks the images that this runtime rolls back from as skipped.

@@ -91,7 +91,8 @@ impl Version {
         self.counts.is_empty()
     }
 
-    /// Returns `true` if this version is `other`, or is known to be made from it by further changes.
+    /// Returns `true` if this version is `other`, or is known to be made from it by further
+    /// changes.
     #[must_use]
     pub fn descends_from(&self, other: &Self) -> bool {
         self.set == other.set && other.last_change().is_none_or(|last| self.contains(last))

@@ -30,7 +30,8 @@ pub enum Confirmation {
     /// The node has not heard from the standby since its start. Its changes yield to those of a
     /// successor.
     Provisional,
-    /// The agent has run provisionally for [`Self::TIMEOUT`]. The next snapshot establishes its side.
+    /// The agent has run provisionally for [`Self::TIMEOUT`]. The next snapshot establishes its
+    /// side.
     Overdue,
     /// The standby is still absent, and the changes prevail over those of a successor.
     Established,
@@ -120,8 +121,8 @@ impl SideRecord {
 impl DataSnapshot {
     /// Returns `true` if an agent continues from this snapshot rather than from `other`.
     ///
-    /// [`OutsideEdits`] always yield. Otherwise the first of these properties that only one side has
-    /// decides:
+    /// [`OutsideEdits`] always yield. Otherwise the first of these properties that only one side
+    /// has decides:
     /// 1. It has changes that the other side lacks.
     /// 2. It has overruled the other side before, so a decision never flips.
     /// 3. It has worked since the fork, and the other side has only incidental changes.

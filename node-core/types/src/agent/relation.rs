@@ -15,7 +15,8 @@ pub enum PartitionClass {
     MajorityOnly,
     /// Runs at most once at any time, under a lease granted by a majority of the Raft voters.
     Exclusive,
-    /// Starts on another node only with evidence that its node is lost, and not merely out of reach.
+    /// Starts on another node only with evidence that its node is lost, and not merely out of
+    /// reach.
     #[default]
     Witnessed,
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     agent::{
-        AgentSpec, Program, Project, Runtime, RuntimeKind, UnprotectedPlace, image::PinnedImage,
+        AgentSpec, Program, Project, Runtime, RuntimeKind, UnprotectedLocation, image::PinnedImage,
         relative_program,
     },
     ids::NodeId,
@@ -71,12 +71,12 @@ impl AgentSpec {
     #[must_use]
     pub fn space_requirements(&self) -> Vec<Requirement> {
         let mut requirements = Vec::new();
-        for place in self.local_places() {
+        for place in self.host_locations() {
             match place {
-                UnprotectedPlace::Path(path) => requirements.push(Requirement::Space(path)),
-                UnprotectedPlace::Volume(_)
-                | UnprotectedPlace::Excluded(_)
-                | UnprotectedPlace::Link(_) => {}
+                UnprotectedLocation::Path(path) => requirements.push(Requirement::Space(path)),
+                UnprotectedLocation::Volume(_)
+                | UnprotectedLocation::Excluded(_)
+                | UnprotectedLocation::Link(_) => {}
             }
         }
 

@@ -39,8 +39,8 @@ pub enum Runtime {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Program {
     /// Program and arguments; a relative program is looked up in `files`, then in the search path.
-    /// `${PORT}` stands for the number of the agent's first port, `${PORT_WEB}` for that of its port
-    /// `web`.
+    /// `${PORT}` stands for the number of the agent's first port, `${PORT_WEB}` for that of its
+    /// port `web`.
     pub command: Vec<String>,
     /// Environment variables in addition to the few set by the node; their values may contain
     /// `${PORT}`, too.

@@ -62,7 +62,7 @@ pub enum AgentPhase {
     /// The agent ended as intended, and the restart policy requires no restart.
     Finished,
     /// The agent exceeded its restart limit: it stays parked until a user restarts it, or until its
-    /// next attempt; see [`AgentSpec::retries_after_failure`](crate::agent::AgentSpec::retries_after_failure).
+    /// next attempt; see `AgentSpec::retries_after_failure`.
     Failed,
 }
 

@@ -14,10 +14,10 @@ use crate::agent::{
     runtime::is_absolute_path,
 };
 
-/// Place to which an agent may write, and that no snapshot, export, rollback or move includes.
+/// Location to which an agent may write, and that no snapshot, export, rollback or move includes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind", content = "name")]
-pub enum UnprotectedPlace {
+pub enum UnprotectedLocation {
     /// Folder or file of the computer, as an absolute path.
     Path(String),
     /// External volume of the container engine.
@@ -28,7 +28,7 @@ pub enum UnprotectedPlace {
     Link(String),
 }
 
-impl UnprotectedPlace {
+impl UnprotectedLocation {
     /// Lists places for a sentence, as in `/srv/db, the volume media`; `None` if there are none.
     #[must_use]
     pub fn list(places: &[Self]) -> Option<String> {
@@ -41,7 +41,7 @@ impl UnprotectedPlace {
     }
 }
 
-impl fmt::Display for UnprotectedPlace {
+impl fmt::Display for UnprotectedLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Path(path) => write!(f, "{path}"),
@@ -56,14 +56,14 @@ impl AgentSpec {
     /// Returns the unprotected places that the specification shows, sorted. Paths that an
     /// unconfined program opens by itself are not among them.
     #[must_use]
-    pub fn unprotected_places(&self) -> Vec<UnprotectedPlace> {
+    pub fn unprotected_places(&self) -> Vec<UnprotectedLocation> {
         let mut places = if let Runtime::Project(project) = &self.runtime {
             project.places_without_snapshots(|mount| !mount.is_read_only)
         } else {
-            self.local_places()
+            self.host_locations()
         };
         if let Some(data) = &self.data {
-            places.extend(data.exclude.iter().cloned().map(UnprotectedPlace::Excluded));
+            places.extend(data.exclude.iter().cloned().map(UnprotectedLocation::Excluded));
         }
 
         places.sort();
@@ -73,7 +73,7 @@ impl AgentSpec {
     /// Returns [`Self::unprotected_places`], plus what `snapshot` had to leave out: the targets of
     /// links that lead out of the data folder, and other disks that are mounted inside it.
     #[must_use]
-    pub fn places_outside(&self, snapshot: Option<&DataSnapshot>) -> Vec<UnprotectedPlace> {
+    pub fn places_outside(&self, snapshot: Option<&DataSnapshot>) -> Vec<UnprotectedLocation> {
         let mut places = self.unprotected_places();
         let Some(snapshot) = snapshot else { return places };
 
@@ -81,10 +81,10 @@ impl AgentSpec {
             // Only the links of a program count. A link in a container reaches the computer only
             // through a mount, which is listed already.
             if matches!(self.runtime, Runtime::Program(_)) {
-                places.push(UnprotectedPlace::Link(path.clone()));
+                places.push(UnprotectedLocation::Link(path.clone()));
             } else if path.starts_with('/') {
                 // An absolute path in this list is not a link, but the mount point of another disk.
-                let disk = UnprotectedPlace::Path(path.clone());
+                let disk = UnprotectedLocation::Path(path.clone());
                 if !places.contains(&disk) {
                     places.push(disk);
                 }
@@ -97,8 +97,8 @@ impl AgentSpec {
     /// Returns the computer's paths and engine volumes that the agent writes to. Despite the return
     /// type, this includes places that snapshots do cover.
     #[must_use]
-    pub fn local_places(&self) -> Vec<UnprotectedPlace> {
-        let places: BTreeSet<UnprotectedPlace> = match &self.runtime {
+    pub fn host_locations(&self) -> Vec<UnprotectedLocation> {
+        let places: BTreeSet<UnprotectedLocation> = match &self.runtime {
             Runtime::Builtin { .. } | Runtime::Endpoint { .. } => BTreeSet::new(),
             Runtime::Program(program) => {
                 let granted = program.confinement.iter().flat_map(|confinement| &confinement.write);
@@ -107,11 +107,11 @@ impl AgentSpec {
                     .iter()
                     .chain(granted)
                     .filter(|path| may_hold_data(path));
-                paths.cloned().map(UnprotectedPlace::Path).collect()
+                paths.cloned().map(UnprotectedLocation::Path).collect()
             }
             Runtime::Project(project) => project
                 .service_mounts()
-                .filter_map(|mount| project.local_place(mount))
+                .filter_map(|mount| project.host_location(mount))
                 .collect(),
         };
 
@@ -121,12 +121,12 @@ impl AgentSpec {
     /// Returns the local places that keep the agent on its computer, because the same path or name
     /// has other files on another one.
     #[must_use]
-    pub fn pinning_places(&self) -> Vec<UnprotectedPlace> {
+    pub fn pinning_places(&self) -> Vec<UnprotectedLocation> {
         if self.placement.shared_folders {
             return Vec::new();
         }
         let Runtime::Project(project) = &self.runtime else {
-            return self.local_places();
+            return self.host_locations();
         };
 
         project.places_without_snapshots(|mount| {
@@ -149,7 +149,7 @@ impl Project {
     /// Returns the path or engine volume that a service can write to through `mount`. Returns
     /// `None` for a read-only mount, a system path, or one of the project's own data volumes.
     #[must_use]
-    pub fn local_place(&self, mount: Mount<'_>) -> Option<UnprotectedPlace> {
+    pub fn host_location(&self, mount: Mount<'_>) -> Option<UnprotectedLocation> {
         let belongs_to_computer = match self.mount_class(mount.source) {
             MountClass::Data => {
                 mount.source.starts_with('/') || self.external_volumes.contains(mount.source)
@@ -170,7 +170,7 @@ impl Project {
     pub fn places_without_snapshots(
         &self,
         select: impl Fn(&Mount<'_>) -> bool,
-    ) -> Vec<UnprotectedPlace> {
+    ) -> Vec<UnprotectedLocation> {
         let mut places = BTreeSet::new();
         for mount in self.service_mounts().filter(select) {
             let class = self.mount_class(mount.source);
@@ -182,11 +182,11 @@ impl Project {
         places.into_iter().collect()
     }
 
-    fn path_or_volume(&self, source: &str) -> UnprotectedPlace {
+    fn path_or_volume(&self, source: &str) -> UnprotectedLocation {
         if source.starts_with('/') {
-            UnprotectedPlace::Path(source.to_owned())
+            UnprotectedLocation::Path(source.to_owned())
         } else {
-            UnprotectedPlace::Volume(self.engine_source(source).to_owned())
+            UnprotectedLocation::Volume(self.engine_source(source).to_owned())
         }
     }
 }
@@ -243,6 +243,6 @@ mod tests {
 
     fn listed(spec: Value) -> String {
         let spec: AgentSpec = serde_json::from_value(spec).unwrap();
-        UnprotectedPlace::list(&spec.unprotected_places()).unwrap()
+        UnprotectedLocation::list(&spec.unprotected_places()).unwrap()
     }
 }

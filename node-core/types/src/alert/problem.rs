@@ -123,7 +123,7 @@ kinds! {
     InternalError "internal_error" Critical;
     /// This node cannot listen at the TCP port of an agent.
     PortBlocked "port_blocked" Warning;
-/// A node has lost access to a secret, but may still know its current value.
+    /// A node has lost access to a secret, but may still know its current value.
     SecretExposed "secret_exposed" Warning;
     /// A member has made itself an admin, and the user of this node has not confirmed that.
     AdminClaimed "admin_claimed" Warning;
@@ -139,10 +139,11 @@ kinds! {
     ModelCopyFailed "model_copy_failed" Warning;
     /// This node cannot write the names of local models, or its copies of models.
     ModelsNotSaved "models_not_saved" Warning;
-/// An agent runs on a node that has restarted. Its standby node has not answered since, and may
-/// have taken over and written newer data in the meantime.
+    /// An agent runs on a node that has restarted. Its standby node has not answered since, and may
+    /// have taken over and written newer data in the meantime.
     DataUnconfirmed "data_unconfirmed" Notice;
-    /// A restore, a put, an import or an export has failed after its client left, or waits for a node.
+    /// A restore, a put, an import or an export has failed after its client left, or waits for a
+    /// node.
     OperationFailed "operation_failed" Warning;
     /// An agent may write to folders, volumes or files that no snapshot includes.
     NoSnapshots "no_snapshots" Notice;
@@ -152,9 +153,10 @@ kinds! {
     AgentDiskFull "agent_disk_full" Warning;
     /// A container that Covey did not start can write to the data of a stack.
     ForeignContainer "foreign_container" Critical;
-/// A stack has continued on another computer, so the folders on its home computer are stale.
+    /// A stack has continued on another computer, so the folders on its home computer are stale.
     OriginalsOutdated "originals_outdated" Notice;
-/// A stack cannot return to its home computer, because its folders there were changed meanwhile.
+    /// A stack cannot return to its home computer, because its folders there were changed
+    /// meanwhile.
     OriginalsEdited "originals_edited" Warning;
     /// A service has a newer image under its tag.
     UpdateAvailable "update_available" Notice;

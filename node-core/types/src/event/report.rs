@@ -29,7 +29,7 @@ pub struct AppEvent {
     pub class: EventClass,
     /// Position in the batch, if published with others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub batch: Option<BatchPlace>,
+    pub batch: Option<BatchPosition>,
     /// Agent that published the event, or a job as `job/NUMBER`; `None` for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Name>,
@@ -48,7 +48,7 @@ pub enum EventClass {
 
 /// Position of an event in a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct BatchPlace {
+pub struct BatchPosition {
     /// Number of preceding events.
     pub index: u32,
     /// Size of the batch.
@@ -181,7 +181,7 @@ impl EventClass {
     }
 }
 
-impl BatchPlace {
+impl BatchPosition {
     /// Returns `true` for the last event of a batch.
     #[must_use]
     pub fn is_last(self) -> bool {

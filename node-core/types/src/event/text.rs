@@ -11,7 +11,7 @@ use serde::{
 };
 
 use super::{
-    AppEvent, BatchPlace, EventBody, EventClass, EventId, EventKind, EventType, ExtendedPayload,
+    AppEvent, BatchPosition, EventBody, EventClass, EventId, EventKind, EventType, ExtendedPayload,
 };
 use crate::ids::Name;
 pub use crate::wire::tagged::serialize;
@@ -36,7 +36,7 @@ struct EncodedReport {
     #[serde(default)]
     class: EventClass,
     #[serde(default)]
-    batch: Option<BatchPlace>,
+    batch: Option<BatchPosition>,
     #[serde(default)]
     source: Option<Name>,
 }

@@ -2,9 +2,9 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { describePlaces } from "$lib/format/volumes";
-  import type { UnprotectedPlace } from "$lib/ipc/bindings";
+  import type { UnprotectedLocation } from "$lib/ipc/bindings";
 
-  type Props = { places: readonly UnprotectedPlace[] };
+  type Props = { places: readonly UnprotectedLocation[] };
   const { places }: Props = $props();
 </script>
 

@@ -3,7 +3,7 @@
 import type { Tone } from "$design/tone";
 import { snapshotTime } from "$lib/format/data";
 import { describePlaces } from "$lib/format/volumes";
-import type { ImageState, UndoView, UnprotectedPlace, UpdateMode } from "$lib/ipc/bindings";
+import type { ImageState, UndoView, UnprotectedLocation, UpdateMode } from "$lib/ipc/bindings";
 
 export const IMAGE_STATES = {
   unchecked: { tone: "idle", label: "Not checked" },
@@ -23,11 +23,11 @@ export const UPDATE_MODES = {
   automatic: { label: "Install at night" },
 } as const satisfies Record<UpdateMode, { label: string; hint?: string }>;
 
-const notRestored = (places: readonly UnprotectedPlace[]) =>
+const notRestored = (places: readonly UnprotectedLocation[]) =>
   places.length === 0 ? "" : ` Covey can't restore ${describePlaces(places)}.`;
 
 /** Describes the update of a stack or of one service, for its confirmation. */
-export const updateSentence = (subject: string, places: readonly UnprotectedPlace[]): string =>
+export const updateSentence = (subject: string, places: readonly UnprotectedLocation[]): string =>
   `Restarts ${subject} with the newest images, if there are any. If that fails, the old images ` +
   `and the data from before return.${notRestored(places)}`;
 
@@ -35,7 +35,7 @@ export const updateSentence = (subject: string, places: readonly UnprotectedPlac
 export function undoSentence(
   name: string,
   undo: UndoView,
-  places: readonly UnprotectedPlace[],
+  places: readonly UnprotectedLocation[],
   now: number,
 ): string {
   const data = undo.with_data

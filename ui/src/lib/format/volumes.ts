@@ -5,7 +5,7 @@ import type {
   AgentView,
   EventRecord,
   PlacementStrategy,
-  UnprotectedPlace,
+  UnprotectedLocation,
 } from "$lib/ipc/bindings";
 
 import { localVolumes } from "./project";
@@ -23,18 +23,18 @@ const PLACE_NOUNS = {
   volume: "the volume",
   excluded: "the excluded files",
   link: "the files behind the link",
-} as const satisfies Record<UnprotectedPlace["kind"], string>;
+} as const satisfies Record<UnprotectedLocation["kind"], string>;
 
-const isLocal = ({ kind }: UnprotectedPlace): boolean => kind !== "excluded";
+const isLocal = ({ kind }: UnprotectedLocation): boolean => kind !== "excluded";
 
 /** Lists places that have no snapshots, for a sentence. */
-export const describePlaces = (places: readonly UnprotectedPlace[]): string =>
+export const describePlaces = (places: readonly UnprotectedLocation[]): string =>
   places.map(({ kind, name }) => `${PLACE_NOUNS[kind]} ${name}`).join(", ");
 
 /** Returns the strategy in effect: an agent stays with the folders and volumes that it writes. */
 export function strategyOf(
   placement: Pick<AgentSpec["placement"], "strategy" | "shared_folders">,
-  places: readonly UnprotectedPlace[] = [],
+  places: readonly UnprotectedLocation[] = [],
   runtime?: AgentSpec["runtime"],
 ): PlacementStrategy {
   const isBound =

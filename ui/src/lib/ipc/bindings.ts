@@ -12,7 +12,8 @@ export type Accept = { node: string,
 role?: Role, };
 
 /**
- * Starts a waiting agent from the best reachable snapshot, without later changes.
+ * Starts an agent that is waiting for unreachable data. It uses the best reachable snapshot,
+ * and so lacks any later changes.
  */
 export type AcceptDataLoss = { 
 /**
@@ -29,7 +30,8 @@ export type AcceptPrice = { auction: number,
  */
 max_price: Credits, 
 /**
- * Buying agent: runs on this node, and was started there; default: the requesting party.
+ * Agent to buy for, which this node must have started and must be running; default: the
+ * caller.
  */
 agent?: string, 
 /**
@@ -38,7 +40,8 @@ agent?: string,
 key?: string, };
 
 /**
- * Accepts a member as the successor of lost admins, on this node alone.
+ * Accepts a member as the new admin after all admins were lost. This affects only this node; each
+ * member has to accept the successor itself.
  */
 export type AcceptSuccessor = { 
 /**
@@ -77,8 +80,8 @@ export type AcquireLease = {
  */
 lock: LockKey, 
 /**
- * Maximum number of concurrent holders: equal for all clients of a semaphore, otherwise 1;
- * default 1.
+ * Maximum number of concurrent holders; default 1. Only a semaphore may have more, and all of
+ * its clients must pass the same number.
  */
 permits?: number, 
 /**
@@ -118,12 +121,13 @@ export type AddAssistantKey = {
  */
 name: string, 
 /**
- * Servers and tools that the key opens.
+ * Servers and tools that the key gives access to.
  */
 scope: McpScope, };
 
 /**
- * Stores a certificate of one's own as a secret. It replaces a certificate with the same first name.
+ * Stores a certificate that the user supplies, as a secret. If a stored certificate has the same
+ * first host name, it is replaced.
  */
 export type AddCertificate = { 
 /**
@@ -140,8 +144,8 @@ export type AddModelKey = {
  */
 name: string, 
 /**
- * Account whose reservations the key uses; by default that of this node's owner. The account
- * of another owner needs an admin.
+ * Account whose reservations the key uses; default: the account of this node's owner. Only an
+ * admin may choose the account of another owner.
  */
 account: Account | null, 
 /**
@@ -158,19 +162,19 @@ export type AddSchedule = { name: string,
  */
 cron: string, 
 /**
- * Name of the time zone, such as `Europe/Berlin`; default: that of this computer.
+ * Name of the time zone, such as `Europe/Berlin`; default: the zone of this computer.
  */
 zone?: string, 
 /**
- * Rule for runs that no node could start at their time.
+ * What to do about runs that no node could start on time.
  */
 missed?: MissedRule, 
 /**
- * Rule for runs whose predecessor has not ended.
+ * What to do if a run is due while the previous run has not ended.
  */
 overlap?: OverlapRule, 
 /**
- * Rule for the computer without a majority, when the other of two is lost.
+ * What to do if one of two computers is lost, so that the other has no majority.
  */
 alone?: AloneRule, work: ScheduledWork, 
 /**
@@ -201,11 +205,12 @@ fence?: Fence,
 key?: string, };
 
 /**
- * Container that ran a service under Compose, and whose identity the service keeps.
+ * Name and labels of the container that ran a service before Covey adopted it from Compose.
  */
 export type AdoptedContainer = { 
 /**
- * Name in the engine. Compose 1 and podman-compose join its parts by `_`.
+ * Name in the engine. It may differ from the name that we would choose, because Compose 1 and
+ * podman-compose join the parts with `_` instead of `-`.
  */
 name: string, 
 /**
@@ -234,7 +239,7 @@ differences: Array<string>,
  */
 written_files: { [key in string]: WrittenFiles }, 
 /**
- * Sentences on all that prevents the adoption, each with its remedy.
+ * Reasons why the adoption is not possible, as sentences that each name a remedy.
  */
 obstacles: Array<string>, };
 
@@ -243,7 +248,7 @@ obstacles: Array<string>, };
  */
 export type AgentAvailability = { name: string, 
 /**
- * Time of the oldest record; earlier time is in no total. `None` without records.
+ * Time of the oldest record, where all totals begin at the earliest. `None` without records.
  */
 since: number | null, 
 /**
@@ -297,7 +302,15 @@ export type AgentKind = "web" | "tcp" | "model" | "mcp" | "container" | "program
 /**
  * Lease of an exclusive agent, as applied by this node.
  */
-export type AgentLeaseView = { node: string, token: number, 
+export type AgentLeaseView = { 
+/**
+ * Node that holds the lease.
+ */
+node: string, 
+/**
+ * Fencing token of the lease.
+ */
+token: number, 
 /**
  * Duration of the lease without renewal, in milliseconds.
  */
@@ -322,7 +335,7 @@ memory_mib: number,
 handle_ms: number, 
 /**
  * Maximum time from the start of a program to its response to `initialize`, in milliseconds.
- * Time counts in full only while every starting program on the node has a CPU to itself.
+ * The clock runs slower while the node is starting more programs than it has CPUs.
  */
 start_ms: number, 
 /**
@@ -349,7 +362,7 @@ stop_ms?: number | null,
 cpu_percent?: number | null, };
 
 /**
- * Agent with past, current or possible tasks.
+ * Load and statistics of an agent that has had tasks, or could take some.
  */
 export type AgentLoadView = { agent: string, 
 /**
@@ -357,7 +370,7 @@ export type AgentLoadView = { agent: string,
  */
 node?: string, in_flight: number, 
 /**
- * Latency per task in microseconds, as peak EWMA; absent before the first completed task.
+ * Recent latency per task in microseconds; absent before the first completed task.
  */
 latency_us?: number, assigned: number, 
 /**
@@ -373,12 +386,12 @@ failed: number,
  */
 overloaded: boolean, 
 /**
- * Mean time between two ends of tasks under load, in microseconds; absent before the first.
+ * Mean busy time per task in microseconds; absent until an attempt has ended.
  */
 pace_us?: number, 
 /**
- * Ask for the next task in an auction, in thousandths of a credit, rounded up. Absent before
- * the first task, or if the node accepts no work by auction.
+ * Price that the agent asks for its next task, in thousandths of a credit, rounded up. Absent
+ * before the first task, or if the node accepts no work by auction.
  */
 ask_thousandths?: number, };
 
@@ -395,7 +408,7 @@ lines?: number,
  */
 search?: string, 
 /**
- * Position after the lines; default: the end of the log.
+ * Only lines before this position are returned; default: the end of the log.
  */
 before?: LogPosition, };
 
@@ -494,7 +507,7 @@ tools?: number,
 is_partial?: boolean, };
 
 /**
- * Agent.
+ * Specification and current state of an agent, or of one of its replicas.
  */
 export type AgentView = { id: string, kind: AgentKind, 
 /**
@@ -506,13 +519,13 @@ traffic?: AgentTraffic,
  */
 runtime: Runtime, 
 /**
- * Ports: `http://NAME.localhost`, with the port of the panel, leads to the first HTTP port,
- * and `localhost:NUMBER` to a TCP port.
+ * Ports of the agent. The first HTTP port is reached at `http://NAME.localhost`, with the port
+ * number of the panel. A TCP port is reached at `localhost:NUMBER`.
  */
 ports: Array<Port>, 
 /**
- * Numbers among them that only root could open at `localhost`, because another node runs the
- * stack.
+ * Ports below 1024 of a stack that runs on another node. This node would need root rights to
+ * forward them from `localhost`.
  */
 remote_ports?: Array<number>, capabilities: Array<string>, restart: RestartRule, 
 /**
@@ -533,7 +546,7 @@ health: AgentHealth,
 health_note?: string, 
 /**
  * Node that would take over after the loss of the hosting node; `None` without a definite
- * one. The views of a running node add it from [`Node::takeovers`](super::Node::takeovers).
+ * one. `covey-node` fills this in from [`Node::takeovers`](super::Node::takeovers).
  */
 takeover?: TakeoverView, 
 /**
@@ -574,9 +587,9 @@ waiting: Array<string>,
  */
 data?: DataView, 
 /**
- * Places to which the agent may write, and that no snapshot includes.
+ * Folders and volumes that the agent may write to, but that no snapshot includes.
  */
-unprotected?: Array<UnprotectedPlace>, 
+unprotected?: Array<UnprotectedLocation>, 
 /**
  * Supervision group of the agent.
  */
@@ -600,8 +613,9 @@ export type AlertRule = "node_lost" | "no_quorum" | "cpu" | "memory" | "disk" | 
  */
 export type AlertRuleRow = { rule: AlertRule, subject_kind: MetricSubject, severity: AlertSeverity, 
 /**
- * Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the unit of
- * a user's metric. `None` for lost nodes and lost quorum, or if the rule is off.
+ * Threshold at which an alert is raised. Depending on the rule, the unit is percent, exits
+ * within five minutes, milliseconds, or the unit of the metric that a user's rule watches.
+ * `None` if the rule is off, and for the rules about lost nodes and lost quorum.
  */
 raise: number | null, 
 /**
@@ -625,7 +639,7 @@ enabled: boolean,
  */
 setting: string | null, 
 /**
- * Text of a rule in the setting `alerts.rules`; `None` for the rules of Covey.
+ * Text of a user's rule in the setting `alerts.rules`; `None` for built-in rules.
  */
 definition: string | null, };
 
@@ -652,17 +666,18 @@ export type AllowanceView = { account: Account, amount: Credits,
  */
 interval_ms: number, 
 /**
- * Time until the next payment, in milliseconds; `None` if the first bid brings it.
+ * Milliseconds until the next payment; `None` if the allowance starts with the user's first
+ * bid.
  */
 next_in_ms: number | null, 
 /**
- * Credits of the account, with its holds, beyond which the allowance adds none.
+ * The allowance tops the account up to this many credits at most, counting those on hold.
  */
 limit: Credits, };
 
 /**
- * Behaviour of a schedule in a cluster of two computers, on the one that remains without a
- * majority after the other is lost.
+ * What a schedule does when one of two computers is lost, which leaves the other computer alone
+ * and without a majority.
  */
 export type AloneRule = "run" | "wait";
 
@@ -707,15 +722,15 @@ answer: unknown, };
  */
 export type ApiError = { 
 /**
- * Sentence on the effect of the error.
+ * What happened, as a sentence.
  */
 what: string, 
 /**
- * Sentence on the reason.
+ * Why it happened, as a sentence.
  */
 why: string, 
 /**
- * Sentence on the remedy.
+ * What to do next, as a sentence.
  */
 next: string, } & ({ "code": "unauthorized" } | { "code": "foreign_origin" } | { "code": "unknown_command", command: string, } | { "code": "unknown_topic", topic: string, } | { "code": "bad_arguments", reason: string, } | { "code": "request_too_large", 
 /**
@@ -814,7 +829,7 @@ class?: EventClass,
 /**
  * Position in the batch, if published with others.
  */
-batch?: BatchPlace, 
+batch?: BatchPosition, 
 /**
  * Agent that published the event, or a job as `job/NUMBER`; `None` for people.
  */
@@ -834,7 +849,7 @@ events: Array<NewEvent>,
 class?: EventClass, };
 
 /**
- * Starts or updates a stack from a pasted or edited text, also if the client disconnects.
+ * Starts or updates a stack from a draft. Continues even if the client disconnects.
  */
 export type ApplyStack = { name: string, draft: StackDraft, 
 /**
@@ -842,7 +857,7 @@ export type ApplyStack = { name: string, draft: StackDraft,
  */
 replace?: boolean, 
 /**
- * Agents and schedules to remove, of those that the text no longer has; default: none.
+ * Agents and schedules to remove, among those that the text no longer has; default: none.
  */
 remove?: Array<string>, };
 
@@ -855,7 +870,7 @@ export type Archive = {
  */
 left: number, 
 /**
- * State outside consensus.
+ * State that is not replicated through Raft, such as agents and CRDT counters.
  */
 state: ExportedState, 
 /**
@@ -908,8 +923,8 @@ variables: Array<VariableView>, decisions: Array<DecisionView>, };
 export type ArchivedKind = "setting" | "counter" | "variable" | "decision";
 
 /**
- * Asks models the same question independently, on distinct computers where possible. The answer of
- * more than half wins.
+ * Asks models the same question independently, on distinct computers where possible. An answer
+ * wins if more than half of the models give it.
  */
 export type AskModels = { 
 /**
@@ -917,7 +932,7 @@ export type AskModels = {
  */
 question?: string, 
 /**
- * Stored files with the question, in place of `question`; see `session.start`.
+ * Id of an uploaded question, instead of `question`; see `session.start`.
  */
 stored_question?: string, 
 /**
@@ -925,7 +940,8 @@ stored_question?: string,
  */
 models?: Array<string>, 
 /**
- * Number of answers, at most 8; default: one for each of several `models`, and else 5.
+ * Number of answers, at most 8. Default: one per model if several `models` are given,
+ * otherwise 5.
  */
 answers?: number, 
 /**
@@ -942,8 +958,8 @@ timeout_ms?: number,
 wait_ms?: number, };
 
 /**
- * Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer is
- * `true` to approve, or `false` to reject.
+ * Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer
+ * is `true` to approve, or `false` to reject.
  */
 export type AskPerson = { 
 /**
@@ -972,7 +988,8 @@ timeout_ms?: number,
  */
 node?: string, 
 /**
- * Least role of the nodes whose users may answer; default `operator`, or `worker` with `node`.
+ * Minimum role that a node needs for its user to answer; default `operator`, or `worker` if
+ * `node` is given.
  */
 role?: Role, 
 /**
@@ -981,7 +998,7 @@ role?: Role,
 key?: string, };
 
 /**
- * Rates a participant of a past session; later weights depend on the ratings.
+ * Rates a participant of a past session. Ratings affect the weight of its votes in later sessions.
  */
 export type AssessParticipant = { session: number, agent: string, 
 /**
@@ -1024,7 +1041,7 @@ increment: Credits,
  */
 buy_now: Credits | null, 
 /**
- * Number of extensions.
+ * Number of times that a late bid has extended the deadline.
  */
 extended: number, 
 /**
@@ -1194,13 +1211,17 @@ capability: string | null,
 bidders: Array<Account>, };
 
 /**
- * Solicitation by a node.
+ * One node's report on asking its agents for bids.
  */
 export type AuctionTally = { 
 /**
  * Soliciting node.
  */
-node: string, solicited: number, 
+node: string, 
+/**
+ * Number of agents that were asked.
+ */
+solicited: number, 
 /**
  * Agents that timed out.
  */
@@ -1248,7 +1269,7 @@ qualification: AuctionQualification,
  */
 solicits: boolean, 
 /**
- * Solicitations by node.
+ * Each node's report on the agents that it has asked for bids.
  */
 solicitations: Array<AuctionTally>, 
 /**
@@ -1256,11 +1277,11 @@ solicitations: Array<AuctionTally>,
  */
 rule: string, 
 /**
- * Bids for display; `None` in a list.
+ * The individual bids; omitted when auctions are listed.
  */
 bidding: AuctionBidsView | null, 
 /**
- * Outcome of a closed auction; without `payments` in a list.
+ * Outcome of a closed auction. Its `payments` are omitted when auctions are listed.
  */
 outcome: AuctionOutcome | null, 
 /**
@@ -1268,13 +1289,13 @@ outcome: AuctionOutcome | null,
  */
 reason: string | null, 
 /**
- * Reservation that is the lot.
+ * The reserved time that is on sale, if this auction is for a reservation.
  */
 reservation?: ReservationTerms, };
 
 /**
- * Members that an owner trusts. Only the owner's choice and the roles that admins grant count, so
- * no member enters an audience by its own statement.
+ * Members that the owner of a secret or an agent trusts. This depends only on the owner's choice
+ * and on the roles that admins grant, so a member cannot add itself.
  */
 export type Audience = "operators" | { "only": Array<string> };
 
@@ -1292,7 +1313,7 @@ export type AuthorityView = {
  */
 name: string, 
 /**
- * Domains beyond which the authority is not valid.
+ * Domains for which the authority may issue certificates.
  */
 domains: Array<string>, 
 /**
@@ -1322,7 +1343,7 @@ export type AvailabilityReport = { from: number, to: number, agents: Array<Agent
  */
 export type AvailabilityTotals = { up_ms: number, down_ms: number, 
 /**
- * Stopped on purpose, or in the start that followed.
+ * Time for which the agent was stopped on purpose, including the time it took to start again.
  */
 stopped_ms: number, 
 /**
@@ -1345,7 +1366,7 @@ latest: string | null, } | { "kind": "part_of_database", path: string,
 folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "no_edits", name: string, } | { "kind": "edits_clash", name: string, reason: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "unfinished_update", name: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "vanished_export", folder: string, } | { "kind": "changed_export", folder: string, };
 
 /**
- * Distribution of tasks.
+ * Overview of how tasks are distributed over queues and agents.
  */
 export type BalancerView = { 
 /**
@@ -1367,7 +1388,7 @@ queues: Array<QueueView>, agents: Array<AgentLoadView>, strategies: Array<Strate
 export type BarrierBreak = "timed_out" | "left" | "node_lost" | "interrupted";
 
 /**
- * Outcome of a generation of a barrier.
+ * Outcome of one *generation* of a barrier, that is, one round of parties waiting for each other.
  */
 export type BarrierOutcome = "opened" | { "broken": { 
 /**
@@ -1412,7 +1433,7 @@ last: BarrierOutcome | null, };
 /**
  * Position of an event in a batch.
  */
-export type BatchPlace = { 
+export type BatchPosition = { 
 /**
  * Number of preceding events.
  */
@@ -1423,11 +1444,12 @@ index: number,
 size: number, };
 
 /**
- * Places an open bid.
+ * Places a bid that everyone can see.
  */
 export type BidInAuction = { auction: number, amount: Credits, 
 /**
- * Bidding agent: runs on this node, and was started there; default: the requesting party.
+ * Agent to bid for, which this node must have started and must be running; default: the
+ * caller.
  */
 agent?: string, 
 /**
@@ -1536,7 +1558,7 @@ params: unknown,
  */
 timeout_ms?: number, 
 /**
- * Caller to whose rate limits the calls count; default `operator`.
+ * Name under which the calls are counted for rate limits; default `operator`.
  */
 session?: string, 
 /**
@@ -1567,7 +1589,7 @@ params: unknown,
  */
 timeout_ms?: number, 
 /**
- * Caller to whose rate limits the call counts; default `operator`.
+ * Name under which the call is counted for rate limits; default `operator`.
  */
 session?: string, 
 /**
@@ -1576,7 +1598,7 @@ session?: string,
  */
 key?: string, 
 /**
- * W3C trace context; default: the context of the call that the calling agent handles.
+ * W3C trace context. By default, an agent continues the trace of the call that it is handling.
  */
 traceparent?: string, };
 
@@ -1620,7 +1642,7 @@ answer?: CallAnswer,
 error?: ApiError, };
 
 /**
- * Cancels an auction without a sale, before sealed bids are revealed. Reserved for the seller.
+ * Cancels an auction without a sale, before sealed bids are revealed. Only the seller may do this.
  */
 export type CancelAuction = { auction: number, 
 /**
@@ -1629,7 +1651,7 @@ export type CancelAuction = { auction: number,
 reason?: string, };
 
 /**
- * Ends the open jobs of a map, and starts no further jobs.
+ * Cancels the queued and running jobs of a map, and starts no further jobs.
  */
 export type CancelMap = { 
 /**
@@ -1638,7 +1660,7 @@ export type CancelMap = {
 map: number, };
 
 /**
- * Ends a copy, and removes it from the list. A complete model stays.
+ * Cancels a copy, and removes it from the list. A model that was copied completely is kept.
  */
 export type CancelModelCopy = { 
 /**
@@ -1660,7 +1682,7 @@ export type CancelSession = { session: number,
 reason?: string, };
 
 /**
- * Cancels the first copy of the data of a stack, and with it the adoption or the update.
+ * Cancels the initial copy of a stack's data, and the adoption or update that it is part of.
  */
 export type CancelStackCopy = { name: string, };
 
@@ -1683,18 +1705,18 @@ export type CancelWorkflow = { name: string, };
  */
 export type CandidateView = { node: string, name: string, 
 /**
- * Score by the agent's strategy, the highest wins; `None` for an excluded node. Rendezvous
- * score, idle percent of a CPU, or share of the node that the agent would have.
+ * Score of the node, where the highest wins; `None` for an excluded node. Depending on the
+ * agent's strategy, it is a hash, the idle percent of a CPU, or the agent's share of the node.
  */
 score: number | null, 
 /**
- * Ask of the node, if the agent is placed by auction: the lowest wins, raised by placements
- * since the ask.
+ * Price of the node if the agent is placed by auction; the lowest wins. It includes a
+ * surcharge for the agents that were placed there since the node published its price.
  */
 ask: NodeAsk | null, 
 /**
- * Number of other replicas of the agent in the same location; the fewest take precedence over
- * the highest score.
+ * Number of other replicas of the agent in the same location. A node with fewer of them wins
+ * regardless of the score.
  */
 colocated_replicas: number, 
 /**
@@ -1711,7 +1733,7 @@ hosts: boolean,
 terms: Array<string>, };
 
 /**
- * Captures credits of a hold in favour of the requesting party; the rest is returned.
+ * Collects credits that were set aside for the caller; the rest goes back to the payer.
  */
 export type CaptureHold = { hold: number, 
 /**
@@ -1834,7 +1856,7 @@ epoch: string,
 revision: number, metadata: { [key in string]: string | string[] }, };
 
 /**
- * Gives the mounts of a plan their classes, and changes nothing.
+ * Returns an import plan with a class assigned to each mount. Changes nothing in the cluster.
  */
 export type ClassifyImport = { plan: ImportPlan, };
 
@@ -1844,7 +1866,8 @@ export type ClassifyImport = { plan: ImportPlan, };
 export type CleanNamespace = { namespace: string, };
 
 /**
- * Ends the bidding before the deadline; sealed bids are then revealed. Reserved for the seller.
+ * Ends the bidding before the deadline; sealed bids are then revealed. Only the seller may do
+ * this.
  */
 export type CloseAuction = { auction: number, };
 
@@ -1862,11 +1885,11 @@ export type ClusterFile = {
  */
 text: string, 
 /**
- * Sentences on all that a new cluster needs besides the file, which has them as comments.
+ * Sentences that say what the file lacks, such as data. They are also comments in `text`.
  */
 omissions: Array<string>, 
 /**
- * Sentences on the passwords that the file contains or may contain, which are comments too.
+ * Warnings that the file contains, or may contain, passwords. They are comments in `text` too.
  */
 warnings: Array<string>, };
 
@@ -1908,7 +1931,8 @@ export type CommitBid = { auction: number,
  */
 commitment: string, 
 /**
- * Opening of the bid: this node keeps it secret, and reveals the bid automatically.
+ * Amount and nonce of the bid. If given, this node keeps them secret and reveals them when
+ * due.
  */
 opening?: BidOpening, 
 /**
@@ -1922,7 +1946,7 @@ key?: string, };
 export type CompareImport = { plan: ImportPlan, };
 
 /**
- * Lists the changes from the files of a stack on this computer to its compose text.
+ * Compares a stack's original files on this computer's disk with its compose text.
  */
 export type CompareStackFile = { name: string, };
 
@@ -1931,7 +1955,7 @@ export type CompareStackFile = { name: string, };
  */
 export type CompareStackVersions = { name: string, from: number, 
 /**
- * Default: the version in effect.
+ * Version to compare with; default: the version in effect.
  */
 to?: number, };
 
@@ -1944,7 +1968,7 @@ export type ComputerLoad = { node: string, name: string,
  */
 answered: boolean, 
 /**
- * End of the copy that was read instead; `None` if the member replied, or without a copy.
+ * If the values come from another member's copy of the history, the time at which it ends.
  */
 copy_until: number | null, 
 /**
@@ -1952,7 +1976,7 @@ copy_until: number | null,
  */
 series: Array<SeriesView>, 
 /**
- * Disks that agents use, besides that of the data folder.
+ * Disks that agents use, other than the one that holds Covey's data folder.
  */
 disks: Array<DiskLoad>, 
 /**
@@ -1961,8 +1985,8 @@ disks: Array<DiskLoad>,
 workloads: Array<Workload>, };
 
 /**
- * Confinement of a program, which then reads only the installed software, and writes only to its
- * own folders. The lists name further folders and files of the computer, as absolute paths.
+ * Sandbox for a program. By default, the program can read only the installed software, and write
+ * only to its own folders. The two lists grant access to more, as absolute paths.
  */
 export type Confinement = { 
 /**
@@ -1975,7 +1999,7 @@ read: Array<string>,
 write: Array<string>, };
 
 /**
- * Confirms that both nodes show the same code, in answer to an offer of the membership.
+ * Accepts an offer to join a cluster, by confirming that both nodes show the same code.
  */
 export type ConfirmCode = Record<symbol, never>;
 
@@ -2060,7 +2084,7 @@ export type CoordinationView = {
  */
 group: GroupView | null, 
 /**
- * Index of the last applied log entry; all other fields are as of this entry.
+ * Revision of the cluster state that the lists below were read from.
  */
 index: number, 
 /**
@@ -2084,13 +2108,13 @@ variables: Array<VariableRow>,
  */
 decisions: Array<DecisionView>, 
 /**
- * Held names of namespaces with the consensus backend, same limit.
+ * Leased names in the namespaces that use Raft, same limit.
  */
 names: Array<NameLeaseView>, };
 
 /**
- * Starts to copy the model of a shared Ollama or llama.cpp. The same request continues a copy that
- * has failed.
+ * Starts copying a model from a shared Ollama or llama.cpp server. Repeating the request resumes a
+ * copy that has failed.
  */
 export type CopyModel = { 
 /**
@@ -2185,7 +2209,7 @@ export type CreateAuction = {
  */
 kind: string, 
 /**
- * Description of the lot, at most 256 bytes.
+ * Description of what is being sold, at most 256 bytes.
  */
 lot: string, 
 /**
@@ -2222,7 +2246,7 @@ export type CreateAuthority = {
  */
 domains: Array<string>, 
 /**
- * `true` to replace the present authority; all devices then have to install the new one.
+ * `true` to replace the existing authority; all devices then have to install the new one.
  */
 replace: boolean, };
 
@@ -2250,13 +2274,13 @@ export type Credits = number;
 export type CreditsHeld = { hold: number, };
 
 /**
- * Folder that an agent keeps: it stays on its node when the agent restarts, and is on the next node
- * when the agent moves or its node is lost.
+ * Folder that an agent keeps: it stays on its node when the agent restarts, and is on the next
+ * node when the agent moves or its node is lost.
  */
 export type DataFolder = { 
 /**
- * Interval of the snapshots of a changing folder, in seconds; longer for a folder whose snapshot
- * takes more than a tenth of it.
+ * Seconds between snapshots while the folder is changing. The interval is stretched if taking
+ * a snapshot needs more than a tenth of it.
  */
 copy_every_s: number, 
 /**
@@ -2326,7 +2350,7 @@ size: number,
 pause_us: number | null, };
 
 /**
- * Wait of an agent whose newest data may be on an absent node only.
+ * State of an agent that does not start, because only an absent node may have its newest data.
  */
 export type DataWaitView = { 
 /**
@@ -2356,7 +2380,7 @@ found: DecisionView | null,
 index: number, };
 
 /**
- * Settled question.
+ * Write-once decision: a question, with the first answer that was proposed for it.
  */
 export type DecisionView = { question: string, 
 /**
@@ -2409,7 +2433,7 @@ export type DeregisterMatching = {
 terms: Array<NameTerm>, };
 
 /**
- * Link that pairs a device. No later command returns it.
+ * A link that pairs a device. It is shown only this once.
  */
 export type DeviceLink = { 
 /**
@@ -2422,7 +2446,7 @@ link: string,
 expires: number, };
 
 /**
- * Rights of a paired device. The role of its computer limits them further.
+ * Rights of a paired device. It never gets more rights than the computer that it is paired with.
  */
 export type DeviceRole = "observer" | "responder" | "operator";
 
@@ -2467,12 +2491,12 @@ to?: string,
 limit?: number, };
 
 /**
- * Line of a difference.
+ * One line of a diff.
  */
 export type DiffLine = { kind: DiffLineKind, text: string, };
 
 /**
- * Side of a difference that has a line.
+ * Whether a line is in both versions, only in the old one, or only in the new one.
  */
 export type DiffLineKind = "same" | "removed" | "added";
 
@@ -2490,7 +2514,7 @@ from: number,
 to: number, };
 
 /**
- * Deletes the other side of a conflict, or the data of a removed agent.
+ * Deletes a conflicting snapshot, or the data of a removed agent.
  */
 export type DiscardData = { name: string, 
 /**
@@ -2537,7 +2561,11 @@ verdict: Verdict,
 /**
  * Checks in the order in which a person would work through them.
  */
-checks: Array<CheckView>, sources: Array<SourceReport>, };
+checks: Array<CheckView>, 
+/**
+ * State of each way in which this node looks for other nodes.
+ */
+sources: Array<SourceReport>, };
 
 /**
  * Reason to consider a node down.
@@ -2611,11 +2639,6 @@ moved: number,
 failed: Array<MigrationFailure>, };
 
 /**
- * Error of a command. Every node computes the same error, and the state is unchanged.
- */
-export type MarketError = { "ledger": LedgerError } | { "auction": AuctionError } | { "reservation": ReservationError };
-
-/**
  * Files that were edited in the original folders of a stack, and that the stack does not use yet.
  */
 export type EditedFiles = { 
@@ -2629,7 +2652,7 @@ paths: Array<string>,
 total: number, step: EditsStep, };
 
 /**
- * Step after which a stack uses its [`EditedFiles`].
+ * Action that is needed for a stack to use its [`EditedFiles`].
  */
 export type EditsStep = { "kind": "restart" } | { "kind": "send" } | { "kind": "choose", reason: string, };
 
@@ -2639,9 +2662,13 @@ export type EditsStep = { "kind": "restart" } | { "kind": "send" } | { "kind": "
 export type EndDemo = Record<symbol, never>;
 
 /**
- * Result of the verification.
+ * Result of checking the stored events for damage.
  */
-export type EventCheck = { events: number, 
+export type EventCheck = { 
+/**
+ * Number of events checked.
+ */
+events: number, 
 /**
  * Descriptions of corrupt events, at most 100; empty if all events are intact.
  */
@@ -3061,7 +3088,7 @@ events: number,
 secrets: Array<string>, };
 
 /**
- * Contents of a member's disk, and results of its rights, as far as this node can tell.
+ * What a member may have on its disk and what it has set up, as far as this node can tell.
  */
 export type Exposure = { 
 /**
@@ -3073,15 +3100,15 @@ name: string,
  */
 is_removed: boolean, 
 /**
- * Secrets whose present value the member could read.
+ * Secrets whose current value the member could read.
  */
 secrets: Array<string>, 
 /**
- * Agents, also removed ones, of whose data folder the member may have a copy.
+ * Data folders that the member may have a copy of, including those of removed agents.
  */
 data: Array<HeldCopy>, 
 /**
- * Agents of whose log the member may have a copy.
+ * Agent logs that the member may have a copy of.
  */
 logs: Array<HeldCopy>, 
 /**
@@ -3100,7 +3127,11 @@ admitted: Array<string>, };
 /**
  * Consequences of the loss of a member's disk.
  */
-export type ExposureView = { held: Exposure, 
+export type ExposureView = { 
+/**
+ * What the member had access to, such as secrets.
+ */
+held: Exposure, 
 /**
  * Unencrypted fields of agents and schedules that seem to hold a password, also in earlier
  * versions, such as `shop: cache.command`.
@@ -3141,7 +3172,11 @@ export type Fence = {
 /**
  * Lock, semaphore or election of the lease.
  */
-lock: LockKey, token: number, };
+lock: LockKey, 
+/**
+ * Fencing token with which the lease was granted.
+ */
+token: number, };
 
 /**
  * Field that differs between two specifications.
@@ -3201,11 +3236,11 @@ export type FileIdentity = {
  */
 format: FileFormat | null, 
 /**
- * Sorted names in a folder; `None` for a file.
+ * Sorted names of a folder's entries; `None` for a file.
  */
 names: Array<string> | null, 
 /**
- * `true` for a text that mentions the variable `PORT`, as the source of a web service does.
+ * `true` if the file mentions the variable `PORT`, which suggests the source of a web service.
  */
 uses_port: boolean, };
 
@@ -3280,7 +3315,7 @@ limit?: number,
 wait_ms?: number, };
 
 /**
- * Project of which the engine of a computer has containers or volumes, and that Covey does not run.
+ * Compose project that has containers or volumes on a computer, and that Covey does not run.
  */
 export type FoundStack = { 
 /**
@@ -3301,7 +3336,7 @@ containers: number,
 running: number, };
 
 /**
- * Projects of Compose that Covey does not run.
+ * Compose projects that Covey does not run.
  */
 export type FoundStacks = { 
 /**
@@ -3309,7 +3344,7 @@ export type FoundStacks = {
  */
 stacks: Array<FoundStack>, 
 /**
- * Reason why the engine of this computer was not read.
+ * Reason why the container engine of this computer could not be read.
  */
 error: string | null, };
 
@@ -3391,7 +3426,7 @@ rejected_by_breaker: number,
 rejected_by_bulkhead: number, };
 
 /**
- * Lists the kept versions of an agent's specification, the latest first.
+ * Lists the retained versions of an agent's specification, the latest first.
  */
 export type GetAgentHistory = { 
 /**
@@ -3476,11 +3511,12 @@ stale?: boolean, };
  */
 export type GetAvailability = { 
 /**
- * Agent to report in detail; a replica stands for its service. By default all agents, in brief.
+ * Agent to report in detail. Naming a replica reports the whole replicated agent. By default,
+ * all agents are reported in brief.
  */
 name?: string, 
 /**
- * Range of the strip and the outages, in seconds before now; at most and by default 30 days.
+ * Time span that the report covers, in seconds before now; at most and by default 30 days.
  */
 span_s?: number, };
 
@@ -3499,7 +3535,8 @@ export type GetCoordination = Record<symbol, never>;
  */
 export type GetCosts = { 
 /**
- * Time back from now in seconds: default 86,400. The cluster retains the newest 20,000 postings.
+ * Time back from now in seconds: default 86,400. The cluster retains the newest 20,000
+ * postings.
  */
 span_s?: number, 
 /**
@@ -3531,7 +3568,8 @@ event: string, };
 export type GetEventStatistics = Record<symbol, never>;
 
 /**
- * Lists what a present or former member held, and the members that have not heard of its removal.
+ * Lists what a current or former member had access to, and which members don't know yet that it
+ * was removed.
  */
 export type GetExposure = { node: string, };
 
@@ -3541,7 +3579,7 @@ export type GetExposure = { node: string, };
 export type GetGuard = Record<symbol, never>;
 
 /**
- * Reads one metric of every node.
+ * Reads one metric of every node, for a heat map.
  */
 export type GetHeat = { 
 /**
@@ -3568,7 +3606,7 @@ export type GetHttps = Record<symbol, never>;
 export type GetJob = { job: number, };
 
 /**
- * Reads the end of the output of a job, as far as the job has come.
+ * Reads the end of the output that a job has written so far.
  */
 export type GetJobOutput = { job: number, };
 
@@ -3595,8 +3633,8 @@ span_s?: number,
 until?: number, };
 
 /**
- * Reads time series of a node or an agent. Series of an agent combine all nodes that ran the
- * agent, and those of a service are the sums over its replicas.
+ * Reads time series of a node or an agent. An agent's series combine the measurements of all nodes
+ * that ran it. If the agent has replicas, their values are added up.
  */
 export type GetMetrics = { 
 /**
@@ -3604,8 +3642,8 @@ export type GetMetrics = {
  */
 subject: Subject, 
 /**
- * Metrics to read; default: all metrics of the subject's kind, and those that the agent reports
- * itself.
+ * Metrics to read; default: all metrics of the subject's kind, and those that the agent
+ * reports itself.
  */
 metrics?: Array<Metric>, 
 /**
@@ -3686,7 +3724,7 @@ export type GetStackProgress = Record<symbol, never>;
  */
 export type GetStackText = { name: string, 
 /**
- * Number of a kept version; default: the one in effect.
+ * Number of a version in the stack's history; default: the version in effect.
  */
 version?: number, };
 
@@ -3769,10 +3807,18 @@ path: string, };
 /**
  * Group with at least one member.
  */
-export type GroupSize = { id: string, members: number, };
+export type GroupSize = { 
+/**
+ * Name of the group.
+ */
+id: string, 
+/**
+ * Number of members.
+ */
+members: number, };
 
 /**
- * Selects the siblings whose unexpected exits restart an agent.
+ * Selects which *siblings*, the other agents in the group, restart this agent when they crash.
  */
 export type GroupStrategy = "one_for_one" | "one_for_all" | "rest_for_one";
 
@@ -3890,8 +3936,8 @@ export type Handoff = {
  */
 state: boolean, 
 /**
- * Interval of snapshots of a changed state, which a second node stores, in milliseconds. After
- * a crash the agent resumes from the latest snapshot.
+ * Interval at which the state is copied to a second node if it has changed, in milliseconds.
+ * After a crash, the agent resumes from the latest copy.
  */
 checkpoint_ms: number, };
 
@@ -3926,7 +3972,7 @@ timeout_ms?: number | null, };
  */
 export type HeatRow = { node: string, name: string, 
 /**
- * `true` if the member itself replied; otherwise the values are from a copy.
+ * `true` if the member itself replied; otherwise any values come from another member's copy.
  */
 answered: boolean, 
 /**
@@ -3961,8 +4007,8 @@ export type HeldCopy = { agent: string,
 is_certain: boolean, };
 
 /**
- * Holds credits of the requesting party in escrow for another account, which may capture them
- * until the hold expires.
+ * Sets some of the caller's credits aside for another account, which may capture them until the
+ * hold expires.
  */
 export type HoldCredits = { 
 /**
@@ -3988,7 +4034,7 @@ key?: string, };
  */
 export type HttpsView = { authority: AuthorityView | null, 
 /**
- * Certificates of one's own that this node can read.
+ * User-supplied certificates that this node can read.
  */
 certificates: Array<OwnCertificateView>, 
 /**
@@ -4001,7 +4047,7 @@ addresses: Array<string>,
 uncovered: Array<string>, };
 
 /**
- * Recognizes a file or a folder.
+ * Finds out what kind of file or folder a path refers to.
  */
 export type IdentifyFile = { 
 /**
@@ -4009,7 +4055,7 @@ export type IdentifyFile = {
  */
 path: string, 
 /**
- * Contents of a file whose folder is unknown.
+ * Contents of the file, if the client sends them instead of a path to read.
  */
 text?: string, };
 
@@ -4023,11 +4069,11 @@ export type ImageState = "unchecked" | "fixed" | "newest" | "available" | "skipp
  */
 export type ImagesView = { services: Array<ServiceImageView>, mode: UpdateMode, 
 /**
- * Time of the latest look for newer images; `None` if the present images had none.
+ * Time of the latest check for newer images; `None` if the current images were never checked.
  */
 checked: number | null, 
 /**
- * Reason why that look left a service unchecked.
+ * Reason why that check failed for a service.
  */
 error: string | null, 
 /**
@@ -4035,15 +4081,15 @@ error: string | null,
  */
 updater: string | null, 
 /**
- * Places that no rollback restores.
+ * Storage that snapshots do not cover, so that a rollback cannot restore it.
  */
-unprotected: Array<UnprotectedPlace>, 
+unprotected: Array<UnprotectedLocation>, 
 /**
- * Those of them that need the consent of a person before an automatic update.
+ * The part of `unprotected` that blocks automatic updates until a person accepts the risk.
  */
-obstacles: Array<UnprotectedPlace>, 
+obstacles: Array<UnprotectedLocation>, 
 /**
- * Way back from the latest change of images, for a week.
+ * Rollback that undoes the latest change of images; available for a week.
  */
 undo: UndoView | null, };
 
@@ -4071,7 +4117,7 @@ is_secret: boolean, };
 export type ImportAction = "add" | "change" | "replace" | "keep" | "remove";
 
 /**
- * Steps that make a cluster equal a plan, and the reasons against them.
+ * The steps that make a cluster match a plan, and anything that prevents them.
  */
 export type ImportComparison = { 
 /**
@@ -4079,7 +4125,7 @@ export type ImportComparison = {
  */
 steps: Array<ImportStep>, 
 /**
- * Sentences on all that prevents the steps, except missing secrets.
+ * Sentences that explain why the steps cannot be applied. Missing secrets have their own list.
  */
 obstacles: Array<string>, 
 /**
@@ -4114,7 +4160,7 @@ variables: Array<string>,
 unreadable: string | null, };
 
 /**
- * Remedy of a note as data, for which the panel offers a control.
+ * The missing thing that a note is about, so that the panel can offer a control to supply it.
  */
 export type ImportNeed = { "kind": "variable", name: string, } | { "kind": "secret", name: string, } | { "kind": "folder", path: string, } | { "kind": "profile", name: string, } | { "kind": "image", name: string, };
 
@@ -4169,7 +4215,7 @@ export type ImportPreview = { plan: ImportPlan | null,
 comparison: ImportComparison | null, error: ImportError | null, };
 
 /**
- * Agents and schedules of a cluster that belong to a file, which may change and remove them.
+ * The agents and schedules that belong to a file. Applying the file may change or remove them.
  */
 export type ImportScope = { "kind": "listed" } | { "kind": "file", origin: string, namespace: string | null, } | { "kind": "cluster" };
 
@@ -4186,11 +4232,11 @@ changes: Array<FieldChange>,
  */
 has_data: boolean, 
 /**
- * Differences of the compose text of a stack.
+ * Line-by-line changes to a stack's compose and environment files.
  */
 diffs: Array<FileDiff>, 
 /**
- * Reason why the text of a stack replaces the present one only with consent.
+ * Why the user must confirm before the stack's stored files are replaced, if that is so.
  */
 question: string | null, };
 
@@ -4208,7 +4254,7 @@ export type ImportedAgent = {
  */
 service: string, spec: AgentSpec, 
 /**
- * Name of the preferred computer; `None` leaves the present choice.
+ * Name of the preferred computer; `None` keeps the current preference.
  */
 on: string | null, 
 /**
@@ -4224,7 +4270,7 @@ after: Array<string>,
  */
 ends_first: boolean, 
 /**
- * Keys of the file that the specification contains.
+ * Keys in the file that were carried over into the specification.
  */
 taken_over: Array<string>, 
 /**
@@ -4244,11 +4290,11 @@ mount_choices: { [key in string]: MountClass },
  */
 mounts: Array<PlannedMount>, 
 /**
- * Compose text of a stack, which the import stores.
+ * A stack's compose and environment files, which the import stores in the cluster.
  */
 sources?: StackSources, 
 /**
- * Project of Compose that the stack takes over.
+ * The existing Compose project that the stack takes over, if any.
  */
 adoption?: Adoption, };
 
@@ -4265,11 +4311,11 @@ taken: number,
  */
 missing_secrets: Array<string>, 
 /**
- * Places of the agent whose files the export does not have.
+ * Folders and volumes of the agent whose files the export does not have.
  */
-unprotected: Array<UnprotectedPlace>, 
+unprotected: Array<UnprotectedLocation>, 
 /**
- * Sentences on the folders and the compose text of a stack.
+ * Notes for the user about a stack's folders and compose text.
  */
 notes: Array<string>, };
 
@@ -4282,7 +4328,8 @@ export type ImportedSchedule = { name: string,
  */
 cron: string, 
 /**
- * Name of the time zone; `None`: the present one, or that of the applying computer.
+ * Name of the time zone. With `None`, an existing schedule keeps its zone, and a new schedule
+ * gets the zone of the computer that applies the file.
  */
 zone: string | null, missed: MissedRule, overlap: OverlapRule, alone: AloneRule, 
 /**
@@ -4290,12 +4337,12 @@ zone: string | null, missed: MissedRule, overlap: OverlapRule, alone: AloneRule,
  */
 on: string | null, 
 /**
- * Command of each run, without the id of a computer.
+ * The command to run. Its `node` must be unset, because a file names the computer with `on`.
  */
 job: JobSpec | null, task: ImportedTask | null, };
 
 /**
- * Variable of a file as a secret.
+ * A value from the imported file that will be stored as a secret.
  */
 export type ImportedSecret = { 
 /**
@@ -4325,7 +4372,7 @@ timeout_ms: number, attempts: number,
 check: unknown, };
 
 /**
- * File whose contents the compose text states, and that is copied into the container of a service.
+ * File whose contents are written in the compose text. It is copied into a service's container.
  */
 export type InlineFile = { 
 /**
@@ -4333,7 +4380,8 @@ export type InlineFile = {
  */
 path: string, 
 /**
- * Secret of the service with the contents, which is then no variable; `None` for an empty file.
+ * Secret that holds the contents; `None` for an empty file. Unlike the service's other
+ * secrets, it is not passed as an environment variable.
  */
 secret: string | null, 
 /**
@@ -4377,8 +4425,8 @@ max: number, } } | { "invalid_json": { reason: string, } };
 export type Invite = { 
 /**
  * Role of the new member; default
- * [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator while
- * another invite admits an admin. The default for a join key is worker.
+ * [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator
+ * while another invite admits an admin. The default for a join key is worker.
  */
 role?: Role, 
 /**
@@ -4495,7 +4543,7 @@ out?: string,
 fetched?: string, };
 
 /**
- * Command that runs on a computer that may run programs of the submitter.
+ * Command to run once, on a computer that allows the submitter's programs.
  */
 export type JobSpec = { 
 /**
@@ -4520,8 +4568,8 @@ send: string | null,
  */
 fetch: Array<string>, 
 /**
- * Stored tree with a file named `stdin`, which becomes the standard input; `None` for empty
- * input.
+ * Entry in the content store with a file named `stdin`, which becomes the standard input;
+ * `None` for empty input.
  */
 stdin: string | null, 
 /**
@@ -4560,11 +4608,11 @@ memory_mib?: number | null,
 cpu_percent?: number | null, };
 
 /**
- * Job.
+ * Job as the panel and the command line show it.
  */
 export type JobView = { 
 /**
- * Number of the job, which is that of its task.
+ * Id of the job, which is also its task id.
  */
 job: number, spec: JobSpec, state: TaskPhase, 
 /**
@@ -4572,7 +4620,7 @@ job: number, spec: JobSpec, state: TaskPhase,
  */
 node?: string, 
 /**
- * Name of the submission, if stated.
+ * Name under which the job was submitted, if any.
  */
 name?: string, 
 /**
@@ -4588,7 +4636,7 @@ at: number,
  */
 elapsed_ms: number, 
 /**
- * Result, unless evicted.
+ * Result; absent before the job has completed, and after it was dropped to save space.
  */
 result?: JobResult, 
 /**
@@ -4615,8 +4663,9 @@ export type JoinGroup = { group: string,
 agent?: string, metadata?: Record<string, string | string[]>, };
 
 /**
- * Consequences for this node's state if it joins another cluster. Conflicts with names of the new
- * cluster are unknown in advance: existing values win, and each conflict is recorded as an event.
+ * What happens to this node's state if it joins another cluster. We cannot know in advance which
+ * names the new cluster uses already. Where names clash, the new cluster's value wins, and the
+ * conflict is recorded as an event.
  */
 export type JoinPlan = { 
 /**
@@ -4669,8 +4718,8 @@ variables: Listed,
  */
 decisions: Listed, 
 /**
- * Secrets of this node's user; kept like the agents. Members of the other cluster that run
- * agents of other nodes can read them.
+ * Secrets of this node's user; kept or archived like the agents. In the new cluster, any
+ * member that accepts agents from other nodes can read them.
  */
 secrets: Listed, };
 
@@ -4688,12 +4737,15 @@ labels: { [key in string]: string }, };
  */
 export type LeaseHeld = { 
 /**
- * Fencing token, which increases with every grant; the term of an election.
+ * Fencing token, which increases with every grant. For an election, this is the term.
  */
 token: number, };
 
 /**
- * Holder of a lease, waiter, or party of a barrier: a session or an agent on a node.
+ * Identifies who holds a lease, waits for one, or waits at a barrier.
+ *
+ * This is either an agent or a *session*, which is a name under which a person or an ordinary
+ * program on the node takes leases.
  */
 export type LeaseHolder = { 
 /**
@@ -4858,7 +4910,8 @@ folder: string,
  */
 at: number, 
 /**
- * Time of their deletion; `None` for the excluded files of a data folder, which stay.
+ * Time of their deletion. `None` for files that a data folder excludes from its snapshots,
+ * which are not deleted automatically.
  */
 expires: number | null, 
 /**
@@ -4875,7 +4928,7 @@ files: number,
 names: Array<string>, };
 
 /**
- * Link, as measured by this node.
+ * Quality of the connection to a member, as measured by this node.
  */
 export type LinkView = { 
 /**
@@ -4887,7 +4940,7 @@ rtt_us: number,
  */
 silence_ms: number, 
 /**
- * `true` if the last digest of the member equalled the local digest.
+ * `true` if the member's replicated state matched this node's at the last comparison.
  */
 converged: boolean, 
 /**
@@ -4956,7 +5009,7 @@ limit?: number,
 stale?: boolean, };
 
 /**
- * Lists the names with data, each with its newest snapshot and its conflicts but without history.
+ * Lists the agents that have data, even removed ones, with the newest snapshot and conflicts.
  */
 export type ListData = Record<symbol, never>;
 
@@ -4983,7 +5036,7 @@ limit?: number, };
 export type ListDevices = Record<symbol, never>;
 
 /**
- * Lists the files that were edited in the original folders of a stack, and that it lacks.
+ * Lists the edits in the original folders of a stack that have not reached the stack yet.
  */
 export type ListEdits = { 
 /**
@@ -5001,7 +5054,7 @@ export type ListFolder = {
 folder: string, };
 
 /**
- * Lists the projects of Compose on the reachable computers.
+ * Lists the Compose projects on the reachable computers.
  */
 export type ListFoundStacks = Record<symbol, never>;
 
@@ -5033,15 +5086,15 @@ limit?: number, };
  */
 export type ListLeftovers = { 
 /**
- * Only those of this agent and of its replicas.
+ * Lists only the leftovers of this agent and of its replicas.
  */
 agent?: string, 
 /**
- * Only those of this job.
+ * Lists only the leftovers of this job.
  */
 job?: number, 
 /**
- * Only those on this node.
+ * Lists only the leftovers on this node.
  */
 node?: string, };
 
@@ -5060,8 +5113,8 @@ export type ListMapItems = {
 map: number, };
 
 /**
- * Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
- * Older detached maps of this node follow.
+ * Lists at most 200 maps and single jobs of the cluster: unfinished ones first, then the
+ * newest. They are followed by this node's older detached maps, which run without a client.
  */
 export type ListMaps = Record<symbol, never>;
 
@@ -5106,7 +5159,7 @@ export type ListNamespaces = Record<symbol, never>;
 export type ListNodes = Record<symbol, never>;
 
 /**
- * Lists the records of agents in past sessions, on which weights depend.
+ * Lists how agents performed in past sessions, which can determine the weight of their votes.
  */
 export type ListParticipantRecords = Record<symbol, never>;
 
@@ -5125,7 +5178,7 @@ export type ListQuestions = {
 question?: number, };
 
 /**
- * Lists the present, future and recently ended reservations by their start.
+ * Lists the current, future and recently ended reservations, ordered by their start.
  */
 export type ListReservations = { 
 /**
@@ -5320,7 +5373,7 @@ at: number, stream: LogStream,
  */
 text: string, 
 /**
- * Number of consecutive occurrences.
+ * Number of times that the line was repeated in a row, counting the first.
  */
 times: number, 
 /**
@@ -5391,7 +5444,7 @@ job: number | null,
  */
 node: string | null, 
 /**
- * Reason of a failure, or the results that got other names.
+ * Reason for a failure, or a message about the result files that were renamed.
  */
 note: string | null, };
 
@@ -5427,7 +5480,7 @@ export type MapView = { id: number, kind: MapKind,
  */
 name: string, 
 /**
- * Command line; of the first job, unless the panel of this node started the map.
+ * Command line of the map if this node's panel started it, or else of its first job.
  */
 command: string, 
 /**
@@ -5455,7 +5508,7 @@ remaining_ms?: number,
  */
 results?: string, 
 /**
- * Number of jobs whose results got other names, because their names were taken.
+ * Number of jobs whose result files were renamed, so as not to overwrite existing files.
  */
 renamed: number, 
 /**
@@ -5468,12 +5521,17 @@ can_resume: boolean,
 can_repeat: boolean, };
 
 /**
+ * Error of a command. Every node computes the same error, and the state is unchanged.
+ */
+export type MarketError = { "ledger": LedgerError } | { "auction": AuctionError } | { "reservation": ReservationError };
+
+/**
  * Rights of an assistant to use Covey itself. Each includes the earlier rights.
  */
 export type McpAccess = "none" | "read" | "change";
 
 /**
- * Party that an assistant asks by a tool of Covey.
+ * Someone whom an assistant can ask for advice, through a tool that Covey provides.
  */
 export type McpAdviser = "person" | "models";
 
@@ -5499,7 +5557,8 @@ export type McpOptions = {
  */
 approve: Array<string>, 
 /**
- * Header whose value is the secret of a remote server; `None`: `Authorization: Bearer SECRET`.
+ * HTTP header in which the agent's secret is sent to a remote server. `None` sends it as
+ * `Authorization: Bearer SECRET`.
  */
 header: string | null, };
 
@@ -5512,7 +5571,7 @@ export type McpScope = {
  */
 grants: Array<McpGrant>, 
 /**
- * `true` for every server of the cluster, also for later servers, in place of `grants`.
+ * `true` to permit every server of the cluster, including future ones, instead of `grants`.
  */
 all_servers: boolean, 
 /**
@@ -5520,7 +5579,8 @@ all_servers: boolean,
  */
 covey: McpAccess, 
 /**
- * `true` to list only two tools, which search for and call the tools of the scope.
+ * `true` to offer just two tools instead of the whole list: one searches the permitted tools,
+ * and the other calls them.
  */
 search: boolean, 
 /**
@@ -5741,7 +5801,7 @@ offers: Array<ModelOffer>, aliases: Array<ModelAlias>, };
  */
 export type ModelCopyList = { copies: Array<ModelCopyView>, 
 /**
- * Computers that have answered. The copies to all further computers are missing.
+ * Computers that have answered. Copies to any other computer are missing from the list.
  */
 nodes: Array<string>, };
 
@@ -5763,7 +5823,7 @@ model: string, from: string, to: string, state: ModelCopyState, done_bytes: numb
  */
 reason: string | null, 
 /**
- * Path of a complete GGUF file on the receiver; for a split model, that of the first part.
+ * Path of a complete GGUF file on the receiver, or of the first part of a split model.
  */
 path: string | null, };
 
@@ -5773,16 +5833,28 @@ path: string | null, };
 export type ModelKeyStatus = "active" | "used_up" | "void";
 
 /**
- * Key for the models, without its secret. Days and months are those of UTC.
+ * Key for the models, without its secret. Days and months are counted in UTC.
  */
 export type ModelKeyView = { name: string, account: Account, budget: TokenBudget | null, 
 /**
  * Time of the creation, in milliseconds since the Unix epoch.
  */
-created: number, status: ModelKeyStatus, day_tokens: number, month_tokens: number, month_requests: number, };
+created: number, status: ModelKeyStatus, 
+/**
+ * Tokens used today.
+ */
+day_tokens: number, 
+/**
+ * Tokens used in this month.
+ */
+month_tokens: number, 
+/**
+ * Requests made in this month.
+ */
+month_requests: number, };
 
 /**
- * Model server on this computer that `agent.start` with `spec` shares with the cluster.
+ * Unshared model server on this computer. Passing `spec` to `agent.start` shares it.
  */
 export type ModelOffer = { 
 /**
@@ -5815,7 +5887,7 @@ tokens_per_s: number | null,
  */
 is_used_up: boolean, priority: ServerPriority, 
 /**
- * `true` if prompts leave the cluster.
+ * `true` for a hosted API, where prompts leave the cluster.
  */
 is_hosted: boolean, 
 /**
@@ -5858,7 +5930,7 @@ node: string, user: ModelUser, usage: ModelUsage, };
  */
 export type ModelUser = { 
 /**
- * Agent of the server, or the replica.
+ * Agent or replica that runs the server.
  */
 agent: string, model: string, 
 /**
@@ -5872,7 +5944,7 @@ program: string, };
 export type MountClass = "data" | "network_share" | "stays_here" | "system";
 
 /**
- * Reason for the class of a mount, as of the day on which it got that class.
+ * Why a mount got its class. The reason held at that time, and may no longer be true.
  */
 export type MountReason = "unexamined" | "chosen" | "own" | "share" | "too_large" | "too_many_files" | { "used_by": Array<string> } | "home_folder" | "whole_disk" | { "other_disk": string } | "covey_folder" | { "driver": string } | "system";
 
@@ -5914,7 +5986,7 @@ source: string, class: MountClass,
  */
 reason: string, 
 /**
- * Classes that a person can ask for, including the present one.
+ * Classes that the user can choose, including the current one.
  */
 choices: Array<MountClass>, 
 /**
@@ -5922,7 +5994,8 @@ choices: Array<MountClass>,
  */
 data_path: string | null, 
 /**
- * Size in the newest snapshot, in bytes; `None` without one, and within another mount.
+ * Size in the newest snapshot, in bytes; `None` without a snapshot, and for a mount that lies
+ * within another mount.
  */
 bytes: number | null, 
 /**
@@ -5930,11 +6003,11 @@ bytes: number | null,
  */
 snapshot: number | null, 
 /**
- * `true` if two reachable computers have that snapshot, or one of a moment before.
+ * `true` if two reachable computers have that snapshot, or a snapshot from shortly before.
  */
 has_second_copy: boolean, 
 /**
- * Time of the newest snapshot with the mount that a reachable computer has exported. The
+ * Time of the mount's newest exported snapshot, as far as the reachable computers know. The
  * export may have been deleted since.
  */
 backup: number | null, };
@@ -5965,12 +6038,12 @@ export type MoveCause = "lost" | "unreachable" | "sleep" | "shutdown" | "left_ho
 export type MoveState = "waiting" | "moving" | "done" | "failed" | "superseded";
 
 /**
- * Backend of a namespace.
+ * How the claims in a namespace are stored and shared.
  */
 export type NameBackend = "local" | "replicated" | "consensus";
 
 /**
- * Consequence of another server that has a model of the same name.
+ * Problem that arises when two servers have a model of the same name.
  */
 export type NameConflict = "shadowed" | "differs";
 
@@ -6007,7 +6080,11 @@ export type NameLeaseView = { name: string, node: string,
 /**
  * Agent on the node that uses the name; `None`: the node itself.
  */
-holder: string | null, token: number, };
+holder: string | null, 
+/**
+ * Fencing token, which is greater for each later grant of the name.
+ */
+token: number, };
 
 /**
  * Outcomes of a registration, in the order of the request.
@@ -6018,8 +6095,8 @@ export type NameOutcomes = {
  */
 outcomes: Array<ApiError | null>, 
 /**
- * Fencing token for each name that this node holds in a namespace with the backend
- * `consensus`.
+ * Fencing token for each name; `null` unless this node owns the name and its namespace has the
+ * backend `consensus`.
  */
 tokens: Array<number | null>, };
 
@@ -6111,8 +6188,8 @@ revision: number,
  */
 since: number, 
 /**
- * Fencing token, greater with every grant. `None` in namespaces of other backends than
- * `consensus`, and until consensus has granted the name.
+ * Fencing token, which grows with every grant. `None` unless the namespace has the backend
+ * `consensus` and the name has been granted.
  */
 token: number | null, };
 
@@ -6141,7 +6218,11 @@ nodes: Array<NodeNames>, };
 /**
  * Nearby node that is not a member.
  */
-export type NearbyView = { node: string, name: string, cluster: string, cluster_name: string, members: number, 
+export type NearbyView = { node: string, name: string, cluster: string, cluster_name: string, 
+/**
+ * Number of members in the node's cluster.
+ */
+members: number, 
 /**
  * `true` if the node may admit members.
  */
@@ -6155,7 +6236,7 @@ os: string, discovered_by: DiscoveryMethod,
  */
 seen: number, 
 /**
- * `true` if a user there offers this node the membership.
+ * Whether a user of the nearby node has asked this node to join its cluster.
  */
 offers: boolean, };
 
@@ -6189,7 +6270,7 @@ subnet: string,
  */
 ip_range: string | null, gateway: string | null, 
 /**
- * Addresses that no container gets, by any name.
+ * Reserved addresses, which no container gets. The keys are arbitrary names.
  */
 aux_addresses: { [key in string]: string }, };
 
@@ -6207,7 +6288,7 @@ name: string,
 home: boolean, };
 
 /**
- * New key, which no later command returns.
+ * A new key. It is shown only this once.
  */
 export type NewAssistantKey = { 
 /**
@@ -6237,7 +6318,7 @@ correlation?: string,
 parent?: string, };
 
 /**
- * New key, which no later command returns.
+ * Newly created key. This is the only reply that contains its secret.
  */
 export type NewModelKey = { 
 /**
@@ -6245,7 +6326,8 @@ export type NewModelKey = {
  */
 key: string, 
 /**
- * Addresses of this node for devices, without a path; empty outside of a home network.
+ * Base URLs at which other devices reach the models; empty unless this node is in a home
+ * network.
  */
 addresses: Array<string>, };
 
@@ -6275,8 +6357,8 @@ ttl_ms?: number,
  */
 timeout_ms?: number, 
 /**
- * Number of attempts that may fail by the loss of the agent or a missing response: default 5,
- * at most 100.
+ * Maximum number of attempts, in case the agent is lost or does not respond: default 5, at
+ * most 100.
  */
 attempts?: number, 
 /**
@@ -6285,9 +6367,9 @@ attempts?: number,
  */
 key?: string, 
 /**
- * Maximum payment in credits, for the owner of the node whose agent completes the task;
- * default: none. The amount is held from the submission on, and the price is set by auction,
- * so the queue requires the strategy `auction`.
+ * Maximum price in credits; default: none. The amount is set aside when the task is submitted.
+ * An auction sets the actual price, so the queue must use the strategy `auction`. The price
+ * goes to the owner of the node whose agent completes the task.
  */
 pay?: Credits, 
 /**
@@ -6338,7 +6420,7 @@ this: boolean, role: Role,
  */
 state: NodeState, 
 /**
- * Start of the state.
+ * Time since which the node has been in this state.
  */
 since: number, version: string, 
 /**
@@ -6370,12 +6452,12 @@ used_mib: number,
  */
 messages_per_s: number, agents: number, 
 /**
- * Ask for a second of an agent's work, in thousandths of a credit; `None` if the node takes no
- * auctioned work.
+ * Price for a second of an agent's work, in thousandths of a credit; `None` if the node takes
+ * no auctioned work.
  */
 ask?: NodeAsk, disk: DiskState, labels: { [key in string]: string }, 
 /**
- * Permitted programs of remote users.
+ * Whether the node runs programs that the users of other nodes have started.
  */
 programs: ProgramPolicy, 
 /**
@@ -6383,7 +6465,7 @@ programs: ProgramPolicy,
  */
 scheduling?: SchedulingView, 
 /**
- * Listening addresses of the fabric.
+ * Addresses at which the node listens for other members.
  */
 addresses: Array<string>, 
 /**
@@ -6395,7 +6477,7 @@ started: number | null,
  */
 link: LinkView | null, 
 /**
- * Members with a different view of the node.
+ * Members that disagree with this node about `state`.
  */
 seen_by: Array<PeerOpinionView>, 
 /**
@@ -6419,7 +6501,7 @@ away?: boolean,
  */
 temperature_c?: number, 
 /**
- * Size of the volume of the data folder in MiB; `None` if not measured.
+ * Size of the volume that holds Covey's data folder, in MiB; `None` if not measured.
  */
 disk_mib?: number, 
 /**
@@ -6436,7 +6518,7 @@ network_bytes_per_s?: number, gpus?: Array<GpuView>, };
  */
 export type NoteView = { 
 /**
- * Time in milliseconds since the Unix epoch, by the clock of the proposing node.
+ * Time in milliseconds since the Unix epoch, by the clock of the node that recorded the event.
  */
 at: number, 
 /**
@@ -6460,7 +6542,7 @@ epoch: string | null,
  */
 submitted_by: string | null, 
 /**
- * Response, phase, or reason of a failure.
+ * Depending on `kind`: the phase, the response, the failure, the spare's name, or the result.
  */
 text: string, 
 /**
@@ -6506,7 +6588,8 @@ deposit: Credits, } } | "revealed";
 export type OnLoss = "ignore" | "stop" | "restart";
 
 /**
- * Starts a command in a running agent. The command ends after two minutes without a request for it.
+ * Starts a command in a running agent. The command ends after two minutes without a request for
+ * it.
  */
 export type OpenExec = { 
 /**
@@ -6556,7 +6639,8 @@ export type Outage = { from: number,
  */
 to: number, is_ongoing: boolean, 
 /**
- * `true` if unknown time adjoins the outage, so that it may have been longer.
+ * `true` if the time just before or after was not observed, so the outage may have been
+ * longer.
  */
 is_partial: boolean, 
 /**
@@ -6588,7 +6672,7 @@ export type OverlapRule = "skip" | "wait";
 export type OverrideSettings = { changes: Array<SettingOverride>, };
 
 /**
- * Certificate of one's own.
+ * Certificate that the user obtained elsewhere.
  */
 export type OwnCertificateView = { 
 /**
@@ -6640,13 +6724,13 @@ export type PackAgentFiles = {
 tree?: string, files: Array<SpecFile>, paths: Array<PackedPath>, };
 
 /**
- * Values for `runtime.files` and `runtime.tree`: small files travel with the specification, and
- * large files through the content store.
+ * Values for `runtime.files` and `runtime.tree`. Small files are embedded in the specification;
+ * large ones stay in the content store, and are referred to by `tree`.
  */
 export type PackedFiles = { files: Array<SpecFile>, tree: string | null, };
 
 /**
- * File or folder of this computer, with its place among the files of a program.
+ * A file or folder on this computer, and the name under which the program will see it.
  */
 export type PackedPath = { path: string, 
 /**
@@ -6670,7 +6754,11 @@ export type PairingView = {
 /**
  * Nearby nodes that this node can be paired with, without members.
  */
-nearby: Array<NearbyView>, requests: Array<RequestView>, 
+nearby: Array<NearbyView>, 
+/**
+ * Requests of other nodes to join this cluster.
+ */
+requests: Array<RequestView>, 
 /**
  * Join request of this node, if any.
  */
@@ -6682,7 +6770,7 @@ own_request: OwnRequestView | null, invites: Array<InviteView>, };
 export type ParticipantFailure = "silent" | "gone" | { "declined": { message: string, } } | { "malformed": { problem: InvalidOption, } } | { "not_asked": { reason: string, } };
 
 /**
- * Participant that is no agent.
+ * Participant that is not an agent.
  */
 export type ParticipantKind = { "model": { model: string, } } | { "person": { 
 /**
@@ -6733,7 +6821,7 @@ export type ParticipantView = { agent: string,
  */
 node: string | null, state: ParticipantState, 
 /**
- * Note of the protocol.
+ * Summary of the participant's response, such as "bids 40".
  */
 remark: string, assessed: SessionFeedback | null, 
 /**
@@ -6770,7 +6858,7 @@ export type PathChangeKind = "added" | "removed" | "changed";
 export type PaymentReason = "payment" | "refund" | "forfeit";
 
 /**
- * View of a member by a remote member.
+ * Another member's opinion on whether a node is alive.
  */
 export type PeerOpinionView = { 
 /**
@@ -6783,9 +6871,13 @@ node: string,
 state: NodeState, };
 
 /**
- * Pending change.
+ * Change of settings that waits for a majority.
  */
-export type PendingChange = { id: string, change: string, 
+export type PendingChange = { id: string, 
+/**
+ * Description in the syntax of the command line, without credentials.
+ */
+change: string, 
 /**
  * Time of the request.
  */
@@ -6836,8 +6928,8 @@ near: Array<string>,
  */
 apart: Array<string>, 
 /**
- * Label whose values define the locations for replicas with [`PlacementStrategy::Spread`]; `None`:
- * every node is a location.
+ * Label by which [`PlacementStrategy::Spread`] separates replicas. With `room`, for example,
+ * nodes in the same room count as one location. With `None`, each node is its own location.
  */
 spread_by: string | null, 
 /**
@@ -6851,8 +6943,8 @@ redistribute: boolean,
  */
 keepers?: Audience, 
 /**
- * `true` if the folders and external volumes of the agent have the same files on all computers,
- * as on a network share. Otherwise an agent that may write to one stays on its computer.
+ * `true` if the agent's folders and external volumes have the same files on all computers, as
+ * on a network share. Otherwise an agent that can write to any of them stays on its computer.
  */
 shared_folders?: boolean, };
 
@@ -6889,15 +6981,16 @@ export type PlanImport = {
  */
 path: string, 
 /**
- * Contents of a file whose folder is unknown.
+ * Contents of the file, if the client sends them instead of a path to read.
  */
 text?: string, 
 /**
- * Project of Compose to adopt. Its containers name the file if `path` is empty.
+ * Existing Compose project to take over. If `path` is empty, the compose file is found through
+ * the labels of the project's containers.
  */
 stack?: string, 
 /**
- * Texts of the files that this computer cannot read, by absolute path.
+ * Contents of the files that this computer cannot read, by absolute path.
  */
 files?: { [key in string]: string }, 
 /**
@@ -6905,7 +6998,7 @@ files?: { [key in string]: string },
  */
 variables?: { [key in string]: string }, 
 /**
- * Beginning of the name of each agent.
+ * Prefix for the name of each agent.
  */
 prefix?: string, 
 /**
@@ -6917,7 +7010,7 @@ profiles?: Array<string>,
  */
 plain?: Array<string>, 
 /**
- * Classes of mounts, by source.
+ * Class chosen for each mount, keyed by the mount's source.
  */
 mounts?: { [key in string]: MountClass }, };
 
@@ -6962,16 +7055,16 @@ reason: string,
  */
 bytes: number | null, 
 /**
- * Number of files; `None` like `bytes`.
+ * Number of files; `None` if the plan has not counted them.
  */
 files: number | null, 
 /**
- * Bytes that the files and one snapshot take on each computer; `None` without a snapshot of
- * its own, or without a size.
+ * Bytes that the files and one snapshot take on each computer; `None` if the mount gets no
+ * snapshots of its own, or was not measured.
  */
 needed_bytes: number | null, 
 /**
- * Classes that a person can ask for, including the present one.
+ * Classes that the user can choose, including the current one.
  */
 choices: Array<MountClass>, 
 /**
@@ -6984,7 +7077,7 @@ obstacle: string | null, };
  */
 export type PlannedMove = { name: string, from: string, to: string, 
 /**
- * Reason for the user.
+ * Reason for the move, as shown to the user.
  */
 reason: string, };
 
@@ -6997,7 +7090,7 @@ export type PlannedMoveView = { state: MoveState,
  */
 error: string | null, name: string, from: string, to: string, 
 /**
- * Reason for the user.
+ * Reason for the move, as shown to the user.
  */
 reason: string, };
 
@@ -7016,8 +7109,9 @@ name: string, protocol: PortProtocol,
  */
 number: number | null, health: HealthCheck, reach?: PortReach, 
 /**
- * Further pages that may send requests to the port from a browser, at most 16: the name of an
- * agent, or an origin such as `http://localhost:3000` or `moz-extension://*` (RFC 6454).
+ * Other web pages that may send requests to this port from a browser, at most 16. Each is an
+ * agent's name, or an origin such as `http://localhost:3000` or `moz-extension://*` (RFC
+ * 6454).
  */
 origins?: Array<string>, 
 /**
@@ -7030,8 +7124,9 @@ hosts?: Array<string>,
  */
 affinity?: boolean, 
 /**
- * Port number at which every member also serves the first HTTP port without the agent's name:
- * at `localhost`, and with the reach `lan` at its address in the local network.
+ * Extra port number at which every member serves the first HTTP port, so that clients do not
+ * need the agent's name. It is open at `localhost` and, if `reach` is `lan`, also at the
+ * member's address in the local network.
  */
 published?: number | null, };
 
@@ -7044,11 +7139,11 @@ export type PortBinding = {
  */
 address: string | null, 
 /**
- * First number on the computer; `None`: the engine chooses free ones.
+ * First port number on the computer; `None`: the engine chooses free ports.
  */
 number: number | null, 
 /**
- * First number at which the service listens.
+ * First port number in the container.
  */
 target: number, 
 /**
@@ -7151,7 +7246,7 @@ export type PreviewMap = { command: string, inputs: Array<string>, pattern?: str
 export type PreviewRebalance = Record<symbol, never>;
 
 /**
- * Lists the effects of the release of a stack, and changes nothing.
+ * Shows what releasing a stack would do, and changes nothing.
  */
 export type PreviewRelease = { name: string, };
 
@@ -7160,16 +7255,16 @@ export type PreviewRelease = { name: string, };
  */
 export type PreviewSchedule = { cron: string, 
 /**
- * Name of the time zone; default: that of this computer.
+ * Name of the time zone; default: the zone of this computer.
  */
 zone?: string, };
 
 /**
- * Distribution of a burst of tasks from the current loads, if none of the tasks ended.
+ * How a burst would be distributed, given the current loads and assuming that no task ends.
  */
 export type PreviewView = { strategy: StrategyKind, 
 /**
- * Tasks per capable agent, also for agents without any.
+ * Share of each capable agent, including agents that get no task.
  */
 shares: Array<ShareView>, 
 /**
@@ -7177,7 +7272,7 @@ shares: Array<ShareView>,
  */
 unassigned: number, 
 /**
- * Reason for tasks without an agent.
+ * Reason why the unassigned tasks got no agent.
  */
 stuck?: Stuck, 
 /**
@@ -7212,7 +7307,7 @@ detail: string,
  */
 since: number | null, 
 /**
- * Remedies, the first step first.
+ * Remedies, in the order in which a user should try them.
  */
 remedies: Array<Remedy>, 
 /**
@@ -7239,8 +7334,8 @@ affects: Array<string>, };
 export type Program = { 
 /**
  * Program and arguments; a relative program is looked up in `files`, then in the search path.
- * `${PORT}` stands for the number of the agent's first port, `${PORT_WEB}` for that of its port
- * `web`.
+ * `${PORT}` stands for the number of the agent's first port, `${PORT_WEB}` for that of its
+ * port `web`.
  */
 command: Array<string>, 
 /**
@@ -7277,9 +7372,10 @@ export type ProgramPolicy = "own" | "cluster" | "confined";
  * Containers that start, stop and move together.
  *
  * The rest of the specification applies as follows; [`Project::into_spec`] fills it in:
- * - `ports` are those of the gateway. Each leads to one service, [`ProjectService::ports`], through
- *   one of its `bindings`, or else through loopback, at its `number` or at a free one.
- * - `secrets` are those of all services; a service gets only its own.
+ * - `ports` are the ports that the node's gateway serves. Each leads to the service that lists it
+ *   in [`ProjectService::ports`]. The gateway connects through one of that service's `bindings` if
+ *   possible, and otherwise through a loopback port: the port's `number`, or a free one.
+ * - `secrets` lists the secrets of all services, but each service gets only its own.
  * - `data` holds the named volumes.
  * - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
  *   `limits.start_ms` and `limits.stop_ms` bound the start and the stop of the whole project.
@@ -7296,14 +7392,15 @@ services: { [key in string]: ProjectService },
  */
 external_volumes: Array<string>, 
 /**
- * `true` if the only service is treated like a program: it gets `PORT` and `COVEY_DATA`, also in
- * place of `${PORT}`, must answer at all its ports, and has the stop timeout of the agent. In
- * other projects all values are final, as Compose expects.
+ * `true` for a single container that is treated like a program. It gets the variables `PORT`
+ * and `COVEY_DATA`, has `${PORT}` substituted in its settings, must answer at all its ports,
+ * and uses the agent's stop timeout. In other projects nothing is substituted, as Compose
+ * expects.
  */
 standalone?: boolean, 
 /**
- * Name of the project in Compose, from which containers and networks get the names and labels
- * that Compose gives them; `None`: their names are private to the node.
+ * The project's name in Compose. If set, containers and networks get the names and labels that
+ * Compose would give them. If `None`, they get names that are private to the node.
  */
 compose_name?: string, 
 /**
@@ -7311,7 +7408,8 @@ compose_name?: string,
  */
 networks?: { [key in string]: ProjectNetwork }, 
 /**
- * Stored classes of the mounts, by source; see [`Project::mount_class`].
+ * How each mounted volume or path is treated, for example whether it is part of snapshots; see
+ * [`Project::mount_class`].
  */
 mounts?: { [key in string]: MountRecord }, 
 /**
@@ -7319,19 +7417,21 @@ mounts?: { [key in string]: MountRecord },
  */
 home?: string, 
 /**
- * Compose text from which the project was made.
+ * Reference to the compose text from which the project was made.
  */
 document?: ProjectDocument, 
 /**
- * Reaction to newer images; `None`: that of the previous version, or else a notice.
+ * Reaction to newer images. `None` keeps the previous version's policy; the default is to show
+ * a notice.
  */
 updates?: UpdatePolicy, };
 
 /**
  * Origin of the compose text of a project, and the secrets that hold the text.
  *
- * Every member reads specifications, and any line of a compose file may have a password. The text
- * and its variables are therefore stored as secrets, which never change once they are written.
+ * Every member can read specifications, and any line of a compose file may contain a password. The
+ * text and its variables are therefore stored as secrets, which never change once they are
+ * written.
  */
 export type ProjectDocument = { 
 /**
@@ -7339,11 +7439,13 @@ export type ProjectDocument = {
  */
 file: string | null, 
 /**
- * Node that has the file, or at which the text was pasted; `None` in the plan of a file.
+ * Node that has the file, or at which the text was pasted. It is still `None` in a plan that
+ * was made from a file.
  */
 node: string | null, 
 /**
- * Secrets with the parts of the text, in order. A plan has those of the text that it edits.
+ * Secrets that hold the parts of the text, in order. In a plan, they still hold the text that
+ * is being edited.
  */
 parts: Array<string>, 
 /**
@@ -7351,8 +7453,8 @@ parts: Array<string>,
  */
 is_edited: boolean, 
 /**
- * Number of texts that have changed values of secrets. Such a change shows in no other field,
- * and needs a trial like any update.
+ * Counts the edits of the text that changed a secret's value. Such an edit changes no other
+ * setting, so this counter is what makes it an update, which is tried out like any other.
  */
 secret_changes: number, };
 
@@ -7390,20 +7492,22 @@ export type ProjectService = {
  */
 image: string, 
 /**
- * Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits.
+ * Digest that pins the image, so that all computers run the same one: `sha256:` and 64
+ * hexadecimal digits.
  */
 digest: string | null, 
 /**
- * Id of that image in an engine. It also fixes an image that no registry has.
+ * The image's id in the engine. Unlike a digest, it can pin an image that is in no registry.
  */
 image_id?: string, 
 /**
- * Digest or id of a newer image that has failed or was undone; no automatic update installs it.
+ * Digest or id of a newer image that has failed or was undone; no automatic update installs
+ * it.
  */
 skipped_image?: string, 
 /**
- * `true` if a start fails rather than pull the image by its name, which in a registry may belong
- * to a stranger.
+ * `true` if a missing image must not be pulled by its name, and the start fails instead. In a
+ * registry, the same name may belong to a stranger's image.
  */
 never_pull?: boolean, 
 /**
@@ -7445,7 +7549,7 @@ tmpfs: Array<string>,
  */
 read_only: boolean, network: ServiceNetwork, 
 /**
- * Interfaces in the networks of the project, by key; empty: one in the network `default`.
+ * Project networks that the service joins, by key. If empty, it joins the network `default`.
  */
 networks?: { [key in string]: NetworkEndpoint }, 
 /**
@@ -7490,7 +7594,7 @@ stop_signal: string | null,
  */
 stop_ms: number | null, 
 /**
- * `true` if the first process is an init of the engine, which forwards signals.
+ * `true` if the engine runs a small init program as the first process, to forward signals.
  */
 init: boolean, 
 /**
@@ -7541,7 +7645,7 @@ export type ProtocolOption = { name: string,
  */
 description: string, 
 /**
- * Default value; empty: none.
+ * Default value; empty if the option has no default.
  */
 default: string, 
 /**
@@ -7592,7 +7696,7 @@ topic: string, body: unknown,
  */
 timeout_ms?: number, 
 /**
- * Caller to whose rate limits the message counts; default `operator`.
+ * Name under which the message is counted for rate limits; default `operator`.
  */
 session?: string, };
 
@@ -7605,7 +7709,7 @@ export type Published = {
  */
 delivered: number, 
 /**
- * Subscribers without the message, with the reasons.
+ * Subscribers that did not receive the message, with the reasons.
  */
 failed: Array<TargetOutcome>, };
 
@@ -7618,8 +7722,8 @@ export type PublishedPort = {
  */
 name: string, 
 /**
- * Number at which the service listens; `None` in a standalone project: the number on the
- * computer.
+ * Port number in the container. A standalone project may leave it `None`, to use the same
+ * number as on the computer.
  */
 target: number | null, };
 
@@ -7646,8 +7750,8 @@ name: string,
 folder: string, };
 
 /**
- * Quarantines the damaged store of the Raft group, if no other node can restore the store, and
- * starts an empty generation: the cluster loses the content of the store.
+ * Sets the Raft group's damaged store aside and starts over with an empty one, if no other
+ * node can restore it. The cluster loses everything in that store.
  */
 export type QuarantineGroup = Record<symbol, never>;
 
@@ -7686,23 +7790,23 @@ by: string,
  */
 at: number, 
 /**
- * Deadline. That of an open question moves by the time in which nobody could answer.
+ * Deadline. While the question is open, an outage in which nobody can answer postpones it.
  */
 deadline: number, 
 /**
- * Least role of the nodes whose users may answer.
+ * Minimum role that a node must have for its user to answer.
  */
 role: Role, 
 /**
- * Only node whose user may answer; `None`: all nodes.
+ * If set, only this node's user may answer.
  */
 node: string | null, 
 /**
- * Answer that counts after the deadline; `None`: no answer.
+ * Answer that is used if nobody has answered by the deadline.
  */
 default: unknown, state: QuestionState, 
 /**
- * Answer that counts; `None` while open, and without an answer.
+ * The person's answer, or the default answer if the question has expired.
  */
 answer: unknown, 
 /**
@@ -7727,7 +7831,7 @@ link?: string,
 session?: number, };
 
 /**
- * Queue.
+ * Summary of one queue.
  */
 export type QueueView = { 
 /**
@@ -7764,7 +7868,8 @@ export type RaftMemberView = { node: string, role: RaftRole,
  */
 reachable: boolean, 
 /**
- * Entries that the member lacks, if this node leads and knows.
+ * Number of entries by which the member is behind; `None` if unknown. Only the leader knows
+ * it.
  */
 lag: number | null, };
 
@@ -7784,7 +7889,7 @@ export type RateScope = "node" | { "cluster": NoMajorityPolicy };
 export type RateSharing = "each" | "together";
 
 /**
- * Resource that a rate limit lacks.
+ * Reason why a rate limit refused a call.
  */
 export type RateShortage = "rate" | "majority" | "room";
 
@@ -7805,7 +7910,7 @@ operation: string, scope: RateScope,
  */
 share: RateSharing, 
 /**
- * Caller; `None` for a common count, or without recent calls.
+ * Caller; `None` if all callers share the limit, or if nobody has called recently.
  */
 actor: string | null, 
 /**
@@ -7826,7 +7931,7 @@ cluster_remaining: number | null,
  */
 next_ms: number, 
 /**
- * Time until the full burst is available, in milliseconds; of a cluster rate, for the cluster.
+ * Milliseconds until the bucket is full again. For a cluster rate, this is the shared bucket.
  */
 full_ms: number, 
 /**
@@ -7919,9 +8024,9 @@ immovable: Array<ImmovableAgents>, };
 export type RebalanceStep = "pause" | "resume" | "abort";
 
 /**
- * Recovers the Raft group by force: a new generation starts with the state of this node, without
- * the lost voters. Voters that return follow the new generation, and changes that only they held
- * are lost.
+ * Recovers the Raft group by force: a new generation starts with the state of this node,
+ * without the lost voters. Voters that return follow the new generation, and changes that only
+ * they held are lost.
  */
 export type RecoverGroup = Record<symbol, never>;
 
@@ -7952,12 +8057,12 @@ voters_needed: number,
  */
 lost: Array<string>, 
 /**
- * Changes that this node holds: the new group begins with all of them.
+ * Number of changes that this node has. The new group begins with all of them.
  */
 revision: number, 
 /**
- * Changes among them that are not known to be committed: they are kept, although their callers
- * may have got an unknown outcome.
+ * Number of those changes that are not known to be committed. They are kept too, although
+ * their callers may have been told that the outcome is unknown.
  */
 unconfirmed: number, };
 
@@ -8022,29 +8127,33 @@ writers?: Array<string>,
 key?: string, };
 
 /**
- * Releases a hold in favour of the requesting party: the credits are returned.
+ * Declines credits that were set aside for the caller; they go back to the payer.
  */
 export type ReleaseHold = { hold: number, };
 
 /**
- * Releases a lease; reserved for the holder.
+ * Releases a lease. Only its holder may do so.
  */
 export type ReleaseLease = { 
 /**
  * Lock, election or semaphore.
  */
-lock: LockKey, token: number, 
+lock: LockKey, 
+/**
+ * Fencing token with which the lease was granted.
+ */
+token: number, 
 /**
  * Idempotency key: a repeated request returns the first response.
  */
 key?: string, };
 
 /**
- * End of a release.
+ * Outcome of a release.
  */
 export type ReleaseOutcome = { 
 /**
- * Sentences on the failure, and on the state of the stack; `None` after a success.
+ * Description of the failure and of the state of the stack; `None` after a success.
  */
 error: string | null, };
 
@@ -8053,7 +8162,7 @@ error: string | null, };
  */
 export type ReleasePreview = { 
 /**
- * Line for a shell that starts the stack under Compose afterwards.
+ * Shell command that starts the stack under Compose afterwards.
  */
 command: string, 
 /**
@@ -8061,11 +8170,11 @@ command: string,
  */
 diffs: Array<FileDiff>, 
 /**
- * Sentences on further effects.
+ * Further effects, as sentences for the user.
  */
 notes: Array<string>, 
 /**
- * Sentences on all that prevents the release.
+ * Reasons why the stack cannot be released now; empty if it can.
  */
 obstacles: Array<string>, };
 
@@ -8075,8 +8184,8 @@ obstacles: Array<string>, };
 export type ReleaseReason = "released" | "expired" | "revoked";
 
 /**
- * Gives up a reservation of this node's user, who gets half of the price of its rest back; or ends
- * that of a computer that has left the cluster.
+ * Gives up a reservation of this node's user, who gets back half the price of the unused time.
+ * Also ends a reservation whose holder has left the cluster.
  */
 export type ReleaseReservation = { 
 /**
@@ -8085,16 +8194,17 @@ export type ReleaseReservation = {
 reservation: number, };
 
 /**
- * Stops a stack, and hands it to Compose, also if the client disconnects.
+ * Stops a stack and hands it back to Compose. Continues even if the client disconnects.
  */
 export type ReleaseStack = { name: string, 
 /**
- * `true` writes the compose text and the variables that last ran to their files.
+ * `true` writes the compose text and variables that the stack last ran with back to their
+ * files.
  */
 write_files: boolean, };
 
 /**
- * Step against a problem.
+ * Step that a user can take to solve a problem.
  */
 export type Remedy = { 
 /**
@@ -8110,7 +8220,7 @@ line: string,
  */
 action: RemedyAction | null, 
 /**
- * Loss that a person confirms before the action; `None` for a harmless action.
+ * Warning that the user must confirm before the action runs; `None` for a harmless action.
  */
 warning: string | null, 
 /**
@@ -8119,7 +8229,7 @@ warning: string | null,
 snapshot_taken: number | null, };
 
 /**
- * Place of the panel, or command of the control interface with its arguments.
+ * Effect of a button: it opens a page of the panel, or runs a command of the control interface.
  */
 export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
 
@@ -8133,7 +8243,7 @@ export type RemoveAgent = { name: string,
 force?: boolean, };
 
 /**
- * Removes the certificate authority of the cluster; certificates of one's own stay.
+ * Removes the cluster's certificate authority; user-supplied certificates stay.
  */
 export type RemoveAuthority = Record<symbol, never>;
 
@@ -8184,13 +8294,17 @@ export type RenameNode = {
 name: string, };
 
 /**
- * Renews a lease; reserved for the holder.
+ * Renews a lease. Only its holder may do so.
  */
 export type RenewLease = { 
 /**
  * Lock, election or semaphore.
  */
-lock: LockKey, token: number, };
+lock: LockKey, 
+/**
+ * Fencing token with which the lease was granted.
+ */
+token: number, };
 
 /**
  * Reopens a question: deletes its answer, so that a new proposal can decide.
@@ -8198,7 +8312,7 @@ lock: LockKey, token: number, };
 export type ReopenDecision = { question: string, };
 
 /**
- * Runs an ended map of this node again as a new one, with the present contents of its files.
+ * Starts a new copy of a finished map of this node, with the current contents of its files.
  */
 export type RepeatMap = { 
 /**
@@ -8225,12 +8339,12 @@ since: number,
 names?: Array<string>, };
 
 /**
- * Replaces a key by a new key with the same scope; the open calls of the old key end.
+ * Replaces a key with a new one of the same scope, and ends calls that use the old key.
  */
 export type ReplaceAssistantKey = { name: string, };
 
 /**
- * Replaces the access token of this node, and ends all that the former token has open.
+ * Replaces this node's access token, and closes everything that was opened with the old one.
  */
 export type ReplaceToken = Record<symbol, never>;
 
@@ -8248,7 +8362,7 @@ id: number, };
  */
 export type ReplayConflict = { kind: ArchivedKind, name: string, 
 /**
- * Archived value; `None` for concurrent writes.
+ * Archived value; `None` for a variable that had no single value because of concurrent writes.
  */
 archived: string | null, 
 /**
@@ -8284,8 +8398,8 @@ export type ReplayedItem = { kind: ArchivedKind, name: string, };
 export type ReplicationScope = "local" | "global" | "cluster";
 
 /**
- * Reports the value of a metric of an agent's own. The newest value of a second counts, for a minute
- * at most.
+ * Reports a value of a metric that an agent defines itself. The last value within a second counts,
+ * and stays valid for at most a minute.
  */
 export type ReportMetric = { 
 /**
@@ -8303,13 +8417,14 @@ value: number,
 agent?: string, };
 
 /**
- * Requests admission to the cluster of a nearby node. An admin of a cluster with other members
- * offers a lone node the membership instead.
+ * Asks to join the cluster of a nearby node. If this node is an admin of a cluster with several
+ * members and the nearby node is alone, the direction is reversed: that node is offered to join
+ * us.
  */
 export type RequestJoin = { node: string, };
 
 /**
- * Decisions about a join request so far. The second decision admits the node.
+ * Progress of a join request. The node is admitted once the users on both sides have agreed.
  */
 export type RequestProgress = "open" | "accepted" | "confirmed";
 
@@ -8376,7 +8491,8 @@ reservation: number, terms: ReservationTerms, phase: ReservationPhase,
  */
 holder: string, 
 /**
- * Price of the whole span; `None` for time that was free, and can be contested.
+ * Price of the whole span; `None` if it cost nothing, in which case others can still bid for
+ * it.
  */
 price: Credits | null, 
 /**
@@ -8389,8 +8505,8 @@ refund: Credits | null,
 contests: Array<number>, };
 
 /**
- * Reserves a computer or a model for this node's user. Time that nobody holds is free; time that
- * another user got for free goes to an auction.
+ * Reserves a computer or a model for this node's user. Unreserved time costs nothing. If another
+ * user has reserved the time without paying for it, it is auctioned.
  */
 export type Reserve = { target: ReservationTarget, 
 /**
@@ -8403,13 +8519,13 @@ start?: string,
  */
 length_ms: number, 
 /**
- * Bid for time that another user holds, by default the lowest; also the limit up to which
- * later rivals are outbid automatically.
+ * Credits to bid if another user holds the time; default: the lowest possible bid. If someone
+ * else wants the time later, Covey outbids them automatically up to this amount.
  */
 bid?: Credits, };
 
 /**
- * State of the requested span.
+ * Result of [`Reserve`]: which parts of the requested time are reserved, and which are auctioned.
  */
 export type Reserved = { 
 /**
@@ -8492,7 +8608,7 @@ window_ms: number,
 backoff_ms: number, };
 
 /**
- * Puts the files of a snapshot back, as a child of the present state.
+ * Restores the files of a snapshot. The result is a new snapshot on top of the current state.
  */
 export type RestoreData = { name: string, 
 /**
@@ -8500,7 +8616,7 @@ export type RestoreData = { name: string,
  */
 snapshot: string, 
 /**
- * File or folder in the snapshot, beside which all files stay; default: all.
+ * File or folder to restore, while all other files stay as they are; default: everything.
  */
 path?: string, };
 
@@ -8519,7 +8635,7 @@ export type ResumeAgent = {
 name: string, };
 
 /**
- * Runs the failed and cancelled jobs of a map of this node again.
+ * Retries the failed and cancelled jobs of a map that this node started.
  */
 export type ResumeMap = { 
 /**
@@ -8559,7 +8675,7 @@ export type RetirementView = {
  */
 agents: Array<string>, 
 /**
- * Agents, also stopped and removed, with snapshots that no other member stores.
+ * Agents with snapshots that no other member stores, including stopped and removed agents.
  */
 data: Array<string>, 
 /**
@@ -8599,7 +8715,7 @@ export type Revision = {
 revision: number, };
 
 /**
- * Revokes a key; its open calls end.
+ * Revokes a key, and ends the calls that use it.
  */
 export type RevokeAssistantKey = { name: string, };
 
@@ -8660,7 +8776,7 @@ export type Role = "observer" | "worker" | "operator" | "admin";
 
 /**
  * Updates an agent to an earlier specification, which becomes its latest version. By default, the
- * data of the agent stays as it is, unless the update to the present version has not ended.
+ * agent's data stays as it is, unless the latest update is still in progress.
  */
 export type RollBackAgent = { name: string, 
 /**
@@ -8668,7 +8784,8 @@ export type RollBackAgent = { name: string,
  */
 version?: number, 
 /**
- * `true` to restore the data that this version left. Later changes are kept as a conflict.
+ * `true` also restores the data as that version left it. The newer data is not deleted, but is
+ * kept as a conflicting snapshot.
  */
 with_data?: boolean, };
 
@@ -8714,7 +8831,7 @@ export type RunSchedule = { name: string, };
 export type RunState = "waiting" | "running" | "done" | "failed" | "missed" | "skipped" | "queued";
 
 /**
- * Progress of a run for display: labelled amounts, and a threshold.
+ * Progress of a run for display, such as the votes for each option and the number needed to win.
  */
 export type RunTally = { 
 /**
@@ -8739,7 +8856,7 @@ export type Runtime = { "kind": "builtin", agent: Builtin, } | { "kind": "progra
  */
 port: number, 
 /**
- * URL of an API for language models, or of an MCP server; the secret of the agent is the key.
+ * URL of a language model API or an MCP server. The agent's secret is used as the API key.
  */
 url?: string, } | { "kind": "project" } & Project;
 
@@ -8751,7 +8868,11 @@ export type RuntimeKind = "builtin" | "program" | "endpoint" | "project";
 /**
  * Sale of a lot.
  */
-export type Sale = { winner: Account, bid: Credits, price: Credits, };
+export type Sale = { winner: Account, bid: Credits, 
+/**
+ * Amount to pay. In a second-price auction, it can be less than the bid.
+ */
+price: Credits, };
 
 /**
  * Overwrites the files that a stack came from with its compose text.
@@ -8772,7 +8893,7 @@ export type ScheduleAdded = {
 next: number, zone: string, };
 
 /**
- * Error of a command of schedules; nothing changed.
+ * Error of a schedule command; nothing changed.
  */
 export type ScheduleError = { "exists": { name: string, } } | { "unknown": { name: string, } } | { "decided": { name: string, } } | { "running": { name: string, task: number, } } | { "rejected": { reason: string, } } | { "too_large": { bytes: number, 
 /**
@@ -8832,12 +8953,12 @@ runs: Array<ScheduledRun>, };
  */
 export type ScheduledRun = { 
 /**
- * Planned time, the latest of several; for a run that a user requested, the time of the
- * request.
+ * Planned time of the run, or the latest one if this record covers several. For a run that a
+ * user started by hand, the time of the request.
  */
 planned: number, 
 /**
- * Number of planned times.
+ * Number of planned times that this record covers; more than 1 only if missed or skipped.
  */
 count: number, state: RunState, 
 /**
@@ -8892,7 +9013,7 @@ audience: Audience,
  */
 readers: Array<string>, 
 /**
- * Names of former readers that could read the value, which should be changed therefore.
+ * Names of former readers that may know the value. If there are any, it should be changed.
  */
 exposed_to: Array<string>, 
 /**
@@ -8941,7 +9062,8 @@ is_of_one_replica: boolean, };
  */
 export type SeriesSummary = { 
 /**
- * Mean of the measured seconds. For a percentile, that of all responses in the range.
+ * Mean over the measured seconds. For a percentile metric, the percentile over the whole
+ * range.
  */
 mean: number, 
 /**
@@ -8953,7 +9075,7 @@ seconds: number,
  */
 total: number | null, 
 /**
- * Highest second; `None` for a percentile.
+ * Highest value of any single second; `None` for a percentile metric.
  */
 peak: SeriesPeak | null, };
 
@@ -8966,7 +9088,7 @@ export type SeriesView = { metric: Metric,
  */
 mean: Array<number | null>, 
 /**
- * Maximum of each step. For several replicas, a lower bound.
+ * Maximum of each step. For a sum of several replicas, the true maximum may be higher.
  */
 max: Array<number | null>, 
 /**
@@ -8975,7 +9097,7 @@ max: Array<number | null>,
 summary: SeriesSummary | null, };
 
 /**
- * Rank of a server among the servers of a model, the first choice first.
+ * Rank of a server among those that have a model. Earlier variants are chosen first.
  */
 export type ServerPriority = "preferred" | "normal" | "fallback" | "separate";
 
@@ -9086,7 +9208,8 @@ export type ServiceStatus = { phase: ServicePhase,
  */
 restarts: number, 
 /**
- * Last exit or failed health check of a service that is not ready, such as "exited with code 1".
+ * Last exit or failed health check of a service that is not ready, such as "exited with code
+ * 1".
  */
 fault: string | null, 
 /**
@@ -9191,7 +9314,7 @@ export type SessionRow = { id: number, protocol: string, subject: string, state:
  */
 phase: string, 
 /**
- * Number of participants, without those that only advise people.
+ * Number of participants whose responses count. Those that only advise are left out.
  */
 participants: number, 
 /**
@@ -9258,7 +9381,7 @@ round: number,
  */
 on_failure: FailurePolicy, 
 /**
- * Unused substitutes.
+ * Agents that can still stand in for a failed participant.
  */
 spares: Array<string>, 
 /**
@@ -9270,7 +9393,7 @@ messages: number,
  */
 max_messages: number | null, priority: SessionPriority, 
 /**
- * Requesting client on the starting node.
+ * Client that asked for the session, on the node that started it.
  */
 requester: string | null, 
 /**
@@ -9290,12 +9413,13 @@ end: SessionEnd | null,
  */
 text?: TextResult, 
 /**
- * Length in bytes of a subject of which `row` has only the beginning.
+ * Full length of the subject in bytes. Set only if the subject is so long that `row` holds
+ * just its beginning.
  */
 subject_bytes?: number, };
 
 /**
- * Chooses the reaction to newer images of an agent. Restarts nothing.
+ * Sets what Covey does when newer images of an agent become available. Restarts nothing.
  */
 export type SetAgentUpdates = { name: string, policy: UpdatePolicy, };
 
@@ -9322,12 +9446,12 @@ export type SetBalancer = {
  */
 queue?: string, 
 /**
- * New strategy; by default, the queue uses the strategy of all queues.
+ * New strategy; if omitted, the queue goes back to the default strategy.
  */
 strategy?: StrategyKind, };
 
 /**
- * Names the current network as a home of this computer.
+ * Marks the network that this computer is in now as one of its home networks.
  */
 export type SetHome = { 
 /**
@@ -9400,7 +9524,8 @@ name: string,
  */
 value: string, 
 /**
- * Readers; default: the present ones, or all operators and admins for a new secret.
+ * Members that may read the secret; default: unchanged, or all operators and admins if it is
+ * new.
  */
 audience?: Audience, };
 
@@ -9486,7 +9611,7 @@ export type SettingLayer = "default" | "file" | "cluster" | "node" | "runtime";
  */
 export type SettingLayerView = { layer: SettingLayer, 
 /**
- * Node, for a value replicated for a single node.
+ * Node that the value was set for; `None` in all layers but `node`.
  */
 node: string | null, value: string, 
 /**
@@ -9539,7 +9664,7 @@ export type SettingScope = "cluster" | "node";
 export type SettingTarget = "cluster" | { "node": string };
 
 /**
- * Part of the page Settings that shows a setting.
+ * Section of the Settings page in which a setting is shown.
  */
 export type SettingTopic = "general" | "notifications" | "alerts" | "data" | "network" | "developer";
 
@@ -9548,7 +9673,7 @@ export type SettingTopic = "general" | "notifications" | "alerts" | "data" | "ne
  */
 export type SettingView = { key: string, topic: SettingTopic, 
 /**
- * Name for people, of a few words.
+ * Short name that is shown to users.
  */
 title: string, 
 /**
@@ -9572,7 +9697,7 @@ layer: SettingLayer,
  */
 layers: Array<SettingLayerView>, 
 /**
- * Values set for single nodes.
+ * Values set for individual nodes, including other nodes than this one.
  */
 nodes: Array<SettingLayerView>, };
 
@@ -9650,9 +9775,13 @@ export type ShareSecret = { name: string, audience: Audience, };
 /**
  * Share of an agent in a burst.
  */
-export type ShareView = { agent: string, node: string, in_flight: number, 
+export type ShareView = { agent: string, node: string, 
 /**
- * Number of tasks of the burst.
+ * Number of tasks that the agent had before the burst.
+ */
+in_flight: number, 
+/**
+ * Number of tasks that the agent gets from the burst.
  */
 tasks: number, };
 
@@ -9666,7 +9795,7 @@ export type SnapshotOffer = {
 node: string, taken: number, };
 
 /**
- * Relation of a snapshot to the data with which the agent continues.
+ * Relation of a snapshot to the agent's current data.
  */
 export type SnapshotStanding = "newest" | "earlier" | "conflict" | "last_seconds" | "removed" | "superseded";
 
@@ -9679,7 +9808,7 @@ export type SnapshotView = {
  */
 id: string, standing: SnapshotStanding, taken: number, 
 /**
- * Time of the last snapshot that a conflict shares with the newest snapshot, if that is known.
+ * For a conflict, the time at which it diverged from the newest snapshot, if that is known.
  */
 since: number | null, 
 /**
@@ -9718,17 +9847,21 @@ text: string | null, };
 export type SourceKind = "mdns" | "same_machine" | "address_book" | "address" | "dns" | "routing" | "join_key";
 
 /**
- * State of a discovery source, or of a single place that it searches.
+ * State of one way to discover nodes, such as multicast or one configured DNS name.
  */
 export type SourceReport = { kind: SourceKind, 
 /**
- * Searched address, name or folder; empty for a source without a specific place.
+ * Address, DNS name or folder that is searched; empty if the source has none.
  */
 target: string, state: SourceState, 
 /**
  * Time since the last attempt, in milliseconds; `None` before the first attempt.
  */
-tried_ms_ago: number | null, found: number, 
+tried_ms_ago: number | null, 
+/**
+ * Number of nodes found.
+ */
+found: number, 
 /**
  * Error of the last attempt.
  */
@@ -9791,7 +9924,7 @@ author: string, at: number,
 changes: Array<FieldChange>, state: SpecVersionState, };
 
 /**
- * Changes to the compose text of a stack. All that they leave out keeps its stored value.
+ * Changes to a stack's compose text. Anything that the draft leaves out keeps its stored value.
  */
 export type StackDraft = { base: DraftBase, 
 /**
@@ -9852,7 +9985,7 @@ export type StackSources = {
  */
 file: string, 
 /**
- * Folder in which relative paths begin.
+ * Folder against which relative paths are resolved.
  */
 folder: string, 
 /**
@@ -9874,11 +10007,11 @@ export type StackStep = "copying" | "returning" | "stopping" | "starting" | "par
  */
 export type StackText = { 
 /**
- * Id of this text, which an edit names as its base.
+ * Id of this text. An edit sends it back, to show which text it is based on.
  */
 revision: string, 
 /**
- * Compose files, the first one first.
+ * Compose files, in the order in which they were given.
  */
 files: Array<StackFile>, variables: Array<StackVariable>, 
 /**
@@ -9886,15 +10019,15 @@ files: Array<StackFile>, variables: Array<StackVariable>,
  */
 file: string | null, 
 /**
- * Folder in which relative paths begin.
+ * Folder against which relative paths are resolved.
  */
 folder: string, 
 /**
- * Node with that file and that folder.
+ * Node that has `file` and `folder`.
  */
 node: string | null, 
 /**
- * Changes by other commands to the version in effect, which the text does not show.
+ * Changes that other commands made to the version in effect, and that the text does not show.
  */
 outside_changes: Array<FieldChange>, };
 
@@ -9920,8 +10053,8 @@ export type StartAgent = { spec: SpecDraft,
  */
 pin?: string, 
 /**
- * Updates an agent of the same name; default `false`. An agent that runs with this
- * specification stays as it is.
+ * Updates an existing agent of the same name; default `false`. If that agent already has this
+ * specification, it keeps running undisturbed.
  */
 replace?: boolean, 
 /**
@@ -9936,8 +10069,8 @@ wait_for_quorum_ms?: number, };
 export type StartDemo = Record<symbol, never>;
 
 /**
- * Takes the steps of a plan's comparison in order, also if the client disconnects. Stops at the
- * first failure.
+ * Applies a plan: compares it with the cluster, and makes the resulting changes in order. Stops at
+ * the first failure, but continues if the client disconnects.
  */
 export type StartImport = { plan: ImportPlan, 
 /**
@@ -9945,7 +10078,7 @@ export type StartImport = { plan: ImportPlan,
  */
 replace?: boolean, 
 /**
- * Agents and schedules to remove, of those that the file no longer has; default: none.
+ * Agents and schedules to remove, among those that are no longer in the file; default: none.
  */
 remove?: Array<string>, };
 
@@ -9958,7 +10091,8 @@ export type StartMap = {
  */
 name?: string, 
 /**
- * Command line, as for a shell. With inputs, `{}` and its forms stand for the file.
+ * Command line, as for a shell. The placeholder `{}` and its variants stand for the input
+ * file.
  */
 command: string, 
 /**
@@ -10021,12 +10155,13 @@ export type StartSession = {
  */
 protocol: string, 
 /**
- * Subject of the session, for participants and people. Of a subject with more than 1,024 bytes,
- * lists show the beginning, and `session.subject` returns the rest.
+ * Subject of the session, for participants and people. If it has more than 1,024 bytes, lists
+ * show only its beginning, and `session.subject` returns the whole text.
  */
 subject?: string, 
 /**
- * Stored files with the file `subject`, in place of `subject`: a text of at most 8 MiB.
+ * Alternative to `subject` for texts of up to 8 MiB: the id of an uploaded folder that has the
+ * text in a file named `subject`.
  */
 stored_subject?: string, 
 /**
@@ -10057,7 +10192,7 @@ answer_timeout_ms?: number,
  */
 timeout_ms?: number, 
 /**
- * Percentage of participants that must respond for a result; default: that of the protocol.
+ * Percentage of participants that must respond for a result; the protocol sets the default.
  */
 quorum_percent?: number, 
 /**
@@ -10073,11 +10208,11 @@ max_messages?: number,
  */
 priority?: SessionPriority, 
 /**
- * Requesting client on this node.
+ * Name of the client that makes the request; unrelated to the number of the new session.
  */
 session?: string, tags?: Array<string>, 
 /**
- * Field of knowledge, on which weights may depend; default `general`.
+ * Field of knowledge, on which the weights of votes may depend; default `general`.
  */
 domain?: string, 
 /**
@@ -10107,7 +10242,7 @@ folder: string, };
  */
 export type StartWorkflow = { 
 /**
- * Name of the workflow. Only one of a name runs at a time, and replaces an ended one.
+ * Name of the workflow. It replaces an ended workflow of that name, but not a running one.
  */
 name: string, 
 /**
@@ -10188,7 +10323,8 @@ default_role: Role, version: string,
  */
 nodes_alive: number, nodes_known: number, agents_running: number, agents_known: number, 
 /**
- * Number of live members whose last digest equalled the local digest, including this node.
+ * Number of live members, including this node, whose replicated state matched this node's at
+ * the last comparison.
  */
 converged: number, 
 /**
@@ -10221,7 +10357,7 @@ problems: Array<ProblemView>,
  */
 frozen?: FreezeView, 
 /**
- * Open questions that the user of this node may answer. Clients read the forms that they show.
+ * Open questions that the user of this node may answer. Clients fetch their forms separately.
  */
 questions?: Array<OpenQuestionView>, 
 /**
@@ -10273,19 +10409,19 @@ needs: Array<string>,
  */
 reason: Excerpt | null, 
 /**
- * Latest task of each run: one, or one for each element of a list.
+ * Latest task of each part. A step has one part, or one for each element of its list.
  */
 tasks: Array<number>, 
 /**
- * Number of ended runs.
+ * Number of parts that have ended.
  */
 ended: number, 
 /**
- * Number of runs; 0 before the step begins.
+ * Number of parts; 0 before the step begins.
  */
 total: number, 
 /**
- * Job whose output explains the step: the first that failed, or else the first that began.
+ * Job whose output to show for this step: the first that failed, or else the first that began.
  */
 job: number | null, };
 
@@ -10294,7 +10430,7 @@ job: number | null, };
  */
 export type StepWork = { 
 /**
- * Command, as of a step.
+ * Command, in the same forms as the `run` of a step.
  */
 run?: string | Array<string> | Partial<JobSpec>, 
 /**
@@ -10363,7 +10499,7 @@ tasks: Array<NewTaskRequest>,
  */
 session?: string, 
 /**
- * W3C trace context; default: the context of the call that the submitting agent handles.
+ * W3C trace context. By default, an agent continues the trace of the call that it is handling.
  */
 traceparent?: string, };
 
@@ -10438,7 +10574,7 @@ export type TakeoverView = { node: string,
 snapshot_at?: number, };
 
 /**
- * Labelled amount.
+ * One line of a tally, such as an option with its number of votes.
  */
 export type TallyRow = { label: string, amount: number, 
 /**
@@ -10509,7 +10645,7 @@ export type TaskPhase = "queued" | "running" | "done" | "failed" | "expired" | "
 export type TaskPriority = "low" | "normal" | "high";
 
 /**
- * Task.
+ * Task as the panel and the command line show it.
  */
 export type TaskView = { task: number, 
 /**
@@ -10541,7 +10677,7 @@ attempts: number,
  */
 by: string, 
 /**
- * Submitting session, if stated.
+ * Client session that submitted the task, if known.
  */
 session?: string, 
 /**
@@ -10596,11 +10732,11 @@ tasks: Array<number>, };
  */
 export type TasksWaited = { 
 /**
- * Open and retained tasks, in the requested order.
+ * Tasks that are still stored, in the requested order.
  */
 tasks: Array<TaskView>, 
 /**
- * Ids of ended tasks that were evicted.
+ * Ids of tasks that have ended, and have since been dropped to save space.
  */
 evicted: Array<number>, };
 
@@ -10635,13 +10771,13 @@ dissent: { [key in string]: string },
  */
 tokens: number | null, 
 /**
- * Cost in thousandths of a credit, by the stated prices. Participants without a report count with
- * the tokens that were reserved for them.
+ * Cost in thousandths of a credit, according to the `prices` option. A participant that did
+ * not report its usage is assumed to have used all the tokens it was allowed.
  */
 cost_thousandths?: number, };
 
 /**
- * Labelled threshold.
+ * Amount that the rows of a tally are measured against, such as "more than half".
  */
 export type Threshold = { label: string, amount: number, };
 
@@ -10660,12 +10796,12 @@ export type TokenReplaced = {
 token: string, };
 
 /**
- * Tool of an MCP server. A call of the agent with the name as method runs the tool.
+ * Tool of an MCP server. To run it, call `agent` with the tool's name as the method.
  */
 export type ToolView = { agent: string, name: string, title?: string, description?: string, 
 /**
- * JSON Schema of the arguments. It is kept as text, because forms follow the order of its
- * members.
+ * JSON Schema of the arguments. It is kept as text to preserve the order of its properties,
+ * which is the order in which a form shows them.
  */
 schema: string, 
 /**
@@ -10696,7 +10832,8 @@ silent: Array<string>, };
  */
 export type TraceSpan = { id: string, 
 /**
- * Span that caused this span. Spans of programs are not stored.
+ * Span that caused this span. It may be missing from the trace, because Covey does not store
+ * the spans that programs create themselves.
  */
 parent: string | null, 
 /**
@@ -10704,7 +10841,7 @@ parent: string | null,
  */
 name: string, agent: string, 
 /**
- * Node that ran the agent; without a known one, the node that sent the message.
+ * Node that ran the agent or, if that is unknown, the node that sent the message.
  */
 node: string, 
 /**
@@ -10764,7 +10901,7 @@ spans: Array<TraceSpan>,
 silent: Array<string>, };
 
 /**
- * Transfers credits of the requesting party.
+ * Transfers credits from the caller's account.
  */
 export type TransferCredits = { 
 /**
@@ -10797,7 +10934,7 @@ services: Array<string>,
  */
 at: number, 
 /**
- * `true` if the agent has data, which returns too.
+ * `true` if the agent has data, which is rolled back too.
  */
 with_data: boolean, 
 /**
@@ -10811,9 +10948,9 @@ undoes_edits: boolean, };
 export type UnknownSettingView = { key: string, target: SettingTarget, value: string, };
 
 /**
- * Place to which an agent may write, and that no snapshot, export, rollback or move includes.
+ * Location to which an agent may write, and that no snapshot, export, rollback or move includes.
  */
-export type UnprotectedPlace = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string };
+export type UnprotectedLocation = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string };
 
 /**
  * Unsubscribes an agent of this node from a topic.
@@ -10838,7 +10975,8 @@ export type UnsubscribeEvents = {
 agent?: string, };
 
 /**
- * Updates an agent to a specification, and keeps its pin. A stopped agent stays stopped.
+ * Gives an agent a new specification. An agent that is pinned to a node stays pinned, and a
+ * stopped agent stays stopped.
  */
 export type UpdateAgent = { spec: SpecDraft, };
 
@@ -10848,7 +10986,7 @@ export type UpdateAgent = { spec: SpecDraft, };
 export type UpdateMode = "off" | "notify" | "automatic";
 
 /**
- * Choice of a person about the new images of a project.
+ * The user's choice of what happens when a project has new images.
  */
 export type UpdatePolicy = { mode: UpdateMode, 
 /**
@@ -10879,8 +11017,8 @@ export type VariableChanges = {
  */
 writes: Array<WrittenView>, 
 /**
- * `false` if writes are missing: old writes were dropped, or the variable was removed and created
- * again.
+ * `false` if writes are missing, because old ones were dropped, or because the variable was
+ * removed and created again.
  */
 complete: boolean, };
 
@@ -11048,7 +11186,7 @@ export type WatchLease = {
  */
 lock: LockKey, 
 /**
- * Fencing token of the known lease; default: no known holder.
+ * Fencing token of the lease that the client last saw; omitted if it saw no holder.
  */
 known?: number, 
 /**
@@ -11065,7 +11203,7 @@ export type WatchVariable = { variable: string,
  */
 scope?: ReplicationScope, 
 /**
- * Known version; default 0, for none.
+ * The last version that the client has seen; default 0, for none.
  */
 known?: number, 
 /**
@@ -11074,7 +11212,7 @@ known?: number,
 wait_ms: number, };
 
 /**
- * Previews the fail-over targets of the agents of a node.
+ * Shows where each agent of a node would move if that node were lost.
  */
 export type WhatIfLost = { node: string, };
 
@@ -11098,7 +11236,7 @@ id: string, };
 export type Witness = "link" | "router" | "none";
 
 /**
- * Error of a command of workflows; nothing changed.
+ * Error of a workflow command; nothing has changed.
  */
 export type WorkflowError = { "running": { name: string, } } | { "unknown": { name: string, } } | { "ended": { name: string, } } | { "invalid": { 
 /**
@@ -11148,7 +11286,7 @@ ended: number,
  */
 total: number, 
 /**
- * `true` if the workflow is open, and all steps that could run are queued.
+ * `true` if the workflow is running, but only waits for a free computer or agent.
  */
 is_queued: boolean, };
 
@@ -11163,16 +11301,17 @@ export type WorkflowStarted = { name: string, };
  */
 export type WorkflowStep = { 
 /**
- * Command on the least busy computer: a line for `sh`, or a program and its arguments, or a
- * specification whose `command` is one of both.
+ * Command to run on the least busy computer. It is either a line for `sh`, or a list of a
+ * program and its arguments, or a full job specification whose `command` has one of these two
+ * forms.
  */
 run?: string | Array<string> | Partial<JobSpec>, 
 /**
- * Task for an agent, without key and payment.
+ * Task for an agent, without an idempotency key or a payment.
  */
 task?: NewTaskRequest, 
 /**
- * Steps that end before this one begins, besides those that its texts name.
+ * Steps that must end before this one begins. Steps whose values it uses need not be listed.
  */
 needs?: Array<string>, 
 /**
@@ -11197,7 +11336,7 @@ undo?: StepWork, };
  */
 export type WorkflowView = { workflow: WorkflowRow, 
 /**
- * Steps, each after those that it needs.
+ * Steps, ordered so that each comes after its dependencies.
  */
 steps: Array<StepView>, };
 
@@ -11206,7 +11345,7 @@ steps: Array<StepView>, };
  */
 export type Workload = { kind: WorkloadKind, 
 /**
- * Name. Jobs without a name have that of their program.
+ * Name of the workload. Jobs without a name are listed under the name of their program.
  */
 name: string, 
 /**
@@ -11232,7 +11371,7 @@ memory: Array<number | null>, };
 export type WorkloadKind = "agent" | "job" | "program";
 
 /**
- * Sends input to a command, and waits up to ten seconds for room.
+ * Sends input to a command. If its input buffer is full, waits up to ten seconds.
  */
 export type WriteExec = { id: string, 
 /**
@@ -11245,7 +11384,7 @@ input?: ExecInput, };
  */
 export type WrittenFiles = { 
 /**
- * First paths, those in `/tmp` last.
+ * A sample of the paths: shallow paths first, and paths in `/tmp` last.
  */
 paths: Array<string>, 
 /**
@@ -11266,11 +11405,12 @@ folder: string,
  */
 left_out: LeftOutPaths, 
 /**
- * Places of the agent that the snapshot does not include; empty for a single path.
+ * Folders and volumes of the agent that the snapshot does not include; empty if only a single
+ * path was requested.
  */
-unprotected: Array<UnprotectedPlace>, 
+unprotected: Array<UnprotectedLocation>, 
 /**
- * Sentences on the compose text and the secret files of an exported stack.
+ * Notes for the user about an exported stack's compose text and secret files.
  */
 notes: Array<string>, };
 

@@ -1,6 +1,11 @@
 // Queries and actions for the snapshots of agents' data folders.
 
-import type { DataHistory, LeftoverView, ListLeftovers, UnprotectedPlace } from "$lib/ipc/bindings";
+import type {
+  DataHistory,
+  LeftoverView,
+  ListLeftovers,
+  UnprotectedLocation,
+} from "$lib/ipc/bindings";
 import { pluralize } from "$lib/format/number";
 
 import { tryCommand, runCommand, type Result } from "./commands";
@@ -74,7 +79,7 @@ export const putFolder = async (name: string, folder: string) =>
     ({ files }) => `${pluralize(files, "file")} put into ${name}`,
   );
 
-const without = (places: UnprotectedPlace[]) =>
+const without = (places: UnprotectedLocation[]) =>
   places.length === 0 ? "" : `, without ${places.map(({ name }) => name).join(", ")}`;
 
 const withNotes = (text: string, notes: string[]) =>

@@ -5,8 +5,7 @@
 //! component at a time, and refuse all links (invariant O6 in the crate docs).
 //!
 //! A *place* (`OutsidePlace`) is a user's folder or file that counts as part of an agent's data
-//! folder; its `key` is its path in snapshots. The type `disk::Place` is something else: a name in
-//! an open folder, which this file calls an *entry*.
+//! folder; its `key` is its path in snapshots. An *entry* is a name in an open folder.
 
 use std::{
     collections::BTreeSet,
@@ -26,7 +25,7 @@ use rustix::{
 use super::{OutsidePlace, OutsideRequest, PlaceOperation, change, probe};
 use crate::{
     PathKind,
-    disk::{self, FileId, FolderHandle, Place, Stat, StatKind},
+    disk::{self, EntryLocation, FileId, FolderHandle, Stat, StatKind},
     file_proxy::Response,
     open_entry::OpenEntry,
     path::TreePath,
@@ -102,7 +101,7 @@ impl<'a> OpenPlace<'a> {
     }
 
     /// Finds the entry on the disk for a path in the snapshot. Fails if it is outside the place.
-    pub(super) fn entry(&self, path: &TreePath) -> io::Result<Place> {
+    pub(super) fn entry(&self, path: &TreePath) -> io::Result<EntryLocation> {
         if !path.is_valid() {
             return Err(io::Error::other(path.to_error()));
         }
@@ -121,13 +120,13 @@ impl<'a> OpenPlace<'a> {
             return Err(ErrorKind::CrossesDevices.into());
         }
 
-        Ok(Place { path: self.place.on_disk(path), ..entry })
+        Ok(EntryLocation { path: self.place.on_disk(path), ..entry })
     }
 
     /// Refuses an entry on a disk that was mounted inside the place after we listed the mounts.
     /// Linux before 5.8 reports no mount ids, so the check always passes there.
     #[cfg(target_os = "linux")]
-    pub(super) fn check_same_mount(&self, entry: &Place) -> io::Result<()> {
+    pub(super) fn check_same_mount(&self, entry: &EntryLocation) -> io::Result<()> {
         // An entry that does not exist yet will be created on the mount of its parent.
         let parent = entry.parent.as_fd();
         let itself = Path::new(".");
@@ -283,14 +282,14 @@ pub(super) fn descend(start: &File, path: &Path) -> io::Result<File> {
 }
 
 /// Returns the entry `path` below `start`; an empty path stands for `start` itself.
-pub(super) fn entry_below(start: &File, path: &Path) -> io::Result<Place> {
+pub(super) fn entry_below(start: &File, path: &Path) -> io::Result<EntryLocation> {
     let (parent_path, name) = match (path.parent(), path.file_name()) {
         (Some(parent), Some(name)) => (parent, Path::new(name)),
         _ => (path, Path::new(".")),
     };
 
     let parent = Arc::new(Dir::from_std_file(descend(start, parent_path)?));
-    Ok(Place { parent, name: name.into(), path: path.to_owned() })
+    Ok(EntryLocation { parent, name: name.into(), path: path.to_owned() })
 }
 
 pub(super) fn stat_of(file: &File) -> io::Result<Stat> {

@@ -6,8 +6,7 @@
 //! is renamed.
 //!
 //! Contents and attributes are changed through file descriptors, so we never follow a link that
-//! another program swaps in. Despite its name, the type `Place` is just one entry's location: a
-//! name in an open folder.
+//! another program swaps in.
 
 use std::{
     fs::{File, Permissions},
@@ -25,7 +24,7 @@ use super::{
     access::{OpenPlace, descend, entry_below, open_name, stat_of, unless_vanished},
 };
 use crate::{
-    disk::{self, Place, Stat, StatKind},
+    disk::{self, EntryLocation, Stat, StatKind},
     page::Attributes,
     path::{Bytes, TreePath},
 };
@@ -95,7 +94,7 @@ pub(super) fn apply(
 
 /// Opens a regular file for writing. A missing file is created with its folder's owner, and only
 /// that user may access it.
-pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
+pub(super) fn open_or_create(entry: &EntryLocation) -> io::Result<File> {
     if let Some(stat) = unless_vanished(entry.stat())? {
         if stat.kind != StatKind::File {
             return Err(io::Error::other("it is a link, or no regular file"));
@@ -132,12 +131,12 @@ pub(super) fn create_folders(root: &File, path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn create(entry: &Place) -> io::Result<File> {
+fn create(entry: &EntryLocation) -> io::Result<File> {
     open_name(&*entry.parent, &entry.name, OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL)
 }
 
 /// Deletes an entry that is still in its saved state.
-fn remove(entry: &Place, saved: SavedState) -> io::Result<()> {
+fn remove(entry: &EntryLocation, saved: SavedState) -> io::Result<()> {
     let Some(stat) = unless_vanished(entry.stat())? else {
         return Ok(());
     };
@@ -156,7 +155,7 @@ fn remove(entry: &Place, saved: SavedState) -> io::Result<()> {
 }
 
 /// Opens a file to overwrite parts of it; `None` if the file has to be replaced instead.
-fn open_to_patch(entry: &Place, saved: SavedState) -> io::Result<Option<File>> {
+fn open_to_patch(entry: &EntryLocation, saved: SavedState) -> io::Result<Option<File>> {
     use ErrorKind::{ExecutableFileBusy, PermissionDenied};
 
     check_saved(&entry.stat()?, saved)?;
@@ -204,14 +203,15 @@ fn check_saved(stat: &Stat, saved: SavedState) -> io::Result<()> {
 ///
 /// The restore has already removed the saved entries that it replaces. Anything still in the way is
 /// therefore in no snapshot, and deleting it would lose it for good.
-fn rename_if_exists(entry: &Place) -> io::Result<()> {
+fn rename_if_exists(entry: &EntryLocation) -> io::Result<()> {
     if unless_vanished(entry.stat())?.is_none() {
         return Ok(());
     }
 
     for number in 1..=MAX_ASIDE_NAMES {
         let name = entry.name.with_added_extension(format!("before-restore-{number}"));
-        let aside = Place { parent: Arc::clone(&entry.parent), name, path: entry.path.clone() };
+        let aside =
+            EntryLocation { parent: Arc::clone(&entry.parent), name, path: entry.path.clone() };
         if unless_vanished(aside.stat())?.is_none() {
             return entry.rename(&aside);
         }
@@ -221,7 +221,7 @@ fn rename_if_exists(entry: &Place) -> io::Result<()> {
 }
 
 /// Sets the attributes of an entry, which is opened with `flags`. A link only gets its owner.
-fn set_attributes(entry: &Place, attributes: &Attributes, flags: OFlags) -> io::Result<()> {
+fn set_attributes(entry: &EntryLocation, attributes: &Attributes, flags: OFlags) -> io::Result<()> {
     if entry.stat()?.kind == StatKind::Link {
         if let Some(owner) = attributes.owner {
             ignore_unsupported(disk::change_owner(entry, owner))?;

@@ -17,7 +17,11 @@ pub(crate) struct DataArgs {
     #[arg(long, conflicts_with = "builtin")]
     pub(crate) keep_data: bool,
     /// Start with a copy of this folder as the agent's data
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["builtin", "replace", "wait_for_quorum"])]
+    #[arg(
+        long,
+        value_name = "FOLDER",
+        conflicts_with_all = ["builtin", "replace", "wait_for_quorum"]
+    )]
     pub(crate) data_from: Option<PathBuf>,
     /// How often to take a snapshot of the data. Default: 5s
     #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]

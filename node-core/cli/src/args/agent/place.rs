@@ -6,7 +6,7 @@ use covey_types::agent::{AgentSpec, Dependency, OnLoss, PartitionClass, Placemen
 use crate::args::choices::{PARTITION_CLASSES, PLACEMENTS, choice};
 
 #[derive(Debug, Default, Args)]
-pub(crate) struct PlaceArgs {
+pub(crate) struct PlacementArgs {
     /// Show which computers could run it, and start nothing
     #[arg(long)]
     pub(crate) dry_run: bool,
@@ -35,7 +35,7 @@ pub(crate) struct PlaceArgs {
     depends_on: Vec<Dependency>,
 }
 
-impl PlaceArgs {
+impl PlacementArgs {
     /// Applies the given arguments to a specification; fields without an argument stay unchanged.
     pub(crate) fn apply(&self, spec: &mut AgentSpec) {
         let placement = &mut spec.placement;

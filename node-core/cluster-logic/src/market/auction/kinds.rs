@@ -43,7 +43,7 @@ macro_rules! kinds {
                 Err(AuctionError::UnknownKind { kind: kind.name.to_owned() })
             }
 
-/// Returns the auction as a trait object, so that callers need not match on its kind.
+            /// Returns the auction as a trait object, so that callers need not match on its kind.
             #[must_use]
             pub fn mechanism(&self) -> &dyn Mechanism {
                 match self { $(Self::$variant(rules) => rules),+ }

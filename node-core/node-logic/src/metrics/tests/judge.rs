@@ -8,7 +8,7 @@ use covey_types::{
 };
 
 use crate::{
-    metrics::{AgentVitals, AlertEvaluator, Vitals},
+    metrics::{AgentVitals, AlertEvaluator, AlertReading, Vitals},
     records::Breach,
 };
 
@@ -154,7 +154,11 @@ fn custom_rule_raises_beyond_its_limit_and_clears_with_a_margin() {
     let values = Values { alert_rules: rules.parse().unwrap(), ..Values::default() };
     let mut judge = AlertEvaluator::new(ME);
     let mut breaches_at = |second: u64, queue: f32| -> Vec<(String, i64)> {
-        let reading = |rule: &str| (AlertRule::Own(rule.parse().unwrap()), adder(), Some(queue));
+        let reading = |rule: &str| AlertReading {
+            rule: AlertRule::Own(rule.parse().unwrap()),
+            subject: adder(),
+            value: Some(queue),
+        };
         let vitals = node_vitals(|v| v.readings = vec![reading("late"), reading("idle")]);
         let breaches = judge.judge(at(second), &vitals, &values).into_iter();
         breaches

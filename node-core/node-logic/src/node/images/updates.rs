@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, BeforeUpdate, Runtime, UnprotectedPlace,
+        AgentPhase, AgentSpec, BeforeUpdate, Runtime, UnprotectedLocation,
         image::{PinnedImage, UpdateMode},
     },
     alert::Subject,
@@ -160,7 +160,7 @@ impl Node {
 
         let mode = spec.update_mode();
         if mode == UpdateMode::Automatic
-            && let Some(places) = UnprotectedPlace::list(&spec.update_obstacles())
+            && let Some(places) = UnprotectedLocation::list(&spec.update_obstacles())
         {
             let text = format!("Automatic updates of {name} are paused");
             return Some(notice(ProblemKind::UpdatesPaused, text).detail(format!(

@@ -1,7 +1,7 @@
 //! Images of a project, as people see them.
 
 use covey_types::{
-    agent::{UnprotectedPlace, image::UpdateMode},
+    agent::{UnprotectedLocation, image::UpdateMode},
     ids::NodeId,
     time::Wall,
 };
@@ -20,9 +20,9 @@ pub struct ImagesView {
     /// Computer that would install an automatic update now.
     pub updater: Option<NodeId>,
     /// Storage that snapshots do not cover, so that a rollback cannot restore it.
-    pub unprotected: Vec<UnprotectedPlace>,
+    pub unprotected: Vec<UnprotectedLocation>,
     /// The part of `unprotected` that blocks automatic updates until a person accepts the risk.
-    pub obstacles: Vec<UnprotectedPlace>,
+    pub obstacles: Vec<UnprotectedLocation>,
     /// Rollback that undoes the latest change of images; available for a week.
     pub undo: Option<UndoView>,
 }

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, UnprotectedPlace},
+    agent::{AgentPhase, AgentSpec, UnprotectedLocation},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -31,7 +31,7 @@ impl Node {
 
     /// Returns the places of the agent or replica `name` that have no snapshots.
     #[must_use]
-    pub fn unprotected_places(&self, spec: &AgentSpec, name: &Name) -> Vec<UnprotectedPlace> {
+    pub fn unprotected_places(&self, spec: &AgentSpec, name: &Name) -> Vec<UnprotectedLocation> {
         if spec.data.is_none() {
             return spec.unprotected_places();
         }
@@ -40,12 +40,12 @@ impl Node {
         // remain unprotected there, even if the exclusion has been removed since.
         let lineage = Lineage::of(name, self.local_view());
         let mut places = BTreeSet::from_iter(spec.places_outside(lineage.head()));
-        places.extend(lineage.stashed().cloned().map(UnprotectedPlace::Excluded));
+        places.extend(lineage.stashed().cloned().map(UnprotectedLocation::Excluded));
         places.into_iter().collect()
     }
 
     fn unprotected_notice(&self, spec: &AgentSpec, instance: &Name) -> Option<ProblemView> {
-        let places = UnprotectedPlace::list(&self.unprotected_places(spec, instance))?;
+        let places = UnprotectedLocation::list(&self.unprotected_places(spec, instance))?;
 
         let text = format!("{} has no snapshots of {places}", spec.name);
         let notice =
@@ -153,7 +153,7 @@ impl Node {
             if !is_affected(&agent, home) {
                 continue;
             }
-            let Some(places) = UnprotectedPlace::list(&desired.spec.pinning_places()) else {
+            let Some(places) = UnprotectedLocation::list(&desired.spec.pinning_places()) else {
                 continue;
             };
 

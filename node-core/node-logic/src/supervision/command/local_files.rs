@@ -6,7 +6,7 @@
 //! agents call these functions, so that an edit does not separate an agent from its files.
 
 use covey_types::{
-    agent::{AgentSpec, ContinuityError, SpecError, UnprotectedPlace},
+    agent::{AgentSpec, ContinuityError, SpecError, UnprotectedLocation},
     ids::NodeId,
 };
 
@@ -49,7 +49,7 @@ impl Supervision {
 
         // Even if the new version uses no local files, the update may fail and bring the previous
         // version back. The agent must then still be on the computer that has that version's files.
-        if let Some(places) = UnprotectedPlace::list(&previous.spec.pinning_places())
+        if let Some(places) = UnprotectedLocation::list(&previous.spec.pinning_places())
             && let Some(former_pin) = previous.intent.pin
         {
             let node = requested.unwrap_or(former_pin);

@@ -230,7 +230,7 @@ impl Supervision {
         }
 
         let mut spec = AgentSpec::clone(current);
-        spec.runtime.fill_pins(images);
+        spec.runtime.add_missing_pins(images);
         if spec != **current && spec.check().is_ok() {
             versions::rewrite_latest(spec, gossip, out);
         }

@@ -75,7 +75,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::AgentExists { name } => Sentences {
             what: "The agent was not started.",
             why: format!("An agent named {name} already exists."),
-            next: "Choose another name, or replace the agent.",
+            next: "Choose another name, or replace the agent (`--replace` in a terminal).",
         },
         ErrorCode::UnknownAgent { name } => Sentences {
             what: "Nothing was done.",

@@ -82,7 +82,7 @@ requests_with! {
         #[ts(optional, as = "Option<bool>")]
         pub stale: bool,
     }
-/// Lists the current, future and recently ended reservations, ordered by their start.
+    /// Lists the current, future and recently ended reservations, ordered by their start.
     ListReservations
     /// Lists the allowances.
     ListAllowances

@@ -38,7 +38,10 @@ pub struct MetricsNow {
     pub values: Vec<MetricValue>,
 }
 
-pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<Vec<MetricsNow>> {
+pub(crate) async fn read_latest(
+    control: &Control,
+    request: GetMetricsNow,
+) -> ApiResult<Vec<MetricsNow>> {
     let query = match request.average_s {
         None => MetricQuery::Latest,
         Some(seconds @ 1..=GetMetricsNow::MAX_AVERAGE_S) => MetricQuery::Averages(seconds),

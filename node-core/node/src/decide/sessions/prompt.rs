@@ -195,11 +195,13 @@ fn build_response(
                 "object" => false,
                 _ => return Err(invalid_answer()),
             };
+
             let critique = if !accept && reason.is_empty() {
                 "no reason given"
             } else {
                 reason
             };
+
             json!({ "accept": accept, "critique": critique, "tokens": tokens })
         }
         SessionRequest::Judge { .. } => {

@@ -45,12 +45,14 @@ fn database_problem(me: NodeId, database: &Path, fault: StoreFault) -> ProblemVi
 
 fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
     let subject = Subject::Node(me);
+
     match fault {
         RaftStoreFault::Refilling { quarantine_path } => {
             let detail = format!(
                 "Other computers send the data. The damaged files are in {}.",
                 quarantine_path.display()
             );
+
             ProblemView::new(ProblemKind::GroupFilling, subject, "Restoring damaged cluster data")
                 .detail(detail)
                 .remedy(Remedy::view_consensus())
@@ -59,6 +61,7 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
             let text = format!("Damaged cluster data without another copy: {reason}");
             let detail =
                 format!("Restore {} from a backup, or continue without it.", path.display());
+
             ProblemView::new(ProblemKind::GroupDamaged, subject, text)
                 .detail(detail)
                 .remedy(Remedy::quarantine_raft_store())
@@ -69,6 +72,7 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
                 "Update Covey if another version wrote {}, or repair the disk.",
                 path.display()
             );
+
             ProblemView::new(ProblemKind::GroupUnusable, subject, text)
                 .detail(detail)
                 .remedy(Remedy::view_consensus())

@@ -138,22 +138,25 @@ pub(super) async fn run_socket(control: Control, mut socket: WebSocket) {
         SocketSubscriptions { control, frames, tasks: JoinSet::new(), by_id: BTreeMap::new() };
 
     loop {
-        let frame = tokio::select! {
+        let step = tokio::select! {
             incoming = socket.recv() => match incoming {
-                Some(Ok(Message::Text(text))) => match serde_json::from_str(text.as_str()) {
-                    Ok(message) => subscriptions.on_message(message),
-                    Err(_) => break,
-                },
-                Some(Ok(Message::Ping(_) | Message::Pong(_))) => None,
-                Some(Ok(Message::Binary(_) | Message::Close(_)) | Err(_)) | None => break,
+                Some(Ok(message)) => subscriptions.on_socket_message(message),
+                Some(Err(_)) | None => NextStep::Close,
             },
-            frame = queue.recv() => frame,
+            // The queue never closes, because `subscriptions` keeps a sender.
+            Some(frame) = queue.recv() => NextStep::Send(frame),
             // Reap finished subscription tasks.
-            _ = subscriptions.tasks.join_next(), if !subscriptions.tasks.is_empty() => None,
+            _ = subscriptions.tasks.join_next(), if !subscriptions.tasks.is_empty() => {
+                NextStep::Wait
+            }
         };
-        let Some(frame) = frame else { continue };
 
-        let mut batch = vec![frame];
+        let mut batch = match step {
+            NextStep::Send(frame) => vec![frame],
+            NextStep::Wait => continue,
+            NextStep::Close => break,
+        };
+
         sleep(BATCH_DELAY).await;
         while let Ok(frame) = queue.try_recv() {
             batch.push(frame);
@@ -164,6 +167,15 @@ pub(super) async fn run_socket(control: Control, mut socket: WebSocket) {
             break;
         }
     }
+}
+
+/// What the loop of a socket does after an event.
+enum NextStep {
+    /// Sends this frame, together with any frames that follow shortly.
+    Send(Frame),
+    /// Waits for the next event.
+    Wait,
+    Close,
 }
 
 /// Subscriptions of a socket.
@@ -182,6 +194,23 @@ struct OpenSubscription {
 }
 
 impl SocketSubscriptions {
+    /// Handles a WebSocket message. A client that breaks the protocol is disconnected.
+    fn on_socket_message(&mut self, message: Message) -> NextStep {
+        let text = match message {
+            Message::Text(text) => text,
+            Message::Ping(_) | Message::Pong(_) => return NextStep::Wait,
+            Message::Binary(_) | Message::Close(_) => return NextStep::Close,
+        };
+        let Ok(request) = serde_json::from_str::<ClientMessage>(text.as_str()) else {
+            return NextStep::Close;
+        };
+
+        match self.on_message(request) {
+            Some(error_frame) => NextStep::Send(error_frame),
+            None => NextStep::Wait,
+        }
+    }
+
     /// Executes a client message; returns an error frame on failure.
     fn on_message(&mut self, message: ClientMessage) -> Option<Frame> {
         self.by_id

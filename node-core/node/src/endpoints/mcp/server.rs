@@ -134,6 +134,7 @@ impl ClusterServer {
                 ]))
             }
             ("ping", McpLifecycle::Session) => Ok(encode(&Members::new())),
+
             ("server/discover", McpLifecycle::Stateless) => {
                 let meta = json!({ "io.modelcontextprotocol/serverInfo": server_info() });
                 let revisions = encode(&revisions());
@@ -143,11 +144,13 @@ impl ClusterServer {
                 self.listen(id, &params, sender).await;
                 Ok(object([("_meta", object([(SUBSCRIPTION, id.to_owned())]))]))
             }
+
             ("tools/call", _) => self.call_tool(params, sender).await,
             ("prompts/get", _) => {
                 let (agent, params) = self
                     .resolve(McpList::Prompts, params)
                     .inspect_err(|_| self.record_refusal(method))?;
+
                 let record = CallRecord::begin(self, Some(&agent), method);
                 record.finish(self.servers().request(&agent, method, &params, sender).await)
             }

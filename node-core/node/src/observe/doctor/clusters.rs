@@ -37,7 +37,7 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
 
     CheckView::new(kind, Verdict::Warn, "Computers nearby belong to other clusters")
         .with_evidence(evidence)
-        .with_fix("To join one of them, open the Computers page, or run `covey join`.")
+        .with_fix("To join one of them, open the Computers page, or run `covey join ADDRESS`.")
 }
 
 /// Checks for nodes with another version.

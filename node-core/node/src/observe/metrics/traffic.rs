@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, time::Instant};
 
 use covey_cluster_logic::settings::Names;
-use covey_node_logic::metrics::{Metric, MetricSource, Sample};
+use covey_node_logic::metrics::{AlertReading, Metric, MetricSource, Sample};
 use covey_types::{
     Name,
     agent::AgentKind,
@@ -116,14 +116,18 @@ fn add_values(
 
 /// Returns the input for the alert on errors: the percentage of requests that failed in the last
 /// minute. Returns `None` if there were too few requests to judge.
-fn error_reading(agent: &Name, load: &AgentLoad) -> Option<(AlertRule, Subject, Option<f32>)> {
+fn error_reading(agent: &Name, load: &AgentLoad) -> Option<AlertReading> {
     let requests = load.minute.requests();
     if requests < AlertRule::MIN_CALLS {
         return None;
     }
 
     let percent = to_f32(load.minute.errors()) / to_f32(requests) * 100.0;
-    Some((AlertRule::Errors, Subject::Agent(agent.clone()), Some(percent)))
+    Some(AlertReading {
+        rule: AlertRule::Errors,
+        subject: Subject::Agent(agent.clone()),
+        value: Some(percent),
+    })
 }
 
 /// Formats the counts of the requests that entered by this node, for Prometheus.
@@ -167,7 +171,7 @@ mod tests {
         let percent = |responses| {
             let mut load = AgentLoad::default();
             load.minute.responses = responses;
-            error_reading(&agent, &load).and_then(|(.., percent)| percent)
+            error_reading(&agent, &load).and_then(|reading| reading.value)
         };
 
         assert_eq!(percent([0, 0, 0, 9]), None);

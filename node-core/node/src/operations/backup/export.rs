@@ -4,7 +4,7 @@
 //! FOLDER/NAME/latest/agent.json    specification
 //!                    export.json   time of the snapshot, owners of its files, and digests
 //!                    files/        data folder
-//!                    program/      files of the program, if the specification does not contain them
+//!                    program/      the program's files, unless the specification contains them
 //!             previous/            the export before
 //! ```
 //!
@@ -24,8 +24,8 @@ use covey_os::{clock, folder, mount_table::MountTable};
 use covey_types::{
     ContentId, Name, Wall,
     agent::{
-        AgentSpec, DataSetId, DataSnapshot, PlacementStrategy, Program, Runtime, UnprotectedPlace,
-        Version,
+        AgentSpec, DataSetId, DataSnapshot, PlacementStrategy, Program, Runtime,
+        UnprotectedLocation, Version,
     },
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -206,7 +206,7 @@ async fn check_snapshot(
     name: &Name,
     spec: &AgentSpec,
     snapshot: &DataSnapshot,
-) -> Result<Vec<UnprotectedPlace>, DataOperationError> {
+) -> Result<Vec<UnprotectedLocation>, DataOperationError> {
     let name = name.clone();
     let spec = spec.clone();
     let trial = snapshot.trial;

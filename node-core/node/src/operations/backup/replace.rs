@@ -428,6 +428,7 @@ pub(super) async fn store_folder(
         // moments, would then not fit together. So make two passes, and require the same result.
         let no_previous_tree = None;
         let first = store.put_data(&name, &source, &exclude, no_previous_tree)?;
+        let second = store.put_data(&name, &source, &exclude, Some(first.content))?;
         if first.digest != second.digest {
             let reason = "its files changed during the copy; stop the program that writes to them";
             return Err(io::Error::other(reason).into());

@@ -3,7 +3,7 @@
 //! These types are the responses of the commands about data, which the panel and the command line
 //! display. Long lists are cut off, and come with their `total` length.
 
-use covey_types::{Name, NodeId, Wall, agent::UnprotectedPlace, secret::SecretName};
+use covey_types::{Name, NodeId, Wall, agent::UnprotectedLocation, secret::SecretName};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -183,7 +183,7 @@ pub struct WrittenSnapshot {
     pub left_out: LeftOutPaths,
     /// Folders and volumes of the agent that the snapshot does not include; empty if only a single
     /// path was requested.
-    pub unprotected: Vec<UnprotectedPlace>,
+    pub unprotected: Vec<UnprotectedLocation>,
     /// Notes for the user about an exported stack's compose text and secret files.
     pub notes: Vec<String>,
 }
@@ -206,7 +206,7 @@ pub struct ImportedData {
     /// Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
     pub missing_secrets: Vec<SecretName>,
     /// Folders and volumes of the agent whose files the export does not have.
-    pub unprotected: Vec<UnprotectedPlace>,
+    pub unprotected: Vec<UnprotectedLocation>,
     /// Notes for the user about a stack's folders and compose text.
     pub notes: Vec<String>,
 }

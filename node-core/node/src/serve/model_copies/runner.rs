@@ -190,9 +190,9 @@ impl CopyRunner {
 
             let needs_retry = !self.queue.pending().is_empty() || self.queue.save_error().is_some();
             tokio::select! {
-                            _ = changes.changed() => {}
-            () = sleep(RETRY_INTERVAL), if needs_retry => {}
-                        }
+                _ = changes.changed() => {}
+                () = sleep(RETRY_INTERVAL), if needs_retry => {}
+            }
         }
     }
 

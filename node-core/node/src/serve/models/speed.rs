@@ -35,9 +35,9 @@ pub(super) enum Trial {
 #[derive(Clone, Debug, Default)]
 pub(super) struct SpeedRecord {
     /// Time per token of the last answers, the oldest first.
+    token_times: VecDeque<Duration>,
     /// Total number of requests. Failed ones count too; otherwise a server that always fails would
     /// never finish its first trials.
-    /// Requests, answered or not, so that a server that always fails gets no further trials.
     requests: u32,
     /// Requests that went to other servers since the last request to this server.
     skipped: u32,

@@ -126,8 +126,8 @@ async fn check_market_ask(node: &TestNode, key: &str) {
         .await;
 }
 
-/// Checks that a setting reaches its alert rule. `covey_node_logic::metrics::tests::judge` and the test
-/// below cover the effect of thresholds.
+/// Checks that a setting reaches its alert rule. `covey_node_logic::metrics::tests::judge` and the
+/// test below cover the effect of thresholds.
 async fn check_alert_threshold(node: &TestNode, key: &str) {
     let (value, rule, field, expected) = match key {
         "alerts.after" => ("45s", "cpu", "raise_after_ms", 45_000.0),

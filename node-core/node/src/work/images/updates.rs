@@ -138,7 +138,7 @@ fn updated_spec(node: &Node, name: &Name, mut pins: ServiceImages) -> Option<Age
     });
 
     let mut spec = AgentSpec::clone(current);
-    spec.runtime.set_pins(&pins);
+    spec.runtime.replace_pins(&pins);
     if spec == **current { None } else { Some(spec) }
 }
 

@@ -21,8 +21,8 @@ use tokio::{
 };
 
 use super::{
-    Downloads, EndedJob, FetchPattern, JobSupply, MapEvent, MapItemView, MapJob, MapPlan, Maps,
-    UploadRetries, check_paths,
+    Downloads, EndedJob, FetchPattern, JobSupply, MapChannels, MapEvent, MapItemView, MapJob,
+    MapPlan, Maps, UploadRetries, check_paths,
     download::remove_unchanged,
     files::{sent_name, store_files},
     runner::MapRunner,
@@ -67,7 +67,7 @@ enum InputError {
 pub(super) async fn run(maps: Maps, id: u64) {
     let Some(record) = maps.record(id) else { return };
     let unfinished = record.unfinished_indexes();
-    let (runner, supply, events) = MapRunner::new(&maps, id, record.plan.options());
+    let (runner, MapChannels { supply, events }) = MapRunner::new(&maps, id, record.plan.options());
     let runner = runner.continuing(unfinished.clone(), record.first_job);
 
     let map = RecordedMap {

@@ -87,6 +87,12 @@ pub(crate) struct EndedJob {
 /// Index of a requested job, with the job itself, or `None` if the owner skips that index.
 type SuppliedJob = (usize, Option<NewTask>);
 
+/// The owner's ends of the channels to a runner.
+pub(crate) struct MapChannels {
+    pub(crate) supply: JobSupply,
+    pub(crate) events: mpsc::Receiver<MapEvent>,
+}
+
 /// Sender of the jobs that a runner has requested. Dropping it cancels the map.
 #[derive(Debug)]
 pub(crate) struct JobSupply(mpsc::Sender<SuppliedJob>);
@@ -145,11 +151,7 @@ impl EndedJob {
 
 impl MapRunner {
     /// Creates the runner of a new map, and the owner's ends of its channels.
-    pub(super) fn new(
-        maps: &Maps,
-        id: u64,
-        options: MapOptions,
-    ) -> (Self, JobSupply, mpsc::Receiver<MapEvent>) {
+    pub(super) fn new(maps: &Maps, id: u64, options: MapOptions) -> (Self, MapChannels) {
         let max_open = options.max_open.unwrap_or(DEFAULT_MAX_OPEN).max(1);
         let (job_sender, supply) = mpsc::channel(max_open.into());
         let (events, event_receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
@@ -171,7 +173,7 @@ impl MapRunner {
             retry_at: None,
             options,
         };
-        (runner, JobSupply(job_sender), event_receiver)
+        (runner, MapChannels { supply: JobSupply(job_sender), events: event_receiver })
     }
 
     /// Makes the runner continue a map in which only `indexes` are unfinished. If the cluster

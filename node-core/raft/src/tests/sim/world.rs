@@ -121,7 +121,8 @@ impl World {
         Err(format!("from {before:?} to {after:?}: {:?}", *outcomes_by_machine))
     }
 
-    /// Returns the time from the leader's freeze to a successor, on a fast network, in microseconds.
+    /// Returns the time from the leader's freeze to a successor, on a fast network, in
+    /// microseconds.
     pub(in crate::tests) fn fail_over(seed: u64) -> Result<u64, String> {
         let mut world = Self::new(seed, None);
         world.form()?;

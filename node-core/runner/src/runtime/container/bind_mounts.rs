@@ -16,7 +16,7 @@ use std::{
 
 use covey_types::{
     Name,
-    agent::{Mount, Project, UnprotectedPlace},
+    agent::{Mount, Project, UnprotectedLocation},
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -46,7 +46,7 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
     for (name, service) in &old.services {
         for text in &service.volumes {
             let mount = Mount::parse(text);
-            let Some(UnprotectedPlace::Path(folder)) = old.local_place(mount) else {
+            let Some(UnprotectedLocation::Path(folder)) = old.host_location(mount) else {
                 continue;
             };
 

@@ -14,7 +14,7 @@ use tokio::{runtime::Handle, task::spawn_blocking};
 
 use super::{
     engine::{Engine, EngineError},
-    writers::writer_of,
+    writers::find_path_writer,
 };
 use crate::runtime::folders::{DataFolders, PlaceGrant, data_sources};
 
@@ -31,7 +31,7 @@ struct VolumeLocation {
 /// lacks are left out.
 pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<String, PathBuf>> {
     let mut sources: Vec<&str> = data_sources(project).values().map(|it| it.source).collect();
-    sources.retain(|source| has_engine_name(project, source));
+    sources.retain(|source| is_named_engine_volume(project, source));
 
     let mut folders = BTreeMap::new();
     for source in sources {
@@ -58,7 +58,7 @@ pub(crate) async fn check_volume_links(
     project: &Project,
 ) -> io::Result<()> {
     for source in project.mount_sources() {
-        if !has_engine_name(project, source) || project.data_path(source).is_some() {
+        if !is_named_engine_volume(project, source) || project.data_path(source).is_some() {
             continue;
         }
 
@@ -107,7 +107,7 @@ pub(crate) async fn recreate_volume(grant: &PlaceGrant) -> io::Result<()> {
 /// the runtime.
 pub(crate) fn check_no_container(paths: &[PathBuf]) -> io::Result<()> {
     let runtime = Handle::try_current().map_err(io::Error::other)?;
-    match runtime.block_on(writer_of(paths)).map_err(io::Error::other)? {
+    match runtime.block_on(find_path_writer(paths)).map_err(io::Error::other)? {
         Some(description) => Err(io::Error::other(description)),
         None => Ok(()),
     }
@@ -119,10 +119,17 @@ async fn find_engine() -> io::Result<Engine> {
         .map_err(|error| io::Error::other(ExitReason::from(error).to_string()))
 }
 
-/// Returns `true` if a mount source is a volume that has a name in the engine.
-fn has_engine_name(project: &Project, source: &str) -> bool {
-    !source.starts_with('/')
-        && (project.external_volumes.contains(source) || project.mounts.contains_key(source))
+/// Returns `true` if a mount source is a volume that can be looked up in the engine, under the name
+/// that `Project::engine_source` returns.
+fn is_named_engine_volume(project: &Project, source: &str) -> bool {
+    let is_host_path = source.starts_with('/');
+    if is_host_path {
+        return false;
+    }
+
+    // The compose file gives the name of an external volume. For any other volume, the name comes
+    // from the project's record of that mount.
+    project.external_volumes.contains(source) || project.mounts.contains_key(source)
 }
 
 impl VolumeLocation {

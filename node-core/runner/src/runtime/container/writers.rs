@@ -4,8 +4,8 @@
 //! that. The node therefore looks for other writers before it starts a service, while the service
 //! runs, and before it writes a snapshot to the user's folders.
 //!
-//! A project's *home* is the computer that the paths in its compose file refer to. A *place* is a
-//! host path or an engine volume that a container mounts.
+//! A project's *home* is the computer that the paths in its compose file refer to. A container
+//! writes to a *location*: a host path or an engine volume that it mounts.
 
 use std::{
     collections::BTreeMap,
@@ -19,7 +19,7 @@ use covey_types::{
     Name, NodeId,
     agent::{
         AgentSpec, Mount, MountClass, Project, ProjectService, Runtime, SystemPath,
-        UnprotectedPlace, replica::base_of,
+        UnprotectedLocation, replica::base_of,
     },
 };
 use http_body_util::BodyExt as _;
@@ -73,6 +73,17 @@ pub(super) struct OtherWriter {
     pub(super) duplicates: Vec<String>,
 }
 
+/// Reason why a container and an agent cannot run side by side.
+#[derive(Debug)]
+enum Conflict {
+    /// Compose has created the container for one of the agent's own services.
+    ComposeService,
+    /// The container is a second copy of one of the agent's services, and writes to this location.
+    SecondCopy(UnprotectedLocation),
+    /// An unrelated container writes to a location that the agent needs for itself.
+    UnrelatedWriter(UnprotectedLocation),
+}
+
 /// Entry of the engine's list of containers.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
@@ -106,7 +117,7 @@ pub async fn other_writer(spec: &AgentSpec, scope: WriterScope) -> Option<String
 
 /// Returns a message about a running container that can write to one of `paths`, if there is one.
 /// Containers that are allowed to share the files are ignored.
-pub(crate) async fn writer_of(paths: &[PathBuf]) -> Result<Option<String>, String> {
+pub(crate) async fn find_path_writer(paths: &[PathBuf]) -> Result<Option<String>, String> {
     let engine = Engine::find()
         .await
         .map_err(|_| "the container engine does not answer")?;
@@ -142,7 +153,7 @@ impl Engine {
         let Runtime::Project(project) = &spec.runtime else {
             return Ok(None);
         };
-        if project.compose_name.is_none() && spec.local_places().is_empty() {
+        if project.compose_name.is_none() && spec.host_locations().is_empty() {
             return Ok(None);
         }
 
@@ -213,24 +224,28 @@ impl Engine {
 impl ListedContainer {
     /// Returns a message for the user if this container conflicts with the agent. Blocks, because
     /// it resolves links.
-    ///
-    /// Agents and [tools](Self::is_tool) may share files with a service, unless they
-    /// are a second copy of that service.
     fn conflict(&self, spec: &AgentSpec, scope: WriterScope) -> Option<String> {
         let Runtime::Project(project) = &spec.runtime else {
             return None;
         };
-        let name = self.name();
 
+        let conflict = self.find_conflict(spec, project, scope)?;
+        Some(self.describe_conflict(conflict, &spec.name, project))
+    }
+
+    /// Decides whether this container conflicts with the agent. The first rule that applies wins.
+    fn find_conflict(
+        &self,
+        spec: &AgentSpec,
+        project: &Project,
+        scope: WriterScope,
+    ) -> Option<Conflict> {
         // A container that Compose created conflicts even when it is stopped: it occupies the name
         // that Covey's container needs, and may start at the next boot. It is harmless only once it
         // has been stopped and renamed.
-        if self.is_service_of(project) && (self.is_active() || !name.ends_with(RENAMED_SUFFIX)) {
-            return Some(format!(
-                "Docker Compose has created the container {name}; run `docker compose down` in the \
-                 stack's folder (without `-v`), and then `covey restart {}` if the stack is down",
-                spec.name
-            ));
+        let is_set_aside = !self.is_active() && self.name().ends_with(RENAMED_SUFFIX);
+        if self.is_service_of(project) && !is_set_aside {
+            return Some(Conflict::ComposeService);
         }
         if !self.is_active() {
             return None;
@@ -238,64 +253,84 @@ impl ListedContainer {
 
         // Another agent's container is fine if this agent allows sharing, or if both are replicas
         // of the same agent.
-        let agent = self.label("covey.agent").and_then(|name| Name::new(name).ok());
+        let agent = self.agent();
         if let Some(agent) = &agent
             && (spec.placement.shared_folders || base_name(agent) == base_name(&spec.name))
         {
             return None;
         }
 
-        let copied_service = project
-            .services
-            .values()
-            .find(|service| self.is_copy_of(project, service, scope));
-        let may_share = agent.is_some() || self.is_tool();
+        // The same image on the same files is the worst case, such as a database that runs twice.
+        for service in project.services.values() {
+            if self.is_copy_of(project, service, scope) {
+                // A copy writes to all of the service's mounts, so any of them can be reported.
+                let (location, _) = local_mounts(project, service, scope).into_iter().next()?;
+                return Some(Conflict::SecondCopy(location));
+            }
+        }
 
-        // Collect the places that this container must not write to, and see whether it does.
-        let mut forbidden = Vec::new();
-        if let Some(service) = copied_service {
-            forbidden.extend(
-                local_mounts(project, service, scope)
-                    .into_iter()
-                    .map(|(place, _)| place),
-            );
+        // Agents and tools, such as a file manager, are assumed to share the files on purpose.
+        if agent.is_some() || self.is_tool() {
+            return None;
         }
-        if !may_share {
-            forbidden.extend(exclusive_places(project, scope));
-        }
-        let place = forbidden
+
+        exclusive_locations(project, scope)
             .into_iter()
-            .find(|place| self.writers_of(place).next().is_some())?;
+            .find(|location| self.can_write_to(location))
+            .map(Conflict::UnrelatedWriter)
+    }
 
-        let command = match (&agent, self.label(Project::COMPOSE_LABEL)) {
+    /// Tells the user what this container does to `agent`, and how to end the conflict.
+    fn describe_conflict(&self, conflict: Conflict, agent: &Name, project: &Project) -> String {
+        let name = self.name();
+        let (location, alternative) = match conflict {
+            Conflict::ComposeService => {
+                return format!(
+                    "Docker Compose has created the container {name}; run `docker compose down` in \
+                     the stack's folder (without `-v`), and then `covey restart {agent}` if the \
+                     stack is down"
+                );
+            }
+            Conflict::SecondCopy(location) => (location, String::new()),
+            Conflict::UnrelatedWriter(location) => {
+                let hint =
+                    format!(", or give it the label {SHARING_LABEL} if both may write there");
+                (location, hint)
+            }
+        };
+
+        let command = self.stop_command(project);
+        format!(
+            "the container {name} also writes to {location}, which can damage the files; stop it \
+             with `{command}`{alternative}"
+        )
+    }
+
+    /// Returns the command that stops this container without stopping `project`.
+    fn stop_command(&self, project: &Project) -> String {
+        match (self.agent(), self.label(Project::COMPOSE_LABEL)) {
             (Some(agent), _) => format!("covey stop {agent}"),
             (None, Some(stack)) if project.compose_name.as_deref() != Some(stack) => {
                 format!("docker compose -p {stack} stop")
             }
-            (None, _) => format!("docker stop {name}"),
-        };
-        let alternative = match copied_service {
-            Some(_) => String::new(),
-            None => format!(", or give it the label {SHARING_LABEL} if both may write there"),
-        };
-
-        Some(format!(
-            "the container {name} also writes to {place}, which can damage the files; stop it with \
-             `{command}`{alternative}"
-        ))
+            (None, _) => format!("docker stop {}", self.name()),
+        }
     }
 
     /// Returns `true` if the container can write to `path`, and may not share it.
     fn conflicts_at(&self, path: &str) -> bool {
-        let place = UnprotectedPlace::Path(path.to_owned());
-        let mut mounts = self.writers_of(&place);
-        if !self.is_tool() {
-            return mounts.next().is_some();
+        if self.label(SHARING_LABEL).is_some() {
+            return false;
         }
 
-        // A real tool mounts a parent folder. A container that mounts this very folder may be the
-        // stack itself, running under Compose.
-        self.label(SHARING_LABEL).is_none() && mounts.any(|mount| mount.source == path)
+        let location = UnprotectedLocation::Path(path.to_owned());
+        if self.manages_containers() {
+            // A management tool mounts a parent folder. A container that mounts this very folder
+            // may instead be the stack itself, running under Compose.
+            return self.writable_mounts(&location).any(|mount| mount.source == path);
+        }
+
+        self.can_write_to(&location)
     }
 
     /// If `docker compose up` started this container as a second copy of one of the agent's
@@ -327,21 +362,28 @@ impl ListedContainer {
             return false;
         }
 
-        mounts.iter().all(|(place, target)| {
-            self.writers_of(place)
+        mounts.iter().all(|(location, target)| {
+            self.writable_mounts(location)
                 .any(|mount| Path::new(&mount.destination) == Path::new(target))
         })
     }
 
-    /// Iterates over the mounts through which the container can change files of `place`.
-    fn writers_of(&self, place: &UnprotectedPlace) -> impl Iterator<Item = &ListedMount> {
+    fn can_write_to(&self, location: &UnprotectedLocation) -> bool {
+        self.writable_mounts(location).next().is_some()
+    }
+
+    /// Iterates over the mounts through which the container can change files of `location`.
+    fn writable_mounts(
+        &self,
+        location: &UnprotectedLocation,
+    ) -> impl Iterator<Item = &ListedMount> {
         self.mounts()
             .iter()
             .filter(|mount| mount.is_writable)
-            .filter(move |mount| match place {
-                UnprotectedPlace::Path(path) => overlaps(path, &mount.source),
-                UnprotectedPlace::Volume(name) => *name == mount.name,
-                UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_) => false,
+            .filter(move |mount| match location {
+                UnprotectedLocation::Path(path) => overlaps(path, &mount.source),
+                UnprotectedLocation::Volume(name) => *name == mount.name,
+                UnprotectedLocation::Excluded(_) | UnprotectedLocation::Link(_) => false,
             })
     }
 
@@ -359,13 +401,19 @@ impl ListedContainer {
 
     /// Returns `true` if the container has [`SHARING_LABEL`], or manages containers like Dockge.
     fn is_tool(&self) -> bool {
-        if self.label(SHARING_LABEL).is_some() {
-            return true;
-        }
+        self.label(SHARING_LABEL).is_some() || self.manages_containers()
+    }
 
+    /// Returns `true` if the container mounts the engine's socket.
+    fn manages_containers(&self) -> bool {
         self.mounts()
             .iter()
             .any(|mount| SystemPath::of(&mount.source) == Some(SystemPath::Engine))
+    }
+
+    /// Returns the agent that this container belongs to, if Covey has created it.
+    fn agent(&self) -> Option<Name> {
+        Name::new(self.label("covey.agent")?).ok()
     }
 
     fn mounts(&self) -> &[ListedMount] {
@@ -397,28 +445,28 @@ fn local_mounts<'a>(
     project: &Project,
     service: &'a ProjectService,
     scope: WriterScope,
-) -> Vec<(UnprotectedPlace, &'a str)> {
+) -> Vec<(UnprotectedLocation, &'a str)> {
     let mut mounts = Vec::new();
     for text in &service.volumes {
         let mount = Mount::parse(text);
         let is_in_node_folder =
             scope == WriterScope::Away && project.mount_class(mount.source) == MountClass::Data;
 
-        if !is_in_node_folder && let Some(place) = project.local_place(mount) {
-            mounts.push((place, mount.target));
+        if !is_in_node_folder && let Some(location) = project.host_location(mount) {
+            mounts.push((location, mount.target));
         }
     }
     mounts
 }
 
-/// Returns the places that only this project may write to: its data mounts, and mounts that have
+/// Returns the locations that only this project may write to: its data mounts, and mounts that have
 /// no `MountClass` yet. Other classes are left out, because stacks often share such folders on
 /// purpose, for example a folder for downloads.
-fn exclusive_places(project: &Project, scope: WriterScope) -> Vec<UnprotectedPlace> {
-    let mut places = Vec::new();
+fn exclusive_locations(project: &Project, scope: WriterScope) -> Vec<UnprotectedLocation> {
+    let mut locations = Vec::new();
     for mount in project.service_mounts() {
         let Some(record) = project.mounts.get(mount.source) else {
-            places.extend(project.local_place(mount));
+            locations.extend(project.host_location(mount));
             continue;
         };
         if record.class != MountClass::Data || scope == WriterScope::Away || mount.is_read_only {
@@ -426,11 +474,11 @@ fn exclusive_places(project: &Project, scope: WriterScope) -> Vec<UnprotectedPla
         }
 
         match &record.volume {
-            Some(volume) => places.push(UnprotectedPlace::Volume(volume.clone())),
-            None => places.extend(project.local_place(mount)),
+            Some(volume) => locations.push(UnprotectedLocation::Volume(volume.clone())),
+            None => locations.extend(project.host_location(mount)),
         }
     }
-    places
+    locations
 }
 
 /// Returns `true` if one path contains the other, once links are resolved.

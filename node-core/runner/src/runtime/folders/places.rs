@@ -64,12 +64,15 @@ pub struct PlaceGrant {
     kind: PathKind,
     /// File system on which the place was granted.
     disk: DiskIdentity,
-    /// Paths in the data folder that may be written, including everything below them.
+    /// What the user has allowed: the stack may mount these paths of the data folder with write
+    /// access, and anything below them. A start that asks for more fails.
     permitted: BTreeSet<String>,
-    /// Permitted paths that the stack mounts with write access. Only these are written.
+    /// What the stack uses of that permission: the paths that it now mounts with write access. For
+    /// example, adding `:ro` to a mount removes its path from here, but not from `permitted`.
     writable: BTreeSet<String>,
-    /// `true` if the data lay in the node's own folder at the time of the grant. It may then move
-    /// into the empty place, also for a read-only mount.
+    /// Whether the node may move the stack's existing files into the place while it is empty, even
+    /// if the mount is read-only. This is set if the node's own folder held those files when the
+    /// grant was made, because the stack would otherwise no longer see them.
     may_fill: bool,
 }
 
@@ -81,10 +84,12 @@ type Grants = BTreeMap<String, PlaceGrant>;
 struct PlaceRecord {
     /// Grants that become active at the next start that mounts their places.
     offered: Grants,
-    /// Id of the data that the offered grants are for; `None` until the request that made them has
-    /// ended. A stack that is removed and created again gets a new id, and inherits no grants.
+    /// Data set that the `offered` grants are for. A stack that is removed and created again gets a
+    /// new data set, so this id keeps it from inheriting the old stack's offers.
+    ///
+    /// It is `None` while the request that makes the offers is still running.
     offered_set: Option<DataSetId>,
-    /// Id of the data that the active and dormant grants are for.
+    /// Data set that the `active` and `dormant` grants are for.
     set: Option<DataSetId>,
     /// Grants of the places that are now parts of the data folder.
     active: Grants,
@@ -196,22 +201,24 @@ impl DataFolders {
         self.locate(&self.place_record(name)?.active)
     }
 
-    /// Runs an operation on files outside of the node's folder. If permission is denied, runs it
-    /// again through the *proxy*, a helper container that may access the files of other users.
-    pub(crate) fn reach<T>(
+    /// Runs an operation on files outside of the node's folder, first with the node's own rights.
+    /// Only if permission is denied does it run again, with the access of `outside_files`.
+    pub(crate) fn with_proxy_fallback<T>(
         &self,
         operation: impl Fn(&OutsideFiles) -> io::Result<T>,
     ) -> io::Result<T> {
-        match operation(&OutsideFiles::new(None)?) {
+        let no_proxy = None;
+        match operation(&OutsideFiles::new(no_proxy)?) {
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                operation(&self.outside()?)
+                operation(&self.outside_files()?)
             }
             result => result,
         }
     }
 
-    /// Returns access to the files of the computer, through the proxy if the node needs one.
-    pub(crate) fn outside(&self) -> io::Result<OutsideFiles> {
+    /// Returns access to the files outside of the node's folder. If the node needs it, this goes
+    /// through the *proxy*, a helper container that may access the files of other users.
+    pub(crate) fn outside_files(&self) -> io::Result<OutsideFiles> {
         OutsideFiles::new(self.running_proxy()?.as_ref())
     }
 
@@ -221,7 +228,7 @@ impl DataFolders {
         self.check_no_container(&places)?;
 
         for place in places.iter().filter(|place| place.is_writable()) {
-            self.outside()?.check_unused(place)?;
+            self.outside_files()?.check_unused(place)?;
         }
         Ok(())
     }
@@ -262,7 +269,7 @@ impl DataFolders {
             return Ok(Vec::new());
         }
 
-        let files = self.outside()?;
+        let files = self.outside_files()?;
         grants.values().map(|grant| grant.locate(&files)).collect()
     }
 

@@ -467,6 +467,7 @@ impl RunningProgram {
             }
             Verdict::Ended => None,
             Verdict::Kill(reason) => Some(reason),
+
             Verdict::Stop(grace, reason) => {
                 let kill_reason = tokio::select! {
                     biased;
@@ -475,6 +476,7 @@ impl RunningProgram {
                     }
                     kill_reason = wait_for_kill_order(orders) => Some(kill_reason),
                 };
+
                 Some(stop_reason(reason, kill_reason, context.log))
             }
         }
@@ -576,7 +578,7 @@ impl RunningProgram {
 /// Returns `true` if the agent's files outlast the instance, so that its processes need time to
 /// save them.
 fn keeps_files(spec: &AgentSpec) -> bool {
-    spec.data.is_some() || !spec.local_places().is_empty()
+    spec.data.is_some() || !spec.host_locations().is_empty()
 }
 
 fn exit_reason(status: ExitStatus) -> ExitReason {

@@ -7,7 +7,7 @@
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::agent::{AgentSpec, Runtime, UnprotectedPlace};
+use crate::agent::{AgentSpec, Runtime, UnprotectedLocation};
 
 /// Reaction to a new image under the tag of a service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -32,7 +32,7 @@ pub struct UpdatePolicy {
     pub without_rollback: Vec<String>,
 }
 
-impl UnprotectedPlace {
+impl UnprotectedLocation {
     /// Returns the path, name or pattern, as in [`UpdatePolicy::without_rollback`].
     #[must_use]
     pub fn name(&self) -> &str {
@@ -55,7 +55,7 @@ impl AgentSpec {
     /// Returns the paths and volumes that rule out an automatic update, because a rollback could
     /// not restore them and the user has not accepted that risk.
     #[must_use]
-    pub fn update_obstacles(&self) -> Vec<UnprotectedPlace> {
+    pub fn update_obstacles(&self) -> Vec<UnprotectedLocation> {
         let Runtime::Project(project) = &self.runtime else {
             return Vec::new();
         };

@@ -34,7 +34,7 @@ fn name_without_a_registry_is_on_docker_hub() {
 fn pin_stays_with_its_image_and_never_passes_to_another() {
     let old = runtime("app:1", Some("digest"), Some("id"));
     let next = |mut runtime: Runtime| {
-        runtime.inherit_images(&old);
+        runtime.inherit_image_state(&old);
         runtime
     };
 
@@ -55,7 +55,7 @@ fn services_with_one_tag_keep_their_own_pins() {
     };
     let (old, mut edited) = (project([Some("new"), Some("old")]), project([None, None]));
 
-    edited.inherit_images(&old);
+    edited.inherit_image_state(&old);
 
     assert_eq!(edited, old);
 }

@@ -26,7 +26,8 @@ pub struct ProjectService {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub image_id: Option<String>,
-    /// Digest or id of a newer image that has failed or was undone; no automatic update installs it.
+    /// Digest or id of a newer image that has failed or was undone; no automatic update installs
+    /// it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub skipped_image: Option<String>,

@@ -11,7 +11,8 @@ pub struct ServiceStatus {
     pub phase: ServicePhase,
     /// Restarts since the start of the project.
     pub restarts: u32,
-    /// Last exit or failed health check of a service that is not ready, such as "exited with code 1".
+    /// Last exit or failed health check of a service that is not ready, such as "exited with code
+    /// 1".
     pub fault: Option<String>,
     /// Memory in use, in KiB; `None` if not measured.
     pub memory_kib: Option<u64>,

@@ -279,10 +279,10 @@ impl BiddingAgents {
             .any(|bidder| matches!(bidder.state, BiddingState::Limit(_)));
 
         tokio::select! {
-        // A closed channel fails at once, so pause to keep the caller's loop from spinning.
-                    changed = changes.changed() => if changed.is_err() { sleep(RETRY_DELAY).await },
-                    () = sleep(CHECK_INTERVAL), if has_limits => {}
-                }
+            // A closed channel fails at once, so pause to keep the caller's loop from spinning.
+            changed = changes.changed() => if changed.is_err() { sleep(RETRY_DELAY).await },
+            () = sleep(CHECK_INTERVAL), if has_limits => {}
+        }
     }
 }
 

@@ -18,7 +18,9 @@ use crate::{
         ApiResult, Control, ErrorCode,
         job::{JobReply, RunMap, new_task},
     },
-    work::maps::{EndedJob, JobOutcome, JobSupply, MapEvent, MapOptions, MapPlan, PreparedJobs},
+    work::maps::{
+        EndedJob, JobOutcome, JobSupply, MapChannels, MapEvent, MapOptions, MapPlan, PreparedJobs,
+    },
 };
 
 /// Timeout for cancelling the jobs of a disconnected client. Cancelling needs a Raft majority, so
@@ -66,7 +68,7 @@ impl AttachedMap {
 
         let RunMap { name, size, max_open, .. } = request;
         let options = MapOptions { name, size, max_open, reuses_jobs: true };
-        let (runner, supply, events) = control.node.parts.maps.attach(options);
+        let (runner, MapChannels { supply, events }) = control.node.parts.maps.attach(options);
         let reporter = Task::spawn(report_events(control.clone(), events, messages));
 
         Ok(Self { class, supply, runner: Task::spawn(runner.run()), reporter })

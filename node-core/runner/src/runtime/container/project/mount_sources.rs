@@ -135,7 +135,9 @@ fn check_non_data_source(folders: &DataFolders, project: &Project, source: &str)
     }
 
     let max_files = 0;
-    let resolved = folders.reach(|files| files.probe(path, max_files))?.path;
+    let resolved = folders
+        .with_proxy_fallback(|files| files.probe(path, max_files))?
+        .path;
     if resolved == planned {
         return Ok(());
     }
@@ -150,7 +152,7 @@ fn check_non_data_source(folders: &DataFolders, project: &Project, source: &str)
 /// Returns the kind of the file at `path`. Fails if the path leads through a symbolic link.
 fn kind_without_links(folders: &DataFolders, path: &Path, source: &str) -> io::Result<PathKind> {
     let max_files = 0;
-    let probe = folders.reach(|files| files.probe(path, max_files))?;
+    let probe = folders.with_proxy_fallback(|files| files.probe(path, max_files))?;
     if probe.path == path {
         return Ok(probe.kind);
     }

@@ -25,7 +25,7 @@ pub(super) async fn until_given_up(
     let may_leave = !ports.is_empty()
         && !spec.keeps_state()
         && !spec.is_pinned()
-        && spec.local_places().is_empty()
+        && spec.host_locations().is_empty()
         && spec.class.permits_duplicates();
     if !may_leave {
         return pending().await;

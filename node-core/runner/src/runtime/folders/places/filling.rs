@@ -72,7 +72,7 @@ impl DataFolders {
         let agent_entry = self.agent_entry(name);
         let _folder = agent_entry.folder.lock();
 
-        let files = self.outside()?;
+        let files = self.outside_files()?;
         let mut deleted = self.place_record(name)?.active;
         deleted.retain(|_, grant| grant.may_recreate() && grant.is_deleted(&files));
         let Some(first) = deleted.values().next() else {
@@ -145,7 +145,7 @@ impl DataFolders {
         let paths: Vec<PathBuf> = grants.values().map(|grant| grant.path.clone()).collect();
         (self.container_check)(&paths)?;
 
-        let files = self.outside()?;
+        let files = self.outside_files()?;
         for grant in grants.values() {
             if grant.volume.is_none() && grant.is_deleted(&files) {
                 grant.create(&files)?;

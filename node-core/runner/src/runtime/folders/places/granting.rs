@@ -130,7 +130,7 @@ impl DataFolders {
             return Ok(false);
         }
 
-        let files = self.outside()?;
+        let files = self.outside_files()?;
         missing.retain(|_, grant| grant.locate(&files).is_err());
         self.update_places(name, |record| {
             record.active.retain(|key, _| !missing.contains_key(key));
@@ -162,7 +162,8 @@ impl DataFolders {
 
         // Each scan overwrites the stamp file, which lets the next scan skip unchanged files. So
         // the active places are scanned too, or all their files would have to be read again.
-        grants.retain(|_, grant| self.outside().and_then(|files| grant.locate(&files)).is_ok());
+        grants
+            .retain(|_, grant| self.outside_files().and_then(|files| grant.locate(&files)).is_ok());
         grants.append(&mut added);
 
         let folder = self.agent_path(name).join(PRECOPY);
@@ -211,7 +212,7 @@ impl DataFolders {
             io::Error::other(format!("{} cannot be data: {reason}", grant.path.display()))
         };
 
-        let files = self.outside()?;
+        let files = self.outside_files()?;
         let mut probe = match active {
             Some(_) => files.probe(&grant.path, COUNT_NO_FILES)?,
             None => self.resolve_path(&grant.path)?,
@@ -268,7 +269,7 @@ impl DataFolders {
     /// Fails if the places would not fit into the store, so that the user does not learn that only
     /// after hours of copying.
     fn check_room(&self, name: &Name, grants: &Grants) -> io::Result<()> {
-        let files = self.outside()?;
+        let files = self.outside_files()?;
         let mut size: u64 = 0;
         for grant in grants.values() {
             size += files.probe(&grant.path, u64::MAX)?.size;

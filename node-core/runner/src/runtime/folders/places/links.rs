@@ -23,14 +23,14 @@ impl DataFolders {
     /// Reads a small file.
     pub(crate) fn read_path(&self, path: &Path) -> io::Result<Vec<u8>> {
         let target = self.resolve_path(path)?.path;
-        self.reach(|files| files.read(&target))
+        self.with_proxy_fallback(|files| files.read(&target))
     }
 
     /// Writes a file that belongs to a stack, and creates missing parent folders. `folder` is the
     /// stack's folder.
     pub(crate) fn write_path(&self, folder: &Path, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let target = self.writable_path(folder, path)?;
-        self.reach(|files| {
+        self.with_proxy_fallback(|files| {
             if let Some(parent) = target.parent() {
                 files.create_folder(parent)?;
             }
@@ -64,7 +64,9 @@ impl DataFolders {
             if !source.starts_with('/') {
                 continue;
             }
-            let Ok(probe) = self.reach(|files| files.probe(source.as_ref(), COUNT_NO_FILES)) else {
+            let Ok(probe) =
+                self.with_proxy_fallback(|files| files.probe(source.as_ref(), COUNT_NO_FILES))
+            else {
                 continue;
             };
 
@@ -81,7 +83,7 @@ impl DataFolders {
     /// Resolves the links in `path`. Fails if one of them leads out of a place that any stack can
     /// write to, or could write to in the past.
     pub(crate) fn resolve_path(&self, path: &Path) -> io::Result<PathProbe> {
-        let probe = self.reach(|files| files.probe(path, COUNT_NO_FILES))?;
+        let probe = self.with_proxy_fallback(|files| files.probe(path, COUNT_NO_FILES))?;
 
         for (name, _) in self.catalogs() {
             let record = self.place_record(&name).unwrap_or_default();

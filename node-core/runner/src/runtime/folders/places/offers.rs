@@ -133,7 +133,8 @@ impl DataFolders {
 
     /// Returns `true` if a disk is mounted at the place, but not the disk that was granted.
     fn is_on_other_disk(&self, grant: &PlaceGrant) -> bool {
-        let Ok(probe) = self.reach(|files| files.probe(&grant.path, COUNT_NO_FILES)) else {
+        let Ok(probe) = self.with_proxy_fallback(|files| files.probe(&grant.path, COUNT_NO_FILES))
+        else {
             return false;
         };
         let disk = DiskIdentity::of(&probe, &MountTable::read());
@@ -144,7 +145,7 @@ impl DataFolders {
 
     /// Returns `true` if the `folder` of a volume is no longer the granted one.
     fn has_volume_moved(&self, grant: &PlaceGrant, folder: &Path) -> bool {
-        self.reach(|files| files.probe(folder, COUNT_NO_FILES))
+        self.with_proxy_fallback(|files| files.probe(folder, COUNT_NO_FILES))
             .is_ok_and(|probe| probe.path != grant.path)
     }
 }

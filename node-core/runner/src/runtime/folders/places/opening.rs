@@ -379,7 +379,7 @@ impl DataFolders {
     /// Returns `true` if the node's own copy can move into the place of `grant`.
     fn can_fill(&self, name: &Name, grant: &PlaceGrant) -> io::Result<bool> {
         // Counting a single entry is enough to tell whether a folder is empty.
-        let probe = self.outside()?.probe(&grant.path, 1)?;
+        let probe = self.outside_files()?.probe(&grant.path, 1)?;
         let is_empty_file = probe.kind == PathKind::File && probe.size == 0;
         let is_empty = is_empty_file || probe.is_empty_folder();
         Ok(is_empty && grant.kind == self.own_kind(name, grant))

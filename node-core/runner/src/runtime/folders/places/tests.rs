@@ -13,7 +13,7 @@ use std::{
     sync::Arc,
 };
 
-use covey_types::agent::{AgentSpec, DataSetId, DataStart, Runtime, UnprotectedPlace};
+use covey_types::agent::{AgentSpec, DataSetId, DataStart, Runtime, UnprotectedLocation};
 use serde_json::json;
 
 use self::computer::{Computer, MOUNTS, name};
@@ -102,7 +102,7 @@ fn disk_within_a_place_is_an_unprotected_path() {
 
     let places = spec.places_outside(home.head().snapshot.as_ref());
 
-    assert_eq!(places, [UnprotectedPlace::Path(home.path("db/old").display().to_string())]);
+    assert_eq!(places, [UnprotectedLocation::Path(home.path("db/old").display().to_string())]);
 }
 
 #[test]

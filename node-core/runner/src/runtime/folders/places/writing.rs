@@ -224,7 +224,7 @@ impl DataFolders {
         target: ContentId,
         operation: impl FnOnce(PlaceUpdate<'_>) -> Result<(), ContentError>,
     ) -> io::Result<()> {
-        let files = self.outside()?;
+        let files = self.outside_files()?;
         let update = PlaceUpdate {
             store: &self.content,
             files: &files,

@@ -86,7 +86,7 @@ impl RunningService<'_> {
         // `was_stopped` can take seconds, in which the container may restart or be removed.
         match engine.find_container(&id).await {
             Ok(Some(container)) if container.is_running() => {
-                self.set_phase(ServicePhase::Starting, None)
+                self.set_phase(ServicePhase::Starting, None);
             }
             Ok(Some(_)) if was_stopped => self.set_halt(Some(Halt::StoppedByHand)).await,
             Ok(None) => self.set_halt(Some(Halt::Removed)).await,
