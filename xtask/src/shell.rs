@@ -265,9 +265,9 @@ pub(crate) fn io_failure(path: &Path, source: io::Error) -> Failure {
 #[expect(clippy::print_stdout, reason = "an xtask prints to the terminal")]
 pub(crate) fn print_line(text: &str) {
     if OUTPUT_TO_STDERR.load(Ordering::Relaxed) {
-        print_error(text)
+        print_error(text);
     } else {
-        println!("{text}")
+        println!("{text}");
     }
 }
 

@@ -53,7 +53,7 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
 
 /// Returns `true` if `line` mentions `folder`, other than as a module below `src`.
 fn mentions_folder(line: &str, folder: &str) -> bool {
-    line.replace("src/", "").contains(folder)
+    line.split("/src/").any(|part| part.contains(folder))
 }
 
 /// Returns `true` if a file opens with a comment, or is of a kind that needs none.

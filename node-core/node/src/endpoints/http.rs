@@ -113,7 +113,7 @@ impl HttpState {
     }
 
     /// Returns a future that completes when the endpoint closes or the current access token is
-    /// replaced. Long-lived connections such as WebSockets are authenticated only once, so they use
+    /// replaced. Long-lived WebSocket connections are authenticated only once, so they use
     /// this to learn that they must end.
     fn access_ended(&self) -> impl Future<Output = ()> + Send + use<> {
         let closed = self.closed();

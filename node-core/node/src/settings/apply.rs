@@ -124,9 +124,9 @@ impl SettingsFollower {
             let node_stop = targets.inputs.closed();
             let retry = async {
                 if has_pending {
-                    sleep(Self::RETRY_INTERVAL).await
+                    sleep(Self::RETRY_INTERVAL).await;
                 } else {
-                    pending().await
+                    pending::<()>().await;
                 }
             };
             tokio::select! {
