@@ -468,7 +468,7 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     const readVersion = async () => (await node.call("setting.list")).version;
     const initialVersion = await readVersion();
     await go("#/settings");
-    await page.getByRole("searchbox", { name: "Search" }).fill("lock renewal");
+    await page.getByRole("searchbox", { name: "Search" }).fill("lock renewed");
     const row = page.locator('[data-key="locks.lease"]');
     await row.waitFor();
     await expect(page.locator("[data-key]")).toHaveCount(1);
