@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use ts_rs::TS;
 
 use super::{ApiResult, Control};
-use crate::operations::backup::paths::local_folder;
+use crate::operations::data::paths::local_folder;
 
 /// How long a new tree is protected from eviction before an agent refers to it. This is enough: the
 /// client starts its agent at once, and the node pins the trees of new agents every five seconds.

@@ -19,8 +19,8 @@ use ts_rs::TS;
 pub(super) use self::folder::list_folder;
 pub use self::folder::{FolderEntry, FolderListing, ListFolder};
 use super::{ApiResult, Control, dispatch::up_to, requests::requests_with};
-pub use crate::operations::backup::{BackupError, view::*};
-use crate::operations::backup::{
+pub use crate::operations::data::{SnapshotError, view::*};
+use crate::operations::data::{
     edits, export, files,
     history::{self, History},
     replace,

@@ -17,7 +17,7 @@ use super::{
     ApiError, ApiResult, ErrorCode, Subscription, Topic, access::CurrentToken, caller::Caller,
     commands, demo::Demo,
 };
-use crate::{NodeHandle, Views, operations::backup::DataOperations};
+use crate::{NodeHandle, Views, operations::data::DataOperations};
 
 /// Control interface of a node; cheap to clone.
 #[derive(Clone, Debug)]

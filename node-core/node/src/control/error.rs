@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use self::sentences::Sentences;
-use super::{BackupError, COMMANDS, ConfirmationLevel};
+use super::{COMMANDS, ConfirmationLevel, SnapshotError};
 use crate::serve::wake_on_lan::WakeError;
 
 /// Outcome of a command.
@@ -276,7 +276,7 @@ pub enum ErrorCode {
     /// No wake-up signal was sent.
     WakeRejected { reason: WakeError },
     /// A command about the data of an agent failed.
-    DataRejected { reason: Box<BackupError> },
+    DataRejected { reason: Box<SnapshotError> },
 }
 
 impl ErrorCode {

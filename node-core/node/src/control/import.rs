@@ -20,7 +20,7 @@ use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 pub use crate::operations::apply::ImportOutcome;
 use crate::operations::{
     apply::{self, contents},
-    backup::paths::local_folder,
+    data::paths::local_folder,
 };
 
 /// Maximum size in bytes of a file whose kind is recognized. Imports have the same limit.

@@ -12,8 +12,8 @@ use ts_rs::TS;
 use super::{ApiResult, Control};
 pub use crate::work::leftovers::LeftoverView;
 use crate::{
-    operations::backup::{
-        BackupError,
+    operations::data::{
+        SnapshotError,
         files::check_empty,
         paths::{local_folder, unusable_folder},
     },
@@ -109,14 +109,14 @@ async fn query_members(
 
 /// Looks up a leftover by its id on all reachable members. If two members report the same id, we
 /// can't tell which one is meant, so it counts as not found.
-async fn find(control: &Control, id: &str) -> Result<LeftoverView, BackupError> {
+async fn find(control: &Control, id: &str) -> Result<LeftoverView, SnapshotError> {
     let query = LeftoversQuery { id: Some(id.to_owned()), ..LeftoversQuery::default() };
     let only_on_node = None;
     let matches = query_members(control, only_on_node, &query).await;
 
     match matches.as_slice() {
         [leftover] => Ok(leftover.clone()),
-        _ => Err(BackupError::NoLeftover { id: id.to_owned() }),
+        _ => Err(SnapshotError::NoLeftover { id: id.to_owned() }),
     }
 }
 
@@ -124,12 +124,12 @@ async fn find(control: &Control, id: &str) -> Result<LeftoverView, BackupError> 
 fn check_response<T>(
     leftover: &LeftoverView,
     response: Option<Result<T, String>>,
-) -> Result<T, BackupError> {
+) -> Result<T, SnapshotError> {
     let reason = match response {
         Some(Ok(value)) => return Ok(value),
         Some(Err(reason)) => reason,
         None => "their computer does not respond".to_owned(),
     };
 
-    Err(BackupError::Leftover { folder: leftover.folder.clone(), reason })
+    Err(SnapshotError::Leftover { folder: leftover.folder.clone(), reason })
 }

@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
-    operations::backup::paths::local_folder,
+    operations::data::paths::local_folder,
     work::maps::{JobSetupError, MapError, MapItemView, MapPlan, MapView, find_inputs},
 };
 

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode};
-pub use crate::operations::backup::protection::MountView;
-use crate::operations::{apply, backup::protection};
+pub use crate::operations::data::protection::MountView;
+use crate::operations::{apply, data::protection};
 
 /// Returns an import plan with a class assigned to each mount. Changes nothing in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

@@ -23,7 +23,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
-    operations::{apply::stack_text, backup::replace, mounts::abandoned_folder},
+    operations::{apply::stack_text, data::replace, mounts::abandoned_folder},
     work::images::{ImageAction, ask_host},
 };
 

@@ -32,7 +32,7 @@ use super::{
     dispatch::{key, wait_time},
     task::NewTaskRequest,
 };
-use crate::operations::backup::paths::local_folder;
+use crate::operations::data::paths::local_folder;
 
 /// Starts a workflow: steps that depend on others, and undo their effects after a failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]

@@ -25,7 +25,7 @@ pub(crate) use self::{
     mount_classes::classify,
     steps::{StepCommands, StepFuture},
 };
-use super::backup::{DataOperations, paths::local_folder};
+use super::data::{DataOperations, paths::local_folder};
 
 /// Outcome of one step that changes something. The steps after a failure have no outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

@@ -10,7 +10,7 @@ use ts_rs::TS;
 
 use crate::{
     control::{ApiResult, Control, ErrorCode},
-    operations::backup::paths::{local_folder, unusable_folder},
+    operations::data::paths::{local_folder, unusable_folder},
 };
 
 /// Maximum number of entries in a reply. A page draws this many rows without a visible delay.

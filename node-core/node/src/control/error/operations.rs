@@ -6,11 +6,11 @@
 use super::{ApiError, ErrorCode};
 use crate::operations::{
     apply::PlanError,
-    backup::{BackupError, DataOperationError},
+    data::{DataOperationError, SnapshotError},
     retire::RetireError,
 };
 
-impl BackupError {
+impl SnapshotError {
     /// Returns the sentence that tells the user what state the failure has left behind.
     pub(super) fn effect(&self) -> &'static str {
         match self {
@@ -77,8 +77,8 @@ impl BackupError {
     }
 }
 
-impl From<BackupError> for ApiError {
-    fn from(reason: BackupError) -> Self {
+impl From<SnapshotError> for ApiError {
+    fn from(reason: SnapshotError) -> Self {
         ErrorCode::DataRejected { reason: Box::new(reason) }.into()
     }
 }

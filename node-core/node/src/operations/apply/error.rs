@@ -5,7 +5,7 @@ use std::{io, path::PathBuf};
 use covey_raft::ProposeError;
 use covey_types::{Name, agent::SpecError, secret::SecretName};
 
-use crate::{base::requests::AskError, operations::backup::BackupError};
+use crate::{base::requests::AskError, operations::data::SnapshotError};
 
 /// Reason why a plan was not compared or applied. No step was taken, unless the node is stopping.
 #[derive(Debug, thiserror::Error)]
@@ -23,7 +23,7 @@ pub(crate) enum PlanError {
     #[error("cannot create {}", path.display())]
     Folder { path: PathBuf, source: io::Error },
     #[error(transparent)]
-    Refused(#[from] BackupError),
+    Refused(#[from] SnapshotError),
     #[error(transparent)]
     Spec(#[from] SpecError),
     #[error(transparent)]

@@ -13,7 +13,7 @@ use super::{RetireError, RetirementObstacle, RetirementObstacleKind};
 use crate::{
     NodeHandle, Views,
     base::tunnel::TunnelRequest as _,
-    operations::backup::{history::History, refresh::refresh},
+    operations::data::{history::History, refresh::refresh},
     work::{
         leftovers::{LeftoverView, LeftoversQuery, StashQuery},
         retirement::{SnapshotCopy, copy_to},

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::Person;
-use crate::control::{BackupError, ErrorCode};
+use crate::control::{ErrorCode, SnapshotError};
 
 pub(super) async fn data(person: &Person<'_>) {
     let scratch = tempfile::tempdir().unwrap();
@@ -26,7 +26,7 @@ pub(super) async fn data(person: &Person<'_>) {
     assert_eq!(listing["entries"][0]["name"], "letters");
     let refusal =
         expect_backup_error(person, "folder.list", json!({ "folder": path("none") })).await;
-    assert!(matches!(refusal, BackupError::Folder { .. }), "{refusal}");
+    assert!(matches!(refusal, SnapshotError::Folder { .. }), "{refusal}");
 
     person
         .run("data.start", json!({ "spec": spec, "folder": path("first") }))
@@ -52,16 +52,16 @@ pub(super) async fn data(person: &Person<'_>) {
     assert!(!path("one/diary").exists());
     assert!(person.run("data.edits", notes.clone()).await.is_null());
     let refusal = expect_backup_error(person, "data.send", notes.clone()).await;
-    assert!(matches!(refusal, BackupError::NoEdits { .. }), "{refusal}");
+    assert!(matches!(refusal, SnapshotError::NoEdits { .. }), "{refusal}");
     let refusal = expect_backup_error(person, "data.accept_loss", notes).await;
-    assert!(matches!(refusal, BackupError::NotWaiting { .. }), "{refusal}");
+    assert!(matches!(refusal, SnapshotError::NotWaiting { .. }), "{refusal}");
     let refusal = expect_backup_error(
         person,
         "data.discard",
         json!({ "name": "notes.1", "id": first_snapshot }),
     )
     .await;
-    assert!(matches!(refusal, BackupError::NotDiscardable { .. }), "{refusal}");
+    assert!(matches!(refusal, SnapshotError::NotDiscardable { .. }), "{refusal}");
 
     leftovers(person, scratch.path()).await;
     export_and_import(person, scratch.path()).await;
@@ -122,7 +122,7 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     import_is_refused_in_part(person, &folder).await;
     fs::write(folder.join("notes.1/latest/files/diary"), "Mondax").unwrap();
     let refusal = expect_backup_error(person, "data.import", import.clone()).await;
-    assert!(matches!(refusal, BackupError::ChangedExport { .. }), "{refusal}");
+    assert!(matches!(refusal, SnapshotError::ChangedExport { .. }), "{refusal}");
     // Simulates an export that was interrupted between its two renames.
     fs::rename(folder.join("notes.1/latest"), folder.join("notes.1/partial")).unwrap();
     person.run("data.import", import).await;
@@ -141,7 +141,7 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
     fs::rename(&folder, scratch.join("unmounted")).unwrap();
     let request = json!({ "name": "notes.1", "folder": folder });
     let refusal = expect_backup_error(person, "data.export", request).await;
-    assert!(matches!(refusal, BackupError::VanishedExport { .. }), "{refusal}");
+    assert!(matches!(refusal, SnapshotError::VanishedExport { .. }), "{refusal}");
     assert!(!folder.exists());
     fs::create_dir_all(folder.join("notes.1")).unwrap();
     export("notes.1").await;
@@ -166,7 +166,7 @@ async fn import_is_refused_in_part(person: &Person<'_>, folder: &std::path::Path
     let spec = fs::read_to_string(&path).unwrap();
     fs::write(&path, spec.replace("sleep", "sheep")).unwrap();
     let refusal = import(folder).await;
-    assert!(matches!(refusal, BackupError::ChangedExport { .. }), "{refusal}");
+    assert!(matches!(refusal, SnapshotError::ChangedExport { .. }), "{refusal}");
     fs::write(path, spec).unwrap();
 }
 
@@ -180,7 +180,11 @@ async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
         .collect()
 }
 
-async fn expect_backup_error(person: &Person<'_>, command: &str, arguments: Value) -> BackupError {
+async fn expect_backup_error(
+    person: &Person<'_>,
+    command: &str,
+    arguments: Value,
+) -> SnapshotError {
     let refusal = person.expect_error(command, arguments).await;
     let ErrorCode::DataRejected { reason } = refusal else {
         panic!("{refusal:?}")

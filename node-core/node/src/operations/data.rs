@@ -19,5 +19,5 @@ mod stack_gaps;
 mod target;
 pub(crate) mod view;
 
-pub use self::error::BackupError;
+pub use self::error::SnapshotError;
 pub(crate) use self::{error::DataOperationError, running::DataOperations};

@@ -26,7 +26,7 @@ use covey_types::{
 use tokio::time::sleep;
 
 use super::{
-    BackupError, DataOperationError, DataOperations,
+    DataOperationError, DataOperations, SnapshotError,
     files::{check_separable, fetch_pages, folder_error, tree_with_only_path},
     history::History,
     paths::{local_folder, snapshot_path, unusable_folder},
@@ -41,7 +41,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 ///
 /// The cluster itself reports a failed replacement as a problem. This result is nested inside the
 /// operation's result so that `DataOperations::run` does not report the failure a second time.
-type ReplacementResult = Result<(), BackupError>;
+type ReplacementResult = Result<(), SnapshotError>;
 
 /// Agent to start, with the stored files of each of its replicas.
 #[derive(Debug)]
@@ -88,7 +88,7 @@ async fn put_folder(
 
 /// Checks that a folder meant for a stack has the subfolder for volumes. If the user passed the
 /// contents of a single volume instead, the stack would start with all its volumes empty.
-async fn check_layout(spec: &AgentSpec, folder: &Path) -> Result<(), BackupError> {
+async fn check_layout(spec: &AgentSpec, folder: &Path) -> Result<(), SnapshotError> {
     let Runtime::Project(project) = &spec.runtime else {
         return Ok(());
     };
@@ -243,7 +243,7 @@ pub(super) async fn replace(
     let command = Command::ReplaceData { name: name.clone(), replacement: Box::new(replacement) };
     match node.execute(command).await {
         Err(AskError::Refused(CommandError::Data(error))) => {
-            return Err(BackupError::NotReplaced { name, reason: error.to_string() }.into());
+            return Err(SnapshotError::NotReplaced { name, reason: error.to_string() }.into());
         }
         result => result?,
     }
@@ -263,10 +263,10 @@ async fn await_outcome(
             ReplacementProgress::Pending => sleep(POLL_INTERVAL).await,
             ReplacementProgress::Done => break Ok(()),
             ReplacementProgress::Failed(reason) => {
-                break Err(BackupError::NotReplaced { name, reason });
+                break Err(SnapshotError::NotReplaced { name, reason });
             }
             ReplacementProgress::Unknown(reason) => {
-                break Err(BackupError::Unconfirmed { name, reason });
+                break Err(SnapshotError::Unconfirmed { name, reason });
             }
         }
     };
@@ -280,7 +280,7 @@ pub(super) async fn deliver(
     name: Name,
     outcome: ReplacementResult,
 ) -> ReplacementResult {
-    if matches!(outcome, Err(BackupError::NotReplaced { .. }))
+    if matches!(outcome, Err(SnapshotError::NotReplaced { .. }))
         && let Err(error) = node.execute(Command::DismissDataFailure { name }).await
     {
         tracing::debug!(%error, "problem of a failed replacement stays");
@@ -330,7 +330,7 @@ pub(super) async fn prepare_start(
     spec.check()?;
     let name = spec.name.clone();
     if spec.data.is_none() {
-        return Err(BackupError::NoDataFolder { name }.into());
+        return Err(SnapshotError::NoDataFolder { name }.into());
     }
 
     let names: Vec<Name> = [name].into_iter().chain(spec.instances()).collect();
@@ -405,7 +405,7 @@ pub(super) async fn data_spec(
     {
         return Ok(Arc::unwrap_or_clone(spec));
     }
-    Err(BackupError::NoDataFolder { name: name.clone() }.into())
+    Err(SnapshotError::NoDataFolder { name: name.clone() }.into())
 }
 
 /// Stores a folder of this computer as data of an agent. The caller must hold an eviction guard of

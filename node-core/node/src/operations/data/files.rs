@@ -13,7 +13,7 @@ use covey_blobs::{ContentError, FileChange, FileInfo, FileKind};
 use covey_types::{ContentId, Name};
 
 use super::{
-    BackupError, DataOperationError,
+    DataOperationError, SnapshotError,
     history::{History, SelectedSnapshot},
     paths::{escape, local_folder, snapshot_path, unusable_folder},
     view::{
@@ -204,7 +204,7 @@ pub(super) async fn check_separable(
         .run(move |store| Ok(store.database_around(id, &path)?.map(escape)))
         .await?;
     match database {
-        Some(folder) => Err(BackupError::PartOfDatabase { path: text, folder }.into()),
+        Some(folder) => Err(SnapshotError::PartOfDatabase { path: text, folder }.into()),
         None => Ok(()),
     }
 }
@@ -255,7 +255,7 @@ async fn with_snapshot_hint<T>(
         }
     }
 
-    Err(BackupError::NoFile { path: escape(path), latest }.into())
+    Err(SnapshotError::NoFile { path: escape(path), latest }.into())
 }
 
 /// Returns the direct children of `folder`, given all its descendants in depth-first order. The

@@ -11,7 +11,7 @@ use covey_cluster_logic::settings;
 use covey_types::{DurationExt as _, Wall};
 
 use super::{
-    BackupError,
+    SnapshotError,
     view::{DataHistory, SnapshotStanding, SnapshotView},
 };
 
@@ -31,10 +31,10 @@ const MIN_ID_ONLY_LEN: usize = 6;
 
 impl SnapshotSelector {
     /// Parses a selector at the time `now`, in the zone of this computer.
-    pub(super) fn parse_local(text: &str, now: Wall) -> Result<Self, BackupError> {
+    pub(super) fn parse_local(text: &str, now: Wall) -> Result<Self, SnapshotError> {
         let zone = iana_time_zone::get_timezone().ok().and_then(|zone| zone.parse().ok());
         let selector = Self::parse(text, now, zone.unwrap_or(Tz::UTC));
-        selector.ok_or_else(|| BackupError::Selector { text: text.to_owned() })
+        selector.ok_or_else(|| SnapshotError::Selector { text: text.to_owned() })
     }
 
     fn parse(text: &str, now: Wall, zone: Tz) -> Option<Self> {
@@ -68,7 +68,7 @@ impl SnapshotSelector {
     pub(super) fn select<'a>(
         &self,
         history: &'a DataHistory,
-    ) -> Result<&'a SnapshotView, BackupError> {
+    ) -> Result<&'a SnapshotView, SnapshotError> {
         let name = history.name.clone();
         let snapshots = &history.snapshots;
         // The snapshots are sorted newest first, so `find` returns the newest match.
@@ -88,13 +88,13 @@ impl SnapshotSelector {
                     snapshots.iter().filter(|snapshot| snapshot.id.starts_with(digits));
                 let first = matches.next();
                 if matches.next().is_some() {
-                    return Err(BackupError::AmbiguousId { name, digits: digits.clone() });
+                    return Err(SnapshotError::AmbiguousId { name, digits: digits.clone() });
                 }
                 first
             }
         };
 
-        selection.ok_or(BackupError::NoSnapshot { name })
+        selection.ok_or(SnapshotError::NoSnapshot { name })
     }
 }
 

@@ -11,7 +11,7 @@ use covey_types::Name;
 use parking_lot::Mutex;
 use tokio::{sync::oneshot, task::JoinSet};
 
-use super::BackupError;
+use super::SnapshotError;
 use crate::{NodeHandle, base::requests::AskError};
 
 /// Running operations, at most one for each agent; cheap to clone. Dropping the last clone aborts
@@ -48,7 +48,7 @@ impl DataOperations {
     ) -> Result<T, E>
     where
         T: Send + 'static,
-        E: From<BackupError> + From<AskError> + Display + Send + 'static,
+        E: From<SnapshotError> + From<AskError> + Display + Send + 'static,
     {
         let node = node.clone();
         let names = names.into_iter().collect();
@@ -67,7 +67,7 @@ impl DataOperations {
     ) -> Result<T, E>
     where
         T: Send + 'static,
-        E: From<BackupError> + From<AskError> + Display + Send + 'static,
+        E: From<SnapshotError> + From<AskError> + Display + Send + 'static,
         F: Future<Output = ()> + Send + 'static,
     {
         let claim = self.claim(names)?;
@@ -92,10 +92,10 @@ impl DataOperations {
     }
 
     /// Claims all of `own_names`, or none if another operation has one of them.
-    fn claim(&self, own_names: BTreeSet<Name>) -> Result<ClaimedNames, BackupError> {
+    fn claim(&self, own_names: BTreeSet<Name>) -> Result<ClaimedNames, SnapshotError> {
         let mut all_names = self.names.lock();
         if let Some(name) = all_names.intersection(&own_names).next() {
-            return Err(BackupError::InProgress { name: name.clone() });
+            return Err(SnapshotError::InProgress { name: name.clone() });
         }
 
         all_names.extend(own_names.iter().cloned());
@@ -125,7 +125,7 @@ mod tests {
     use futures::FutureExt as _;
 
     use super::*;
-    use crate::operations::backup::DataOperationError;
+    use crate::operations::data::DataOperationError;
 
     #[tokio::test]
     async fn operation_without_client_excludes_another_and_reports_failure() {
@@ -153,7 +153,7 @@ mod tests {
         let Err(DataOperationError::Refused(reason)) = second else {
             panic!("{second:?}")
         };
-        assert_eq!(reason, BackupError::InProgress { name });
+        assert_eq!(reason, SnapshotError::InProgress { name });
         start_sender.send(()).unwrap();
         assert_eq!(end_receiver.await.unwrap(), names);
     }

@@ -13,7 +13,7 @@ use crate::{base::requests::AskError, blob_transfer::ContentFetchError};
 /// is unconfirmed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(tag = "kind", rename_all = "snake_case")]
-pub enum BackupError {
+pub enum SnapshotError {
     /// The text is not a valid selector of a snapshot.
     #[error("{text:?} is neither `newest`, the id of a snapshot, a time nor an age")]
     Selector { text: String },
@@ -107,7 +107,7 @@ fn latest_hint(latest: Option<&str>) -> String {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DataOperationError {
     #[error(transparent)]
-    Refused(#[from] BackupError),
+    Refused(#[from] SnapshotError),
     /// The name of a new agent is taken: choose another.
     #[error("an agent named {name} already exists")]
     AgentExists { name: Name },

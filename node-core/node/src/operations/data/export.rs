@@ -31,7 +31,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use super::{
-    BackupError, DataOperationError, DataOperations,
+    DataOperationError, DataOperations, SnapshotError,
     files::{fetch_intact, folder_error},
     history::History,
     paths::{local_folder, unusable_folder},
@@ -152,7 +152,7 @@ async fn write_export(
         .map_err(|error| folder_error(&folder, error))?;
 
     if let Some(reason) = stale_reason {
-        return Err(BackupError::StaleExport { name, reason }.into());
+        return Err(SnapshotError::StaleExport { name, reason }.into());
     }
 
     let folder = folder.join(LATEST).display().to_string();
@@ -214,7 +214,7 @@ async fn check_snapshot(
     let unprotected = node
         .read(move |node| {
             if trial.is_some_and(|trial| node.may_undo(&name, &trial)) {
-                return Err(BackupError::UnfinishedUpdate { name });
+                return Err(SnapshotError::UnfinishedUpdate { name });
             }
             Ok(node.unprotected_places(&spec, &name))
         })
@@ -233,7 +233,7 @@ async fn check_target(node: &NodeHandle, folder: &Path) -> Result<(), DataOperat
         .run(move |_| Ok(target::has_vanished(&targets, &path)?))
         .await?;
     if has_vanished {
-        return Err(BackupError::VanishedExport { folder: folder.display().to_string() }.into());
+        return Err(SnapshotError::VanishedExport { folder: folder.display().to_string() }.into());
     }
     Ok(())
 }
@@ -376,7 +376,7 @@ async fn select_exports(
     node: &NodeHandle,
     folder: &Path,
     names: Option<Vec<Name>>,
-) -> Result<Vec<FoundExport>, BackupError> {
+) -> Result<Vec<FoundExport>, SnapshotError> {
     let search_folder = folder.to_owned();
     let search_names = names.clone();
     let mut exports = node
@@ -523,7 +523,7 @@ async fn start_exports(
 }
 
 fn changed_export(folder: &Path) -> DataOperationError {
-    BackupError::ChangedExport { folder: folder.display().to_string() }.into()
+    SnapshotError::ChangedExport { folder: folder.display().to_string() }.into()
 }
 
 /// Returns the exports in a folder. The folder may hold the exports of all agents, those of one

@@ -23,7 +23,7 @@ use covey_types::{
 use futures::future::join_all;
 
 use super::{
-    BackupError, DataOperationError,
+    DataOperationError, SnapshotError,
     selector::SnapshotSelector,
     view::{DataHistory, DataWaitView, SnapshotOffer, SnapshotStanding, SnapshotView},
 };
@@ -231,7 +231,7 @@ impl History {
     }
 
     /// Returns the snapshot that the selector `text` names; by default the newest.
-    pub(crate) fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, BackupError> {
+    pub(crate) fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, SnapshotError> {
         let selector = match text {
             Some(text) => SnapshotSelector::parse_local(text, clock::wall())?,
             None => SnapshotSelector::Newest,
@@ -240,7 +240,7 @@ impl History {
     }
 
     /// Returns the last snapshot from before the agent was updated from `version`.
-    pub(crate) fn left_by(&self, version: u32) -> Result<SelectedSnapshot, BackupError> {
+    pub(crate) fn left_by(&self, version: u32) -> Result<SelectedSnapshot, SnapshotError> {
         self.all()
             .filter(|selected| {
                 matches!(
@@ -255,13 +255,13 @@ impl History {
                     .is_some_and(|label| label.covers(version))
             })
             .max_by_key(|selected| selected.snapshot.version.position())
-            .ok_or_else(|| BackupError::NoWayBack { name: self.view.name.clone(), version })
+            .ok_or_else(|| SnapshotError::NoWayBack { name: self.view.name.clone(), version })
     }
 
     /// Returns the snapshot that a selector selects.
-    fn find(&self, selector: &SnapshotSelector) -> Result<SelectedSnapshot, BackupError> {
+    fn find(&self, selector: &SnapshotSelector) -> Result<SelectedSnapshot, SnapshotError> {
         let selection = self.selection_for(selector.select(&self.view)?);
-        selection.ok_or_else(|| BackupError::NoSnapshot { name: self.view.name.clone() })
+        selection.ok_or_else(|| SnapshotError::NoSnapshot { name: self.view.name.clone() })
     }
 
     /// Returns all snapshots in the order of the view.
@@ -296,12 +296,12 @@ pub(crate) async fn discard(
 ) -> Result<(), DataOperationError> {
     let history = History::collect(node, &name).await?;
     if id.is_empty() {
-        return Err(BackupError::Selector { text: id }.into());
+        return Err(SnapshotError::Selector { text: id }.into());
     }
 
     let selection = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
     if !selection.view.standing.is_undecided() {
-        return Err(BackupError::NotDiscardable { id }.into());
+        return Err(SnapshotError::NotDiscardable { id }.into());
     }
 
     Ok(node
@@ -317,7 +317,7 @@ pub(crate) async fn accept_loss(
 ) -> Result<DataWaitView, DataOperationError> {
     let history = History::tips(node, &name).await?;
     let Some(wait) = history.view.wait else {
-        return Err(BackupError::NotWaiting { name }.into());
+        return Err(SnapshotError::NotWaiting { name }.into());
     };
 
     node.execute(Command::AcceptDataLoss { name }).await?;

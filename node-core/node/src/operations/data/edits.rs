@@ -20,7 +20,7 @@ use covey_types::{
 };
 
 use super::{
-    BackupError, DataOperationError, DataOperations,
+    DataOperationError, DataOperations, SnapshotError,
     files::fetch_pages,
     history::{History, SelectedSnapshot, may_respond},
     paths::escape,
@@ -56,10 +56,10 @@ pub(crate) async fn send(
     name: Name,
 ) -> Result<EditedFiles, DataOperationError> {
     let Some(PendingEdits { view, replacement }) = find(node, &name).await? else {
-        return Err(BackupError::NoEdits { name }.into());
+        return Err(SnapshotError::NoEdits { name }.into());
     };
     if let EditsStep::Choose { reason } = view.step {
-        return Err(BackupError::EditsClash { name, reason }.into());
+        return Err(SnapshotError::EditsClash { name, reason }.into());
     }
 
     let Some(replacement) = replacement else {

@@ -9,14 +9,14 @@ use std::{
 
 use covey_types::{Name, agent::Project};
 
-use super::{BackupError, DataOperationError};
+use super::{DataOperationError, SnapshotError};
 use crate::NodeHandle;
 
 /// Prefix of an escaped byte; two hexadecimal digits follow.
 const ESCAPE: &str = "\\x";
 
 /// Parses a local folder path that the user has typed. It must be absolute, or start with `~`.
-pub(crate) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
+pub(crate) fn local_folder(text: &str) -> Result<PathBuf, SnapshotError> {
     let path = Path::new(text);
     let path = match (path.strip_prefix("~"), env::home_dir()) {
         (Ok(rest), Some(home)) => home.join(rest),
@@ -31,8 +31,8 @@ pub(crate) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
 }
 
 /// Returns the error for a folder of this computer that cannot be used.
-pub(crate) fn unusable_folder(folder: &Path, reason: impl Display) -> BackupError {
-    BackupError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
+pub(crate) fn unusable_folder(folder: &Path, reason: impl Display) -> SnapshotError {
+    SnapshotError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
 }
 
 /// Parses the user's path to a file in an agent's snapshots; `None` for the root. A file in a
@@ -67,7 +67,7 @@ fn path_in_mount(project: &Project, text: &str) -> Option<String> {
 }
 
 /// Parses a path relative to the root of a snapshot; `None` for the root.
-fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
+fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, SnapshotError> {
     let text = text.unwrap_or_default();
 
     let mut relative_path = PathBuf::new();
@@ -76,7 +76,7 @@ fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupErro
             Component::Normal(name) => relative_path.push(name),
             Component::CurDir => {}
             Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
-                return Err(BackupError::NoFile { path: text.to_owned(), latest: None });
+                return Err(SnapshotError::NoFile { path: text.to_owned(), latest: None });
             }
         }
     }
