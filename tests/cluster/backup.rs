@@ -1,4 +1,6 @@
-//! Snapshots as a backup: the command lines of the guide bring back a deleted file, and a whole cluster.
+//! Snapshots and backups bring back a deleted file, an agent, and a whole cluster.
+
+mod restore;
 
 use std::{
     fs,
@@ -14,19 +16,18 @@ use covey_cluster::{
 const GUIDE: &str = concat!(
     include_str!("../../docs/how-to/keep-program-data.md"),
     include_str!("../../docs/how-to/restore-files.md"),
-    include_str!("../../docs/how-to/back-up.md"),
 );
 
 #[test]
-fn guide_restores_a_file_the_next_day_and_a_cluster_from_an_export() {
-    let Some(lan) = Lan::new(3) else { return };
+fn guide_restores_a_file_the_next_day() {
+    let Some(lan) = Lan::new(2) else { return };
     let home = tempfile::tempdir().unwrap();
     let home = home.path();
     fs::create_dir(home.join("my-notes")).unwrap();
     fs::write(home.join("my-notes/todo.txt"), "milk").unwrap();
     fs::write(home.join("my-notes/diary.txt"), "Monday").unwrap();
     set_clock(home, "+0");
-    let mut nodes = [(1, "kitchen"), (2, "attic")].map(|(host, name)| {
+    let nodes = [(1, "kitchen"), (2, "attic")].map(|(host, name)| {
         let mut node = Node::new(&lan, host, name, "programs = \"cluster\"");
         node.prepare(&movable_clock(home));
         node.start();
@@ -59,18 +60,6 @@ fn guide_restores_a_file_the_next_day_and_a_cluster_from_an_export() {
     assert_eq!(fetch_served_file(kitchen, "diary.txt"), "Monday, Tuesday");
     run_guide_block(kitchen, home, "covey data ls notes yesterday");
     assert_eq!(fs::read_to_string(home.join("old-notes/diary.txt")).unwrap(), "Monday");
-
-    // The third night reuses the folder of the first.
-    for _night in 0..3 {
-        run_guide_block(kitchen, home, "covey data export");
-    }
-    nodes.iter_mut().for_each(Node::kill);
-    drop(nodes);
-    let mut studio = Node::new(&lan, 3, "studio", "");
-    studio.start();
-    run_guide_block(&studio, home, "covey data import");
-    assert_eq!(fetch_served_file(&studio, "todo.txt"), "milk");
-    assert_eq!(fetch_served_file(&studio, "diary.txt"), "Monday, Tuesday");
 }
 
 #[test]
@@ -129,7 +118,7 @@ pub(crate) fn run_block(guide: &str, node: &Node, home: &Path, first_command: &s
     let lines = rest[..rest.find("```").unwrap()]
         .lines()
         .filter_map(|line| line.strip_prefix("$ "));
-    let script = lines.collect::<Vec<_>>().join("\n").replace("/mnt/backup", "backup");
+    let script = lines.collect::<Vec<_>>().join("\n");
     let (succeeded, output) = node.shell(home, &format!("exec 2>&1\nset -ex\n{script}"));
     assert!(succeeded, "{output}");
     output

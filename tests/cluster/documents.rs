@@ -1,5 +1,6 @@
 //! Command lines of the documents, run verbatim against real nodes.
 
+mod backup_guides;
 pub(crate) mod markdown;
 
 use std::{
@@ -37,7 +38,9 @@ const EXCLUDED_PAGES: &[(&str, &str)] = &[
     ("how-to/bring-stack-home.md", REASON_STACK),
     ("how-to/resolve-data-conflict.md", REASON_STACK),
     ("how-to/restore-files.md", REASON_BACKUP),
-    ("how-to/back-up.md", REASON_BACKUP),
+    ("how-to/back-up.md", REASON_NEW_CLUSTER),
+    ("how-to/restore-backup.md", REASON_NEW_CLUSTER),
+    ("how-to/restore-with-restic.md", REASON_NEW_CLUSTER),
 ];
 
 /// Substitutions in the documented commands: documented text, replacement, and reason.
@@ -125,6 +128,7 @@ const REASON_BACKUP: &str = "the test of backups runs it, with a clock that it c
 const REASON_ENDLESS: &str = "it goes on until it is stopped";
 const REASON_INSTALLS: &str = "it would install Covey on the machine of the test";
 const REASON_LOAD: &str = "delegates reject on a busy machine";
+const REASON_NEW_CLUSTER: &str = "it has its own test, with a second cluster to restore into";
 const REASON_NO_MODELS: &str = "the tests of copies have models";
 const REASON_PRINTED_NUMBER: &str = "a number that was printed before";
 const REASON_STACK: &str = "it needs Compose and a registry, which the tests of stacks have";

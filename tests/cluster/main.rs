@@ -9,6 +9,14 @@ mod availability;
 #[cfg(test)]
 mod backup;
 #[cfg(test)]
+mod backup_faults;
+#[cfg(test)]
+mod backup_restic;
+#[cfg(test)]
+mod backup_sources;
+#[cfg(test)]
+mod backup_targets;
+#[cfg(test)]
 mod burst;
 #[cfg(test)]
 mod chat;

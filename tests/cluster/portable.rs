@@ -262,8 +262,8 @@ fn retirement_strands_no_file_of_a_stopped_agent() {
     let leftovers = first.cli_ok(&["data", "leftovers", "ls"]);
     first.cli_ok(&["data", "leftovers", "rm", leftovers[0]["id"].as_str().unwrap()]);
     first.cli_ok(&retire);
-    first.cli_ok(&["data", "export", saved.to_str().unwrap(), "diary"]);
-    assert!(saved.join("diary/latest/files/by hand").exists());
+    first.cli_ok(&["data", "get", "diary", saved.to_str().unwrap()]);
+    assert!(saved.join("by hand").exists());
     assert!(first.shell(scratch.path(), "covey job fetch 1 && test -e film").0);
 }
 

@@ -8,7 +8,7 @@ use covey_cluster::Cluster;
 use crate::{documents, projects};
 
 #[test]
-fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
+fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_a_restore() {
     let Some(mut cluster) = Cluster::of_admins(2) else {
         return;
     };
@@ -23,9 +23,7 @@ fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
     for text in [compose, page("backup.md")] {
         let commands = documents::scripts(&text).concat();
         let commands = commands.replace("/mnt/backup", "$PWD/backup");
-        let commands = commands
-            .replace("attic", "$(standby)")
-            .replace("--on kitchen", "--on a");
+        let commands = commands.replace("attic", "$(standby)");
 
         let (succeeded, output) =
             cluster.nodes[0].shell(folder.path(), &format!("{prelude}{commands}"));

@@ -56,20 +56,26 @@ fn rollback_with_data_undoes_a_migration_and_keeps_it_as_a_conflict() {
 }
 
 #[test]
-fn files_of_an_unfinished_update_are_not_exported() {
+fn files_of_an_unfinished_update_are_not_backed_up() {
     let Some(cluster) = Cluster::new(1, 0) else { return };
     let node = &cluster.nodes[0];
     let folder = tempfile::tempdir().unwrap();
     cluster.serve(release("app").keep_data());
-    let start = ["start", "app", "--replace", "--keep-data", "--port", "0", "--wait", "0s", "--"];
-    node.cli_ok(&[&start[..], &["sh", "-c", "touch half; exec sleep 600"]].concat());
+    let start = ["start", "app", "--replace", "--keep-data", "--port", "0", "--wait", "0s"];
+    let never_ready = ["--start-timeout", "5m", "--", "sh", "-c", "touch half; exec sleep 600"];
+    node.cli_ok(&[&start[..], &never_ready].concat());
 
-    let export = || node.cli(&["data", "export", folder.path().to_str().unwrap()]);
-    await_state("the export is refused", export, |output| {
-        output.stderr.contains("finished update")
-    });
+    let [repository, copy] = ["backup", "copy"].map(|name| folder.path().join(name));
+    node.cli_ok(&["backup", "setup", repository.to_str().unwrap(), "--detach"]);
+    await_state(
+        "the backup is refused",
+        || node.cli(&["backup", "now"]),
+        |output| output.code == Some(1) && output.json.to_string().contains("may still be undone"),
+    );
 
-    assert!(!folder.path().join("app/latest/files/half").exists());
+    // This fails if no backup was made before the update began.
+    drop(node.cli(&["backup", "get", "app", copy.to_str().unwrap()]));
+    assert!(!copy.join("data/half").exists());
 }
 
 /// The shortened run has only the broken update of one replica, which needs no full trial.

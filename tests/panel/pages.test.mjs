@@ -30,6 +30,7 @@ test("main pages pass axe, fit the screen and show no jargon", async () => {
       "load",
       "activity",
       "settings",
+      "backup",
     ];
 
     for (const [index, path] of paths.entries())

@@ -1,5 +1,5 @@
 // Tests data on real nodes through the panel: a folder is imported, a deleted file is restored the
-// next day, and a new cluster continues from an export.
+// next day, and a downloaded snapshot replaces the files.
 
 import assert from "node:assert/strict";
 import {
@@ -29,7 +29,7 @@ const FAKE_CLOCK = {
 
 const { real } = setUpPanel();
 
-test("deleted file comes back the next day, and a new cluster continues from an export", async (t) => {
+test("deleted file comes back the next day", async (t) => {
   t.after(() => rmSync(home, { recursive: true, force: true }));
   setClock("+0");
   mkdirSync(resolvePath("my-notes"));
@@ -80,19 +80,9 @@ test("deleted file comes back the next day, and a new cluster continues from an 
       readFileSync(resolvePath("old-notes/diary.txt"), "utf8"),
       "Monday",
     );
-    await page.getByRole("button", { name: "Export…" }).click();
-    await submit(page, "Export", "backup");
     await page.getByRole("button", { name: "Replace from a folder…" }).click();
     await submit(page, "Replace the files", "old-notes");
     await waitForFile("diary.txt", "Monday");
-  });
-
-  await real({}, async ({ page }) => {
-    await go(page, "#/agents");
-    await page.getByRole("button", { name: "Import an export…" }).click();
-    await submit(page, "Import", "backup");
-    await waitForFile("todo.txt", "milk");
-    await waitForFile("diary.txt", "Monday, Tuesday");
   });
 });
 

@@ -1,5 +1,6 @@
 //! A member that lies: it changes nothing beyond its role, and no program runs where it is refused.
 
+mod backup;
 mod limits;
 mod random;
 mod secrets;

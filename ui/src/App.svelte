@@ -31,6 +31,7 @@
   import Activity from "$pages/Activity.svelte";
   import Agents from "$pages/Agents.svelte";
   import Auctions from "$pages/Auctions.svelte";
+  import Backup from "$pages/Backup.svelte";
   import Computers from "$pages/Computers.svelte";
   import Home from "$pages/Home.svelte";
   import Jobs from "$pages/Jobs.svelte";
@@ -49,6 +50,7 @@
     sessions: Sessions,
     models: Models,
     auctions: Auctions,
+    backup: Backup,
     load: Load,
     activity: Activity,
     settings: Settings,

@@ -66,8 +66,15 @@ pub(crate) const DISPLAY: &[&str] = &[
 ];
 
 /// Docker, a registry, and the content of the test image.
-pub(crate) const DOCKER: &[&str] =
-    &["busybox-static", "docker-compose", "docker-registry", "docker.io", "postgresql", "tini"];
+pub(crate) const DOCKER: &[&str] = &[
+    "busybox-static",
+    "docker-compose",
+    "docker-registry",
+    "docker.io",
+    "postgresql",
+    "restic",
+    "tini",
+];
 
 /// Podman, and the content of the test images.
 pub(crate) const PODMAN: &[&str] =
@@ -103,6 +110,12 @@ pub(crate) const SERVERS: &[&str] = &[
     "wireguard-go",
     "wireguard-tools",
 ];
+
+/// The program that must accept every repository that Covey writes.
+pub(crate) const RESTIC: &[&str] = &["restic"];
+
+/// Targets of backups, and the program that reads backups without Covey.
+pub(crate) const STORAGE: &[&str] = &["openssh-client", "openssh-server", "rclone", "restic"];
 
 /// Packages for the tests with real model servers, which install the servers themselves.
 pub(crate) const MODELS: &[&str] = &["python3-venv"];
@@ -229,8 +242,13 @@ fn has_consent() -> bool {
 /// Returns the program `name` of conda-forge, installed in the target folder; `None` without
 /// micromamba, or if the installation fails.
 pub(crate) fn from_conda_forge(name: &str, version: &str) -> Option<Cmd> {
+    program_from_conda_forge(name, version, name)
+}
+
+/// Returns a program as [`from_conda_forge`] does, from a package with another name.
+pub(crate) fn program_from_conda_forge(name: &str, version: &str, program: &str) -> Option<Cmd> {
     let folder = places::target().join(name);
-    let program = folder.join("bin").join(name);
+    let program = folder.join("bin").join(program);
 
     if !program.exists() && cmd("micromamba").arg("--version").succeeds() {
         let result = cmd("micromamba")

@@ -43,7 +43,7 @@ const STANDARD: &[Stage] = &[
     Stage::tests("window", "the app on a virtual display", window).needs(&[WINDOW, DISPLAY]),
     UI,
     Stage::tests("cli", "the command line", command_line).needs(&[PYTHON, SHELLS]),
-    Stage::tests("node", "the crates that perform I/O", node).needs(&[PYTHON]),
+    Stage::tests("node", "the crates that perform I/O", node).needs(&[PYTHON, packages::RESTIC]),
     SIMULATION,
     LOGIC,
 ];
@@ -56,6 +56,8 @@ const DEEP: &[Stage] = &[
         .needs(&[NETWORKS, DOCKER]),
     Stage::tests("servers", "servers of other projects", |depth| cluster_as_root("servers", depth))
         .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, SERVERS]),
+    Stage::tests("storage", "backups to OpenSSH, S3 and rclone", storage)
+        .needs(&[NETWORKS, packages::STORAGE]),
     Stage::step("site", "documents as a site, and a client of the HTTP API", |_| site::check())
         .needs(&[BROWSER]),
     Stage::tests("models", "real model servers and their clients", models)
@@ -156,6 +158,7 @@ fn node(depth: Depth) -> Result<Vec<Job>, Failure> {
         "node-core/net",
         "node-core/database",
         "node-core/blobs",
+        "node-core/restic",
         "node-core/runner",
         "node-core/import",
         "node-core/os",
@@ -283,6 +286,19 @@ fn compose(depth: Depth) -> Result<Vec<Job>, Failure> {
         }
     }
 
+    Ok(jobs)
+}
+
+fn storage(depth: Depth) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster_as_root("storage", depth)?;
+    let Some(program) = packages::program_from_conda_forge("seaweedfs", "4.18", "weed") else {
+        return Err(Failure::Unsupported("no micromamba that installs seaweedfs".to_owned()));
+    };
+
+    let program = program.into_command();
+    for job in &mut jobs {
+        job.command.env("COVEY_SEAWEEDFS", program.get_program());
+    }
     Ok(jobs)
 }
 

@@ -12,11 +12,12 @@
 #[cfg_attr(target_os = "linux", path = "file_proxy/channel.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "file_proxy/no_channel.rs")]
 mod channel;
+pub(crate) mod draft_step;
 pub(crate) mod outside;
 mod server;
 #[cfg(test)]
 #[cfg(target_os = "linux")]
-mod tests;
+pub(crate) mod tests;
 
 use std::{
     fs::{self, File},
@@ -99,6 +100,14 @@ pub(crate) enum Response {
         is_complete: bool,
     },
     Probed(PathProbe),
+    /// Metadata of an entry, with the fields of `Opened`.
+    Described {
+        stat: Stat,
+        extended: Vec<(Bytes, Bytes)>,
+        target: Option<Bytes>,
+    },
+    /// Sorted paths of the entries of one folder.
+    Paths(Vec<TreePath>),
 }
 
 impl FileProxy {

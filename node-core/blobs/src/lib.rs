@@ -35,8 +35,8 @@
 //! - **O1 Intact.** The store returns an object only if its bytes match the hash that is its id. A
 //!   damaged object is deleted and counts as missing.
 //! - **O2 Complete.** An object appears under its name once all bytes are written.
-//! - **O3 Kept.** Eviction deletes no object of a tree with an owner, and none that an operation in
-//!   progress has used.
+//! - **O3 Kept.** Eviction deletes no object of a tree with an owner or a pin, and none that an
+//!   operation in progress has used.
 //! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link. A
 //!   scan reads no file outside of its folder. Both hold while a program changes the folder.
 //! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
@@ -83,6 +83,7 @@ mod restore;
 mod scan;
 mod stamps;
 mod store;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -102,10 +103,16 @@ pub use install::Installation;
 pub use links::LinkSearch;
 pub use listing::{FileChange, FileInfo, FileKind};
 pub use outside_place::{OutsidePlace, PathKind, PathProbe};
-pub use ownership::FileOwnership;
+pub use owners::TreePin;
+pub use page::{Attributes, FileOwner};
+pub use path::{Bytes, is_same_database};
 pub use program::append_files;
 pub use scan::{CopyProgress, FrozenFolder, ScanSource};
 pub use stamps::FolderStamps;
 pub use store::{ContentStore, EvictionGuard};
+pub use stream::draft::{Draft, DraftTarget};
+pub use stream::live::{LiveConnection, LiveExclusions, LiveFolder, LiveReader, LiveReport};
+pub use stream::tree::{ObjectSource, StreamedTree};
+pub use stream::{FileOpener, StreamEntry, StreamFile, StreamKind};
 pub use tree::{LeftOut, StoredFolder};
 pub use verify::DamagedTree;

@@ -28,7 +28,44 @@ use crate::{
 /// Name of the folder with a file for each owner of trees.
 const OWNERS_FOLDER: &str = "owners";
 
+/// Protection of one tree from eviction, until this value is dropped or the node stops. Unlike a
+/// guard, it lets the store delete everything else, and so may last for hours. Dropping it may
+/// block.
+#[derive(Debug)]
+pub struct TreePin {
+    store: ContentStore,
+    id: ContentId,
+}
+
+impl Drop for TreePin {
+    fn drop(&mut self) {
+        if let Ok(mut index) = self.store.index() {
+            index.release(&[self.id]);
+        }
+    }
+}
+
 impl ContentStore {
+    /// Pins a tree that is kept or complete.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] for any other tree, and I/O errors.
+    pub fn pin(&self, id: ContentId) -> Result<TreePin, ContentError> {
+        let _owner_lock = self.0.owner_change.lock();
+        let _guard = self.guard();
+        let is_kept = self.index()?.unchecked_references(&id.into()).is_some();
+        if !is_kept {
+            self.complete_root(id)?;
+        }
+
+        let unsynced = self.retain(&mut *self.index()?, &[id]);
+        let pin = TreePin { store: self.clone(), id };
+        // A later owner takes every object with a reference for synced.
+        self.sync_objects(&unsynced)?;
+        Ok(pin)
+    }
+
     /// Protects `trees` from eviction on behalf of `owner`, and replaces the owner's previous list.
     ///
     /// On return, the trees and the list survive a power failure. Objects that already belong to a

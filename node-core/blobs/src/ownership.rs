@@ -1,101 +1,23 @@
 //! Unix users and groups of the files of a tree.
 //!
 //! A copy of a data folder loses its owners if it is written without the rights of `root`. Services
-//! in containers depend on these owners, so this module puts them back: either from a list that was
-//! saved with the copy, or from earlier snapshots of the same folder.
+//! in containers depend on these owners, so this module puts them back from earlier snapshots of
+//! the same folder.
 
-use std::{collections::BTreeMap, io, iter};
+use std::collections::BTreeMap;
 
 use covey_types::ContentId;
-use serde::{Deserialize, Serialize};
 
 use crate::{
     ContentError, ContentStore, StoredFolder,
     builder::TreeBuilder,
     index::Class,
-    page::{Attributes, EntryKind, FileOwner},
+    page::{EntryKind, FileOwner},
     path::TreePath,
     tree::OnDamage,
 };
 
-/// Users and groups of all files in a data folder. Files are identified by their position, not by
-/// their path, so the list applies only to trees with the same [digest](StoredFolder::digest).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FileOwnership {
-    /// Owner of the folder itself.
-    folder: Option<FileOwner>,
-    /// Owners of the entries in the order of their paths, run-length encoded.
-    entries: Vec<OwnerRun>,
-}
-
-/// Consecutive entries with one owner.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct OwnerRun {
-    count: usize,
-    owner: Option<FileOwner>,
-}
-
 impl ContentStore {
-    /// Returns the owners of the files of a tree.
-    ///
-    /// # Errors
-    ///
-    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
-    pub fn ownership(&self, id: ContentId) -> Result<FileOwnership, ContentError> {
-        let _guard = self.guard();
-
-        let mut entries = Vec::<OwnerRun>::new();
-        self.visit(id, &TreePath::default(), OnDamage::Fail, |entry| {
-            let owner = entry.attributes.owner;
-            match entries.last_mut() {
-                Some(run) if run.owner == owner => run.count += 1,
-                _ => entries.push(OwnerRun { count: 1, owner }),
-            }
-            Ok(())
-        })?;
-
-        let folder = self.root(id)?.folder.and_then(|attributes| attributes.owner);
-        Ok(FileOwnership { folder, entries })
-    }
-
-    /// Returns a copy of the tree `id` in which the files have the owners from `ownership`.
-    ///
-    /// The new tree may be evicted at any time. To prevent that, take a [guard](Self::guard) before
-    /// this call, and hold it until you [keep](Self::keep) the tree.
-    ///
-    /// # Errors
-    ///
-    /// [`ContentError::Missing`] if a page is not here. I/O errors, also if `ownership` has another
-    /// number of entries than the tree.
-    pub fn put_with_ownership(
-        &self,
-        id: ContentId,
-        ownership: &FileOwnership,
-    ) -> Result<StoredFolder, ContentError> {
-        let _guard = self.guard();
-        let mut owners = ownership
-            .entries
-            .iter()
-            .flat_map(|run| iter::repeat_n(run.owner, run.count));
-
-        let mut tree = TreeBuilder::new(self, Class::Data);
-        self.visit(id, &TreePath::default(), OnDamage::Fail, |mut entry| {
-            entry.attributes.owner = owners.next().ok_or_else(mismatch_error)?;
-            let stamp = None;
-            tree.push(entry, stamp)
-        })?;
-        if owners.next().is_some() {
-            return Err(mismatch_error());
-        }
-
-        let root = self.root(id)?;
-        let folder = root
-            .folder
-            .map(|folder| Attributes { owner: ownership.folder, ..folder });
-        let (stored, _leaves) = tree.finish(root.agent, folder)?;
-        Ok(stored)
-    }
-
     /// Returns a copy of the tree `id` in which files get back the owners that they had in the
     /// earlier snapshots `former` (newest first).
     ///
@@ -103,7 +25,8 @@ impl ContentStore {
     /// files of `user` and files without an owner are changed. Each gets the former owner of its
     /// path. A new file gets the former owner of the nearest folder, unless that was `root`.
     ///
-    /// Protect the result from eviction as described for [`Self::put_with_ownership`].
+    /// The new tree may be evicted at any time. To prevent that, take a [guard](Self::guard) before
+    /// this call, and hold it until you [keep](Self::keep) the tree.
     ///
     /// # Errors
     ///
@@ -193,8 +116,4 @@ impl FormerOwners {
 /// `root`, whichever user the service has.
 fn unless_root(owner: Option<FileOwner>) -> Option<FileOwner> {
     owner.filter(|owner| owner.user != 0)
-}
-
-fn mismatch_error() -> ContentError {
-    io::Error::other("the list of owners does not match the files").into()
 }

@@ -62,22 +62,22 @@ pub(crate) struct Entry {
 
 /// Attributes of an entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Attributes {
+pub struct Attributes {
     /// Access rights as on Unix, with the setuid, setgid and sticky bits.
-    pub(crate) mode: u32,
+    pub mode: u32,
     /// Time of the last modification in nanoseconds since 1970; `None` for links and the root.
-    pub(crate) modified: Option<i64>,
+    pub modified: Option<i64>,
     /// Owner of the file; recorded only in data folders.
-    pub(crate) owner: Option<FileOwner>,
+    pub owner: Option<FileOwner>,
     /// Extended attributes as (name, value) pairs, sorted by name.
-    pub(crate) extended: Vec<(Bytes, Bytes)>,
+    pub extended: Vec<(Bytes, Bytes)>,
 }
 
 /// Owner of a file on Unix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct FileOwner {
-    pub(crate) user: u32,
-    pub(crate) group: u32,
+pub struct FileOwner {
+    pub user: u32,
+    pub group: u32,
 }
 
 /// Kind of an entry, with its content.
@@ -139,9 +139,14 @@ pub(crate) enum ReferenceKind {
 
 impl Attributes {
     /// Setuid and setgid bits of a mode.
-    pub(crate) const SET_ID_BITS: u32 = 0o6000;
+    pub const SET_ID_BITS: u32 = 0o6000;
     /// Name of the extended attribute with the capabilities of a program.
     pub(crate) const CAPABILITY: &[u8] = b"security.capability";
+
+    /// Returns `true` for the name of an extended attribute that can confer privileges.
+    pub(crate) fn is_privileged(name: &[u8]) -> bool {
+        name.starts_with(b"security.") || name.starts_with(b"trusted.")
+    }
 }
 
 impl Page {

@@ -23,7 +23,7 @@ const JOURNAL_SUFFIXES: [&str; 4] = ["-journal", "-shm", "-wal", ".wal"];
 
 /// Byte vector that is serialized as one byte string, and not element by element.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Bytes(pub(crate) Vec<u8>);
+pub struct Bytes(pub Vec<u8>);
 
 /// Path relative to the root of a tree; empty for the root itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -36,6 +36,15 @@ pub(crate) struct PathCheck {
     /// Folders that lead to the previous path, the outermost first.
     folders: Vec<TreePath>,
     previous: TreePath,
+}
+
+/// Returns `true` if two relative paths are named like one database and its journals.
+#[must_use]
+pub fn is_same_database(a: &Path, b: &Path) -> bool {
+    let (Ok(a), Ok(b)) = (TreePath::from_path(a), TreePath::from_path(b)) else {
+        return false;
+    };
+    a.database().unwrap_or(a) == b.database().unwrap_or(b)
 }
 
 impl TreePath {

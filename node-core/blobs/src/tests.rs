@@ -8,6 +8,8 @@ mod pages;
 #[cfg(target_os = "linux")]
 mod power;
 mod space;
+#[cfg(target_os = "linux")]
+mod streams;
 #[cfg(unix)]
 mod update;
 

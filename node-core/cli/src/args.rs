@@ -22,6 +22,7 @@ mod adopt;
 mod agent;
 mod auction;
 mod autostart;
+mod backup;
 pub(super) mod choices;
 mod confinement;
 mod coordination;
@@ -59,6 +60,9 @@ pub(super) use agent::{
 };
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb};
 pub(super) use autostart::AutostartVerb;
+pub(super) use backup::{
+    BackupOptionArgs, BackupRestoreArgs, BackupSourceArgs, BackupVerb, StorageLoginArgs,
+};
 pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,
@@ -246,7 +250,7 @@ pub(super) enum Verb {
     },
     /// Print all agents and schedules as a file for `covey apply`
     #[command(
-        after_help = "The file doesn't include your data or secret values. To back up data, use `covey data export`."
+        after_help = "The file doesn't include your data or secret values. To back up data, use `covey backup`."
     )]
     Export,
     /// Show the cluster's health and problems, or check one agent
@@ -296,11 +300,17 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: AgentVerb,
     },
-    /// Restore files from snapshots, make backups, resolve conflicts
+    /// Restore files from snapshots, and resolve conflicts
     #[command(after_help = data::DATA_HELP)]
     Data {
         #[command(subcommand)]
         verb: DataVerb,
+    },
+    /// Back up to a disk, a NAS or the cloud, and restore from there
+    #[command(after_help = backup::BACKUP_HELP)]
+    Backup {
+        #[command(subcommand)]
+        verb: Option<BackupVerb>,
     },
     /// Queue work for any agent that can do it
     Task {

@@ -1,13 +1,12 @@
 //! Implements `covey data`, which manages the snapshots of agents' data folders.
 //!
 //! The cluster takes snapshots of an agent's data folder, and keeps a history of them on several
-//! computers. These commands list, compare, restore and export the snapshots. The node reads and
+//! computers. These commands list, compare and restore the snapshots. The node reads and
 //! writes the files itself, so requests carry absolute paths, and may take a long time.
 
 pub(crate) mod edits;
 pub(crate) mod leftovers;
 pub(crate) mod mounts;
-mod omissions;
 pub(crate) mod tables;
 
 use std::{
@@ -17,16 +16,17 @@ use std::{
 
 use covey_node::control::{
     AcceptDataLoss, CommandRequest, DataHistory, DiffData, DiscardData, DownloadData, EventQuery,
-    ExportData, GetDataHistory, ImportData, ListAgents, ListData, ListDataFiles, ListLeftovers,
+    GetBackup, GetDataHistory, ListAgents, ListData, ListDataFiles, ListLeftovers,
     MAX_LISTED_FILES, PutData, RestoreData, SnapshotStanding, SnapshotView, StartWithData,
 };
 use covey_os::clock;
-use covey_types::{Name, NodeId, Wall, agent::AgentSpec, event::EventKind};
-
-use self::{
-    omissions::{Omissions, omitted_suffix},
-    tables::{files_and_size, snapshot_label},
+use covey_types::{
+    Name, NodeId, Wall,
+    agent::{AgentSpec, UnprotectedLocation},
+    event::EventKind,
 };
+
+use self::tables::{files_and_size, snapshot_label};
 use crate::{
     CliError, CliResult,
     args::DataVerb,
@@ -61,13 +61,11 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
         DataVerb::Mounts { name, choice } => mounts::run(client, out, name, choice).await,
         DataVerb::Leftovers { verb } => leftovers::run(client, out, verb).await,
         DataVerb::AcceptLoss { name } => accept_loss(client, out, name).await,
-        DataVerb::Export { folder, names } => export(client, out, &folder, names).await,
-        DataVerb::Import { folder, names } => import(client, out, &folder, names).await,
     }
 }
 
 /// Reassurance that `put` and `restore` print after they have replaced an agent's files.
-const HISTORY_NOTE: &str = "the former files stay in the history";
+pub(crate) const HISTORY_NOTE: &str = "the former files stay in the history";
 
 /// Deletes data that no agent uses, such as the other side of a conflict. In a terminal, it asks
 /// first.
@@ -172,7 +170,7 @@ pub(super) async fn start(
 }
 
 /// Makes `folder` absolute for the node, whose working folder differs from that of this process.
-fn absolute_path(folder: &Path) -> CliResult<String> {
+pub(crate) fn absolute_path(folder: &Path) -> CliResult<String> {
     let usage_error =
         |reason| CliError::Usage(format!("the folder {}: {reason}", folder.display()));
 
@@ -205,8 +203,11 @@ async fn show<R: CommandRequest>(
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
+    let backup = client.request(&GetBackup {}).await?;
     client
-        .show(out, &ListData {}, |histories| tables::agents(histories, &names))
+        .show(out, &ListData {}, |histories| {
+            tables::agents(histories, &backup, &names, clock::wall())
+        })
         .await?;
     let all_agents = None;
     unprotected::print(client, out, all_agents).await
@@ -276,109 +277,11 @@ async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
         .await
 }
 
-/// Exports the named agents, or all that have data. A failure of one does not stop the others.
-async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
-    let folder = absolute_path(folder)?;
-    let histories = client.request(&ListData {}).await?;
-
-    // An export of all agents could be taken for a complete backup, so it reports what it lacks.
-    let omissions = if names.is_empty() {
-        Omissions::collect(client, &histories).await?
-    } else {
-        Omissions::default()
-    };
-    omissions.notes.iter().for_each(|note| out.note(note));
-
-    let names = exported_names(client, &histories, names).await?;
-    let mut is_complete = true;
-    for name in names {
-        let request = ExportData { name: name.clone(), folder: folder.clone() };
-        match client.request_within(&request, MAX_TIMEOUT).await {
-            Ok(result) if out.json => out.json_line(&result),
-            Ok(result) => {
-                out.line(&format!(
-                    "exported {name} to {}: {} from {}{}",
-                    result.folder,
-                    files_and_size(&result.snapshot),
-                    snapshot_label(&result.snapshot),
-                    omitted_suffix(&result.unprotected)
-                ));
-                result.notes.iter().for_each(|note| out.note(note));
-            }
-            Err(error) => {
-                out.error(&error);
-                is_complete = false;
-            }
-        }
-    }
-
-    omissions.check()?;
-    // The errors are printed already, so only the exit code is left to set.
-    if is_complete { Ok(()) } else { Err(CliError::Exit(1)) }
-}
-
-/// Returns the agents to export: `requested_names`, with the name of a replicated agent replaced by
-/// the names of its replicas. Without any name, returns all agents that have data.
-async fn exported_names(
-    client: &Client,
-    histories: &[DataHistory],
-    requested_names: Vec<Name>,
-) -> CliResult<Vec<Name>> {
-    if requested_names.is_empty() {
-        let names: Vec<Name> = histories
-            .iter()
-            .filter(|data| data.has_agent)
-            .map(|data| data.name.clone())
-            .collect();
-        if names.is_empty() {
-            return Err(CliError::Failed("no agent keeps data: nothing was exported".to_owned()));
-        }
-        return Ok(names);
-    }
-
-    let agents = client.request(&ListAgents {}).await?;
-    let mut names = Vec::new();
-    for name in requested_names {
-        let replicas: Vec<Name> = agents
-            .iter()
-            .filter(|agent| agent.replica_of.as_ref() == Some(&name))
-            .map(|agent| agent.id.clone())
-            .collect();
-
-        if replicas.is_empty() {
-            names.push(name);
-        } else {
-            names.extend(replicas);
-        }
-    }
-
-    Ok(names)
-}
-
-/// Starts the named agents of an export, or all of them, with their data.
-async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
-    let names = if names.is_empty() { None } else { Some(names) };
-    let request = ImportData { folder: absolute_path(folder)?, names };
-    let imported_agents = client.request_within(&request, MAX_TIMEOUT).await?;
-
-    out.result(&imported_agents, || {
-        let mut lines = Vec::new();
-        for agent in &imported_agents {
-            let time = text::format_time(agent.taken);
-            let missing = omitted_suffix(&agent.unprotected);
-            lines.push(format!("starting {} with its data of {time}{missing}", agent.name));
-        }
-        lines.join("\n")
-    });
-
-    for agent in &imported_agents {
-        agent.notes.iter().for_each(|note| out.note(note));
-        for secret in &agent.missing_secrets {
-            out.note(&format!("{} needs a secret: `covey secret set {secret}`", agent.name));
-        }
-    }
-
-    Ok(())
+/// Returns the suffix ", without …" that lists `places`; an empty string if there are none.
+fn omitted_suffix(places: &[UnprotectedLocation]) -> String {
+    UnprotectedLocation::list(places)
+        .map(|list| format!(", without {list}"))
+        .unwrap_or_default()
 }
 
 /// Returns the snapshot from which the agent would continue. A conflict can have a later time.

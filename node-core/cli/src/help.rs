@@ -21,7 +21,7 @@ Manage agents (the containers, stacks and programs that Covey keeps running):
   ps, show           List what runs, and where; show details
   logs, exec         Read its log; run a command in it
   pull, rollback     Update its images; go back to the version before
-  data               Restore its files, or back them up
+  data, backup       Restore its files; back up to a disk or the cloud
 
 Use the cluster:
   status, top        Show problems; show the load
@@ -65,7 +65,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Compose files", &["apply", "adopt", "release", "stack", "export"]),
     ("Cluster", &["demo", "status", "nodes", "doctor", "join", "accept", "node", "autostart"]),
     ("Jobs", &["run", "map", "job", "schedule", "workflow"]),
-    ("Data and settings", &["data", "secret", "registry", "setting"]),
+    ("Data and settings", &["data", "backup", "secret", "registry", "setting"]),
     ("Other devices", &["https", "device"]),
     ("Monitoring", &["top", "uptime", "problem", "event", "metric", "trace"]),
     ("Models and assistants", &["ask", "model", "mcp", "assistant", "question"]),

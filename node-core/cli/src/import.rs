@@ -24,7 +24,10 @@ use covey_node::control::{ClassifyImport, CompareImport, ExportCluster, StartImp
 use covey_types::{Name, secret::SecretName};
 use serde_json::json;
 
-pub(super) use self::adopt::{adopt, release};
+pub(super) use self::{
+    adopt::{adopt, release},
+    text::access_text,
+};
 use super::{
     CliError, CliResult,
     args::{ImportArgs, NodeSelector},

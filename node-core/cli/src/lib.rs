@@ -12,6 +12,8 @@ mod assistant;
 mod auction;
 mod autostart;
 mod away;
+mod backup;
+mod backup_age;
 mod client;
 mod completion;
 mod coordination;
@@ -155,6 +157,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Assistant { verb } => assistant::run(&selector.client()?, out, verb).await,
         Verb::Agent { verb } => agent::run(&selector.client()?, out, verb).await,
         Verb::Data { verb } => data::run(&selector.client()?, out, verb).await,
+        Verb::Backup { verb } => Box::pin(backup::run(&selector.client()?, out, verb)).await,
         Verb::Task { verb } => task::run(&selector.client()?, out, verb).await,
         Verb::Ask(args) => session::ask(&selector.client()?, out, *args).await,
         Verb::Session { verb } => session::run(&selector.client()?, out, verb).await,

@@ -16,8 +16,8 @@ mod versions;
 use std::time::Duration;
 
 use covey_node::control::{
-    FreezePlacement, GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken,
-    RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
+    FreezePlacement, GetBackup, GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode,
+    ReplaceToken, RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
 };
 use covey_node_logic::{
     node::{FreezeView, NetworkView, NodeView, StatusView},
@@ -30,6 +30,7 @@ pub(super) use self::{headless::termination_signal, shutdown::stop};
 use super::{
     CliError, CliResult,
     args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
+    backup_age,
     client::{self, Client},
     find_node, moves,
     out::{Out, table},
@@ -120,6 +121,12 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     let reservations = reserved::current(client).await;
 
     let mut lines = vec![status_text(&status)];
+    // A program may have the right to read the status, but not the state of the backup.
+    if !out.json
+        && let Ok(backup) = client.request(&GetBackup {}).await
+    {
+        lines.push(backup_age::status_line(&backup, clock::wall()));
+    }
     lines.extend(reservations.iter().map(|view| reserved::status_line(view, &names)));
     out.result(&status, || lines.join("\n"));
 

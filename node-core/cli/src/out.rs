@@ -209,6 +209,13 @@ impl TerminalFilter {
 
 /// Describes an error with its causes, as [`Out::fail`] prints it.
 pub(super) fn failure(error: &CliError) -> String {
+    // The reason of a backup's error includes its remedy. The other sentences are for a dialog.
+    if let CliError::Refused(refusal) = error
+        && matches!(refusal.cause, ErrorCode::BackupRejected { .. })
+    {
+        return clean_lines(&format!("covey: {}", refusal.why));
+    }
+
     let mut text = format!("covey: {error}");
     let mut source = error.source();
     while let Some(cause) = source {

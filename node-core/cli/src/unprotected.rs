@@ -15,7 +15,7 @@ use crate::{CliResult, client::Client, out::Out};
 pub(crate) fn sentence(name: &Name, places: &[UnprotectedLocation]) -> Option<String> {
     let places = UnprotectedLocation::list(places)?;
     Some(format!(
-        "{name} has no snapshots of {places}: Covey doesn't copy, export or roll back these files."
+        "{name} has no snapshots of {places}: Covey doesn't copy or roll back these files."
     ))
 }
 

@@ -94,7 +94,7 @@ pub(crate) fn derive(
     origins: &VariableOrigins<'_>,
     notes: &mut ImportNotes,
 ) -> Result<(), String> {
-    let mut access = access_without_variables(agent);
+    let mut access = access_without_variables(&agent.spec, |name| agent.supplies(name));
 
     let ImportedAgent { spec, secrets, .. } = &mut *agent;
     if let Some(env) = variables_mut(&mut spec.runtime) {
@@ -126,9 +126,23 @@ pub(crate) fn derive(
         .map_err(|error| format!("{}: {error}", agent.service))
 }
 
+/// Lists the access of an agent that comes from a backup, including all of its secrets.
+#[must_use]
+pub fn access_of(spec: &AgentSpec) -> Vec<ImportAccess> {
+    let mut access = Vec::new();
+    for entry in access_without_variables(spec, |_| false) {
+        if !access.contains(&entry) {
+            access.push(entry);
+        }
+    }
+    access
+}
+
 /// Lists the agent's files, privileges, commands, ports, and the existing secrets that it uses.
-fn access_without_variables(agent: &ImportedAgent) -> Vec<ImportAccess> {
-    let spec = &agent.spec;
+fn access_without_variables(
+    spec: &AgentSpec,
+    is_supplied: impl Fn(&SecretName) -> bool,
+) -> Vec<ImportAccess> {
     let mut access = runtime_access(&spec.runtime);
     for line in command_lines(&spec.runtime) {
         access.push(ImportAccess::Command { line });
@@ -143,7 +157,7 @@ fn access_without_variables(agent: &ImportedAgent) -> Vec<ImportAccess> {
 
     // A secret that the import does not supply comes from the cluster's stored secrets.
     for name in &spec.secrets {
-        if !agent.supplies(name) {
+        if !is_supplied(name) {
             access.push(ImportAccess::Secret { name: name.clone() });
         }
     }

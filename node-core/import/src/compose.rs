@@ -40,6 +40,8 @@ use crate::{
     yaml::Yaml,
 };
 pub use load::DEFAULT_FILES;
+pub(crate) use load::load;
+pub(crate) use merge::normalize;
 pub use ports::{is_http_port, parse_binding};
 use service::{ProjectParts, ServiceReader};
 
@@ -57,7 +59,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError>
 }
 
 fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPlan, String> {
-    let load::Document { root, overrides } = load::load(source, variables)?;
+    let load::Document { root, overrides } = load(source, variables)?;
     check_top_level(&root)?;
 
     let mut notes = ImportNotes::default();

@@ -196,7 +196,7 @@ fn non_default_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> 
 
 /// Writes `value` as YAML after `head`, which is a key or a list item's dash. Nested entries are
 /// indented by `depth` levels.
-fn write_entry(lines: &mut Vec<String>, head: &str, depth: usize, value: &Value) {
+pub(crate) fn write_entry(lines: &mut Vec<String>, head: &str, depth: usize, value: &Value) {
     let indent = "  ".repeat(depth);
 
     match value {

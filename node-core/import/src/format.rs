@@ -98,6 +98,19 @@ fn read_and_plan(
     options: &ImportOptions,
     files: &FileReader<'_>,
 ) -> Result<ImportPlan, ImportError> {
+    let source = read_source(file, options, files)?;
+    plan(&source).map_err(|error| ImportError {
+        message: format!("{}: {}", file.display(), error.message),
+        ..error
+    })
+}
+
+/// Reads a file, and the variables beside it.
+pub(crate) fn read_source<'a>(
+    file: &Path,
+    options: &'a ImportOptions,
+    files: &'a FileReader<'a>,
+) -> Result<ImportSource<'a>, String> {
     let is_on_disk = options.disk == DiskAccess::Read && !options.files.contains_key(file);
     let path = if is_on_disk && let Ok(real_path) = dunce::canonicalize(file) {
         real_path
@@ -115,11 +128,7 @@ fn read_and_plan(
     let dot_env = files.read_env_files(&options.env_files, &folder)?;
 
     let name = file_name(&path);
-    let source = ImportSource { name, path, text, folder: Some(folder), dot_env, options, files };
-    plan(&source).map_err(|error| ImportError {
-        message: format!("{}: {}", file.display(), error.message),
-        ..error
-    })
+    Ok(ImportSource { name, path, text, folder: Some(folder), dot_env, options, files })
 }
 
 /// Returns the plan for the text of a file whose folder is unknown.

@@ -24,6 +24,7 @@ mod mounts;
 mod passwords;
 mod plain_text;
 mod plan;
+mod portable;
 mod procfile;
 mod schedule;
 mod source;
@@ -33,6 +34,7 @@ mod tests;
 mod variables;
 mod yaml;
 
+pub use access::access_of;
 pub use adoption::ComposeOrigin;
 pub use compare::{
     ClusterContents, ExistingAgent, ImportAction, ImportComparison, ImportStep, ImportSubject,
@@ -48,6 +50,7 @@ pub use plan::{
     ImportScope, ImportedAgent, ImportedSecret, PlannedMount, SERVER_START_MS, WrittenFiles,
     http_address,
 };
+pub use portable::{CopyPurpose, PortableStack};
 pub use schedule::{ImportedSchedule, ImportedTask};
 pub use source::{ImportError, ImportOptions};
 pub use stack::{DiffLine, DiffLineKind, FileDiff, StackFile, StackSources, StackVariable};

@@ -9,6 +9,7 @@
 
 mod diff;
 mod env_file;
+mod relocation;
 mod sources;
 #[cfg(test)]
 mod tests;

@@ -12,6 +12,7 @@
 
 mod authority;
 mod availability;
+mod backup;
 mod bidder;
 mod cluster;
 mod command;
@@ -54,6 +55,7 @@ mod view;
 mod writes;
 
 pub use availability::{Evidence, Observation, OutageCause, ServiceState, Sighting};
+pub use backup::BackupCommand;
 pub use command::Command;
 pub use exposure::{Exposure, HeldCopy};
 pub use images::{ImageState, ImagesView, ServiceImageView, UndoView, WatchedImages};

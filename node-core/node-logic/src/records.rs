@@ -6,6 +6,7 @@
 
 mod alert;
 mod amendment;
+mod backup;
 mod clock;
 mod data;
 mod images;
@@ -27,6 +28,10 @@ pub use alert::{
     Alert, AlertState, Breach, Dismissal, ProblemReceipt, QuestionReceipt, ReceiverId,
 };
 pub use amendment::Amendment;
+pub use backup::{
+    AgentBackup, BackupConfig, BackupFailure, BackupHistory, BackupPlan, BackupReport, BackupWork,
+    RunningBackup, SpareFiles, VerifiedBackup,
+};
 pub use clock::{Causality, VectorClock};
 pub use data::{DataRecord, Discarded, ReplacementOrder, ReplacementRecord};
 pub use images::{ImageCheck, ImageFinding, ImagePresence, ImageReport};
@@ -41,7 +46,7 @@ pub use migration::{
 };
 pub use model_key::{KeyUsage, KeyUsageRecord, ModelKeyRecord, UsageDate};
 pub use profile::{Profile, Whereabouts};
-pub use secret::{SealedKey, SealedSecret, WrappedKey};
+pub use secret::{Envelope, SealedKey, SealedSecret, WrappedKey};
 pub use tally::{CounterEntry, CounterTotal};
 pub use tls::TlsAuthority;
 pub use update::{SpecVersion, UpdateFailure, UpdateRecord};

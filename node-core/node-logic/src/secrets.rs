@@ -22,8 +22,8 @@ mod machine;
 mod read;
 mod values;
 
+pub use crate::records::Envelope;
 pub use command::{MAX_SECRETS, remove, seal, set, share};
-pub use envelope::Envelope;
 pub use machine::Secrets;
 pub use read::{MissingSecret, SecretView, exposed, open, open_values, views};
 pub use values::SecretValues;

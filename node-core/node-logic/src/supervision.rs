@@ -126,7 +126,7 @@ pub use run_conditions::HoldReason;
 pub(crate) use stack_lease::{holder_loss, lease_hold};
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
-pub(crate) use stopped_services::stopped_services;
+pub(crate) use stopped_services::{record_first_stopped, stopped_services};
 pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off};
 pub use update::{TRIAL_TIME, needs_restart};
 pub(crate) use update::{Update, is_data_final};

@@ -7,6 +7,7 @@
 
 mod copies;
 mod download;
+mod pinned;
 mod upkeep;
 
 use std::{io, path::PathBuf, sync::Arc};
@@ -20,6 +21,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{io::AsyncWriteExt as _, task::spawn_blocking, time::Instant};
 
+pub(crate) use self::pinned::PinnedTree;
 use crate::base::{
     Base,
     requests::RequestQueue,
@@ -81,6 +83,12 @@ pub(crate) fn start(base: &Base, content: &Content) {
         server
             .clone()
             .serve(requests.clone(), consensus.clone(), from, request, tunnel)
+    });
+
+    let server = content.clone();
+    let requests = base.requests.clone();
+    base.tunnels.register(move |from, request, tunnel| {
+        pinned::serve(requests.clone(), server.clone(), from, request, tunnel)
     });
 
     base.supervise_with("content announcements", content.clone(), |_, content| {

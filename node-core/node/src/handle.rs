@@ -74,11 +74,32 @@ pub struct NodeHandle {
     pub(crate) stopped: watch::Receiver<Option<Arc<StopCause>>>,
 }
 
+/// Handle that does not keep the node running, for a task of the node itself.
+#[derive(Clone, Debug)]
+pub(crate) struct WeakNodeHandle {
+    /// Handle whose queue is closed.
+    detached: NodeHandle,
+    requests: mpsc::WeakSender<DriverRequest>,
+}
+
+impl WeakNodeHandle {
+    /// Returns a handle; `None` once the last one was dropped.
+    pub(crate) fn upgrade(&self) -> Option<NodeHandle> {
+        Some(NodeHandle { requests: self.requests.upgrade()?, ..self.detached.clone() })
+    }
+}
+
 impl NodeHandle {
     /// Returns the id of the node.
     #[must_use]
     pub fn id(&self) -> NodeId {
         self.id
+    }
+
+    pub(crate) fn downgrade(&self) -> WeakNodeHandle {
+        let (closed, _) = mpsc::channel(1);
+        let detached = Self { requests: closed, ..self.clone() };
+        WeakNodeHandle { detached, requests: self.requests.downgrade() }
     }
 
     /// Returns the messaging interface.

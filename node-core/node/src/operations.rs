@@ -8,6 +8,7 @@
 //! into advice for the user.
 
 pub(crate) mod apply;
+pub(crate) mod backup;
 pub(crate) mod data;
 pub(crate) mod mounts;
 pub(crate) mod retire;

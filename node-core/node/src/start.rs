@@ -39,15 +39,15 @@ use crate::{
     observe::{
         availability, change_events, doctor::DoctorConfig, inspect, log_copies, metrics, traces,
     },
+    operations::backup,
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
     serve::{
         gateway, https, mcp, model_copies, models, notifications, scrape, wake_on_lan::WakeOnLan,
     },
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        exec, images, jobs, last_exports, leftovers, maps, messages::Messages, mounts, power,
-        preflight, retirement, schedules, snapshot_catalogs, snapshots, stack_services, stacks,
-        tasks,
+        exec, images, jobs, leftovers, maps, messages::Messages, mounts, power, preflight,
+        retirement, schedules, snapshot_catalogs, snapshots, stack_services, stacks, tasks,
     },
 };
 
@@ -170,6 +170,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
         stopped: stopped_receiver,
     };
     agent_api.open(&handle);
+    backup::start(&base, &handle);
     discard_join_key_after_use(&base, &options, &handle);
 
     let driver_inputs = DriverInputs {
@@ -245,7 +246,6 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     snapshots::start(&base, &rpc);
     stack_services::start(&base, &rpc);
     mounts::start(&base, &rpc);
-    last_exports::start(&rpc, options.path(last_exports::FILE));
     leftovers::start(&base, &rpc);
     let execs = exec::start(&base);
     images::start(&base, &rpc);
@@ -253,8 +253,9 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     preflight::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
+    let workload = power::Workload::new(jobs.clone());
     if !options.is_local() {
-        power::start(&base, jobs.clone());
+        power::start(&base, workload.clone());
     }
 
     // Features through which members reach decisions.
@@ -274,7 +275,10 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         supervisor,
         tasks,
         archives: Archives::new(options.path("archive")),
-        export_targets: options.path("exports.json"),
+        data_dir: options.data_dir.clone(),
+        is_restore_pending: Arc::new(
+            backup::restore::journal::is_pending(&options.data_dir).into(),
+        ),
         name_lease: NameLeaseClock::default(),
         sealed_bids,
         monitor,
@@ -282,6 +286,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         content,
         jobs,
         maps,
+        workload,
         execs,
         stacks,
         gateway,

@@ -4,7 +4,6 @@ pub(crate) mod event_feeds;
 pub(crate) mod exec;
 pub(crate) mod images;
 pub(crate) mod jobs;
-pub(crate) mod last_exports;
 pub(crate) mod leftovers;
 pub mod maps;
 pub mod messages;

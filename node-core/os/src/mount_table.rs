@@ -101,16 +101,21 @@ impl MountTable {
         self.missing_in(&fstab, path)
     }
 
-    fn missing_in(&self, fstab: &str, path: &Path) -> Option<PathBuf> {
-        for line in fstab.lines() {
-            if line.trim_start().starts_with('#') {
-                continue;
-            }
-            let Some(field) = line.split_whitespace().nth(1) else {
-                continue;
-            };
-            let point = PathBuf::from(unescape(field));
+    /// Returns the mount points that `/etc/fstab` lists within `folder`, but that have no disk.
+    #[must_use]
+    pub fn missing_below(&self, folder: &Path) -> Vec<PathBuf> {
+        if self.0.is_empty() {
+            return Vec::new();
+        }
 
+        let fstab = fs::read_to_string("/etc/fstab").unwrap_or_default();
+        fstab_points(&fstab)
+            .filter(|point| point.starts_with(folder) && !self.has(point))
+            .collect()
+    }
+
+    fn missing_in(&self, fstab: &str, path: &Path) -> Option<PathBuf> {
+        for point in fstab_points(fstab) {
             // The root folder is skipped, because the table of a chroot does not list it.
             let is_root = point.parent().is_none();
             if is_root || !path.starts_with(&point) {
@@ -161,6 +166,14 @@ impl MountEntry {
 
         self.root == "/" && (is_partition || is_zfs_pool || is_merged_pool)
     }
+}
+
+fn fstab_points(fstab: &str) -> impl Iterator<Item = PathBuf> {
+    fstab
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#'))
+        .filter_map(|line| line.split_whitespace().nth(1))
+        .map(|field| PathBuf::from(unescape(field)))
 }
 
 fn is_share(kind: &str) -> bool {

@@ -97,7 +97,7 @@ pub struct Intent {
     pub owner: NodeId,
     /// Random id of the agent's data; zero for an agent that cannot have a data folder.
     pub data_set: DataSetId,
-    /// `true` if the agent was created with existing data, as by an import. Other nodes then wait
+    /// `true` if the agent was created with existing data, as by a restore. Other nodes then wait
     /// for the owner's node to report that data, instead of starting the agent with an empty
     /// folder.
     #[serde(default)]

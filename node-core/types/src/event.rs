@@ -30,6 +30,7 @@ use crate::{
     account::Account,
     agent::{AgentPhase, ExitReason, SnapshotId},
     alert::{AlertRule, Severity, Subject},
+    backup::BackupOutcome,
     certificate::Role,
     credits::Credits,
     hlc::Stamp,
@@ -255,6 +256,19 @@ pub enum EventKind {
     SecretRemoved { name: SecretName },
     /// A user changed the readers of a secret.
     SecretShared { name: SecretName },
+    /// An admin set up or changed the backup to the address `repository`.
+    BackupConfigured {
+        #[ts(type = "string")]
+        repository: Excerpt,
+    },
+    /// An admin turned backups off.
+    BackupTurnedOff,
+    /// A backup ended.
+    BackupEnded { outcome: BackupOutcome },
+    /// A check of the backup ended.
+    BackupChecked { outcome: BackupOutcome },
+    /// An admin deleted the backups of a removed agent.
+    BackupsForgotten { name: Name },
     /// A run of a schedule failed; `task` is `None` if no task was accepted.
     ScheduleFailed { schedule: Name, planned: Wall, task: Option<u64>, reason: Excerpt },
     /// Runs of a schedule were missed, since no node could start them: `count` runs, the latest of

@@ -25,6 +25,7 @@ pub mod alert;
 pub mod ansi;
 pub mod attestation;
 pub mod audience;
+pub mod backup;
 pub mod certificate;
 pub mod content;
 pub mod credits;

@@ -4,6 +4,7 @@ use ts_rs::{Config, TS};
 
 use crate::{
     agent::SnapshotId,
+    backup::target::RepositoryAddress,
     content::ContentId,
     event::{EventId, EventType},
     ids::{ClusterId, Epoch, Name, NodeId, SpanId, TraceId},
@@ -41,6 +42,7 @@ typescript! {
     MetadataValues => "string | string[]",
     Name => "string",
     NodeId => "string",
+    RepositoryAddress => "string",
     SecretName => "string",
     SecretValue => "string",
     SnapshotId => "string",

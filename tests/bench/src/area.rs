@@ -1,5 +1,6 @@
 //! Areas of the benchmark.
 
+mod backup;
 mod balancer;
 mod comms;
 mod consensus;
@@ -68,6 +69,8 @@ pub(crate) enum Area {
     Jobs,
     /// Snapshots: pause of the program, age, traffic, gap of a move, first snapshot beside restic
     Data,
+    /// Backups to a folder: first and unchanged run beside restic, and memory
+    Backup,
     /// Stored files: time to another node, from one holder and from three
     Store,
     /// MCP servers: duration of a call through the gateway
@@ -77,7 +80,7 @@ pub(crate) enum Area {
 }
 
 impl Area {
-    pub(crate) const ALL: [Self; 18] = [
+    pub(crate) const ALL: [Self; 19] = [
         Self::Start,
         Self::Idle,
         Self::Join,
@@ -93,6 +96,7 @@ impl Area {
         Self::Gateway,
         Self::Jobs,
         Self::Data,
+        Self::Backup,
         Self::Store,
         Self::Mcp,
         Self::Models,
@@ -115,6 +119,7 @@ impl Area {
             Self::Gateway => "gateway",
             Self::Jobs => "jobs",
             Self::Data => "data",
+            Self::Backup => "backup",
             Self::Store => "store",
             Self::Mcp => "mcp",
             Self::Models => "models",
@@ -147,6 +152,7 @@ impl Area {
             Self::Gateway => gateway::measure(report, peers.is_some()).await,
             Self::Jobs => jobs::measure(report, peers.is_some()).await,
             Self::Data => data::measure(report, private, peers).await,
+            Self::Backup => backup::measure(report, peers.is_some()).await,
             Self::Store => store::measure(report, private).await,
             Self::Mcp => mcp::measure(report).await,
             Self::Models => models::measure(report, peers).await,

@@ -19,7 +19,7 @@ services:
     volumes: !override [data:/var/lib/db]
     depends_on:
       owner: { condition: service_completed_successfully }
-  # Only an empty volume is given to the database, so that an import has to bring the owners back.
+  # Only an empty volume is given to the database, so that a restore has to bring the owners back.
   owner:
     image: localhost/shop:latest
     command: [/busybox, sh, -c, "/busybox ls /var/lib/db | /busybox grep -q . || /busybox chown 999:999 /var/lib/db"]
@@ -36,16 +36,12 @@ covey() {
     local deadline=$((SECONDS + 300))
     echo "\$ covey $*" >&2
     case $* in
-        apply*) set -- "$@" --yes ;;
-        'data import'*)
-            until command covey "$@" 2> refusal; do
+        apply* | 'backup start') set -- "$@" --yes ;;
+        'backup restore'*)
+            until command covey "$@" --yes &> refusal; do
                 grep -q 'has not stopped yet' refusal && [ $SECONDS -lt $deadline ] || fail
             done
             return ;;
-        'schedule ls')
-            until [[ $(command covey schedule ls) == *' done '* ]]; do
-                [ $SECONDS -lt $deadline ] || { command covey schedule show backup; exit 1; }
-            done ;;
         exec*) until row | grep -qw running; do [ $SECONDS -lt $deadline ] || fail; done ;;
     esac
     command covey "$@"

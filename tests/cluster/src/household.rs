@@ -87,6 +87,14 @@ impl Household {
         self.pair(first, None)
     }
 
+    /// Starts the new computer `studio` as a cluster of its own, after `desk` is gone.
+    #[must_use]
+    pub fn replace_first(&self) -> Option<Computer> {
+        let studio = self.start_computer(1, "studio", None)?;
+        studio.node.plug();
+        Some(studio)
+    }
+
     fn pair(&self, first: &Computer, hidden: Option<&Path>) -> Computer {
         let second = self.start_computer(2, "attic", hidden);
         let second = second.unwrap_or_else(|| panic!("the second engine does not start"));

@@ -7,6 +7,7 @@ import { launch, open } from "../support/browser.mjs";
 import { photograph, SCALE } from "./camera.mjs";
 import { COMPUTERS, kitchen } from "./computers.mjs";
 import * as alone from "./scenes/alone.mjs";
+import * as backup from "./scenes/backup.mjs";
 import * as compose from "./scenes/compose.mjs";
 import * as decisions from "./scenes/decisions.mjs";
 import * as household from "./scenes/household.mjs";
@@ -22,6 +23,7 @@ const SCENES = [
   alone,
   compose,
   household,
+  backup,
   settings,
   overview,
   decisions,

@@ -15,9 +15,11 @@ fi
 chmod 755 "$1"
 mount --bind "$1" /srv
 shift
-for hidden in /run /etc/docker; do
+for hidden in /run /etc/docker /mnt; do
     [ ! -d $hidden ] || mount -t tmpfs tmpfs $hidden
 done
+mkdir /mnt/usb
+mount -t tmpfs tmpfs /mnt/usb
 
 ip netns add router
 ip -n router link add switch up type bridge mcast_snooping 0

@@ -46,6 +46,7 @@ const READS = [
   ...["metrics.now", "model.list", "node.links", "rebalance.get"],
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
   ...["allowance.list", "reservation.list"],
+  ...["backup.status", "backup.restore_status"],
   ...["assistant.keys", "model.copies", "model.keys", "secret.list"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],
   ["agent.availability", { span_s: 604_800 }],

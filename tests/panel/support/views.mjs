@@ -21,6 +21,7 @@ export const VIEWS = {
     "#/models",
     "#/auctions",
     "#/auctions?view=ledger",
+    "#/backup",
     "#/load",
     "#/jobs",
     "#/jobs?tab=tasks",

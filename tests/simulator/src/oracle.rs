@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_node_logic::{
-    Command, CommandError, CommandOutcome, name_registry::NameCommand, outbox::Receipt,
-    records::SharedKey,
+    Command, CommandError, CommandOutcome, name_registry::NameCommand, node::BackupCommand,
+    outbox::Receipt, records::SharedKey,
 };
 use covey_types::{Name, Ticket, Wall, hlc::Stamp};
 
@@ -183,6 +183,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
     match command {
         Command::StartAgent { spec, .. }
         | Command::CreateAgent { spec, .. }
+        | Command::RestoreAgent { spec, .. }
         | Command::StartAgentWithData { spec, .. } => {
             vec![SharedKey::Spec(spec.name.clone()), SharedKey::Intent(spec.name.clone())]
         }
@@ -202,6 +203,11 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         }
         Command::Rebalance(_) => vec![SharedKey::Rebalance],
         Command::Freeze { .. } => vec![SharedKey::Freeze],
+        Command::Backup(command) => match **command {
+            BackupCommand::Configure { .. } => vec![SharedKey::BackupConfig, SharedKey::BackupPlan],
+            BackupCommand::SetPlan(_) => vec![SharedKey::BackupPlan],
+            _ => Vec::new(),
+        },
         Command::SetTlsAuthority { .. } => vec![SharedKey::TlsAuthority],
         Command::AddTlsKeyHolder { authority, node } => {
             vec![SharedKey::TlsKeyHolder(*authority, *node)]

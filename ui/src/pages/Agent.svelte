@@ -22,6 +22,7 @@
   import Unprotected from "$features/agents/Unprotected.svelte";
   import Versions from "$features/agents/Versions.svelte";
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
+  import AgentBackup from "$features/backup/AgentBackup.svelte";
   import Leftovers from "$features/data/Leftovers.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
   import Problems from "$features/problems/Problems.svelte";
@@ -233,6 +234,7 @@
       <Survival {agent} {strategy} nodes={cluster.nodes} {nodeName} {reason} actions={remedies} />
     {/if}
     <Unprotected places={agent.unprotected ?? []} />
+    {#if !hasReplicas}<AgentBackup {agent} />{/if}
     <div>
       <Segments label="Part" options={tabs} value={tab} onchange={(tab) => setQuery({ tab })} />
     </div>

@@ -207,11 +207,7 @@
       />
     {/if}
     <RemovedAgents agents={removedOf(cluster.arrived, exists, now())} />
-    <KeptData
-      isEmpty={cluster.agentsLoaded && groups.length === 0}
-      computer={cluster.self?.name ?? "this computer"}
-      reason={operatorReason()}
-    />
+    <KeptData />
   </div>
 {/if}
 

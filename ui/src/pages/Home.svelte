@@ -10,6 +10,7 @@
   import Section from "$design/Section.svelte";
   import FirstAgent from "$features/agents/FirstAgent.svelte";
   import KindIcon from "$features/agents/KindIcon.svelte";
+  import BackupLine from "$features/backup/BackupLine.svelte";
   import Checks from "$features/doctor/Checks.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import Sentence from "$features/events/Sentence.svelte";
@@ -107,6 +108,7 @@
   <div class="below">
     <Section title="Under way" card><UnderWay /></Section>
     <Section title="Coming up" card>
+      <BackupLine />
       <ComingUp>{#snippet marks(runs)}<RunMarks {runs} />{/snippet}</ComingUp>
     </Section>
     <Section title="What happened" card>

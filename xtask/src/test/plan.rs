@@ -27,6 +27,7 @@ pub(super) struct Plan {
 pub(super) const CLUSTER: Plan = Plan {
     deep: &[
         // Load and size.
+        "::backup_sources::twenty_thousand",
         "::burst::",
         "::coordination::barrier_of_a_thousand",
         "::coordination::queue_of_a_hundred",
@@ -41,10 +42,12 @@ pub(super) const CLUSTER: Plan = Plan {
         "::soak::",
         // Further cases of a promise.
         "::availability::variants::",
+        "::backup_faults::variants::",
         "::time_without_covey_is_unknown",
         "::away::on_docker::compose_up",
         "::away::on_docker::crashed_stack",
         "::away::on_docker::power_loss",
+        "::backup::restore::variants::",
         "::clocks::",
         "::consensus::two_nodes_survive_the_loss_of_the_learner",
         "::adopt::grants::",
@@ -87,6 +90,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::stacks::network::stacks_that_share",
     ],
     loads: &[
+        ("::backup_targets::cut_cable", Load::Percent(15)),
         ("::router::", Load::Percent(15)),
         ("::two_computers::", CLUSTER_LOAD),
         ("::generated::random_histories", Load::ONE_CORE),
@@ -131,9 +135,23 @@ pub(super) const CLUSTER: Plan = Plan {
 /// Tests of `tests/cluster` that need further software, by the stage that provides it. The first
 /// match applies.
 const CLUSTER_STAGES: &[(&str, &[&str])] = &[
+    ("cluster", &["::backup_targets::contract::folder_"]),
+    ("storage", &["::backup_targets::"]),
     ("compose", &["::network::like_compose::", "::network::traefik::"]),
     ("podman", &["::on_podman::", "::projects::", "::requirements::", "::tutorials::"]),
-    ("docker", &["::docker::", "::on_docker::", "::documents::", "::panel::", "::stacks::"]),
+    (
+        "docker",
+        &[
+            "::backup_restic::",
+            "::backup_sources::admin_without_room",
+            "::backup_sources::twenty_thousand",
+            "::docker::",
+            "::on_docker::",
+            "::documents::",
+            "::panel::",
+            "::stacks::",
+        ],
+    ),
     (
         "servers",
         &[
@@ -156,6 +174,7 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
 /// Plan of the crates that perform I/O.
 pub(super) const NODE: Plan = Plan {
     deep: &[
+        "::a_large_file_resumes_in_its_middle",
         "::burst_of_agents_starts",
         "::flipped_bit_in_any_other_file",
         "::intruder::garbage",

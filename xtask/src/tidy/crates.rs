@@ -4,13 +4,17 @@
 /// apply to the dependencies of tests.
 const RULES: &[(&str, &[&str])] = &[
     ("os", &["covey-cluster-logic", "covey-node-logic"]),
-    ("net", &["covey-database", "covey-raft", "covey-runner", "covey-blobs"]),
-    ("database", &["covey-net", "covey-raft", "covey-runner", "covey-blobs"]),
-    ("raft", &["covey-net", "covey-database", "covey-runner", "covey-blobs"]),
-    ("blobs", &["covey-net", "covey-database", "covey-raft", "covey-runner"]),
-    ("runner", &["covey-net", "covey-database", "covey-raft"]),
+    ("net", &["covey-database", "covey-raft", "covey-runner", "covey-blobs", "covey-restic"]),
+    ("database", &["covey-net", "covey-raft", "covey-runner", "covey-blobs", "covey-restic"]),
+    ("raft", &["covey-net", "covey-database", "covey-runner", "covey-blobs", "covey-restic"]),
+    ("blobs", &["covey-net", "covey-database", "covey-raft", "covey-runner", "covey-restic"]),
+    ("runner", &["covey-net", "covey-database", "covey-raft", "covey-restic"]),
     ("import", &["covey-node-logic", "covey-runner"]),
-    ("node", &["libp2p", "sqlx", "openraft"]),
+    (
+        "restic",
+        &["covey-net", "covey-database", "covey-raft", "covey-runner", "covey-blobs", "covey-node"],
+    ),
+    ("node", &["libp2p", "sqlx", "openraft", "rustic_core", "russh", "object_store"]),
 ];
 
 /// Returns the banned dependencies in a manifest; nothing for other files.

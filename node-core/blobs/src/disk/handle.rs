@@ -46,7 +46,6 @@ impl FolderHandle {
     }
 
     /// Wraps the open folder at `path`.
-    #[cfg(unix)]
     pub(crate) fn from_file(folder: File, path: &Path) -> Self {
         Self { dir: Arc::new(Dir::from_std_file(folder)), path: path.to_owned() }
     }

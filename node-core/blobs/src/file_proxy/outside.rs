@@ -28,7 +28,7 @@ pub(crate) use self::access::perform;
 use crate::{
     FileProxy, OutsidePlace, PathProbe,
     disk::StatKind,
-    file_proxy::{ProxySession, Response},
+    file_proxy::{ProxySession, Response, draft_step::DraftStep},
     page::{Attributes, Entry, EntryKind},
     path::{Bytes, TreePath},
 };
@@ -45,21 +45,32 @@ pub struct OutsideFiles {
 /// Operation on the files of the computer.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum OutsideRequest {
-    Probe { path: PathBuf, max_files: u64 },
+    Probe {
+        path: PathBuf,
+        max_files: u64,
+    },
     OpenToRead(PathBuf),
     OpenToWrite(PathBuf),
     CreateFolder(PathBuf),
     InPlace(Box<OutsidePlace>, PlaceOperation),
+    /// Performs a step in the folder at this path, which is attached instead of `/`.
+    Draft(PathBuf, DraftStep),
 }
 
 /// Operation on a place. Paths are relative to the agent's data folder, not to the place.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum PlaceOperation {
-    Walk { exclude: Vec<String> },
+    Walk {
+        exclude: Vec<String>,
+    },
     Open(TreePath, StatKind),
     CheckUnused,
     Sync,
     Change(TreePath, EntryChange),
+    /// Returns the metadata of an entry, without opening it.
+    Describe(TreePath),
+    /// Lists one folder.
+    List(TreePath),
 }
 
 /// Change of one entry of a place.
@@ -157,7 +168,26 @@ impl OutsideFiles {
     ///
     /// I/O errors.
     pub fn create_folder(&self, path: &Path) -> io::Result<()> {
-        self.call(OutsideRequest::CreateFolder(path.into())).map(drop)
+        self.open_new_folder(path).map(drop)
+    }
+
+    /// Does the same as [`Self::create_folder`], and opens the folder.
+    pub(crate) fn open_new_folder(&self, path: &Path) -> io::Result<File> {
+        let (_, folder) = self.call(OutsideRequest::CreateFolder(path.into()))?;
+        Ok(folder.ok_or(ErrorKind::NotFound)?)
+    }
+
+    /// Performs a step in the open `folder` at `path`.
+    pub(crate) fn change_draft(
+        &self,
+        folder: &File,
+        path: &Path,
+        step: DraftStep,
+    ) -> io::Result<(Response, Option<File>)> {
+        match &self.proxy {
+            Some(proxy) => proxy.call_outside(folder, OutsideRequest::Draft(path.into(), step)),
+            None => step.perform(folder, path),
+        }
     }
 
     /// Checks that no process has a file of `place` open for writing. This needs Linux's `/proc`,

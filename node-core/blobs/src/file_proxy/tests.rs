@@ -68,7 +68,7 @@ fn folders() -> (TempDir, PathBuf, ContentStore) {
     (temporary, root, store)
 }
 
-fn proxy(root: &Path) -> FileProxy {
+pub(crate) fn proxy(root: &Path) -> FileProxy {
     let served_root = root.to_owned();
     let server = thread::spawn(move || FileProxy::serve(&served_root));
     loop {

@@ -18,8 +18,8 @@ use crate::{
     builder::TreeBuilder,
     disk::FolderHandle,
     index::Class,
-    page::{Entry, EntryKind, FileOwner},
-    path::{Bytes, TreePath},
+    page::{Entry, EntryKind},
+    path::TreePath,
     scan::Scan,
 };
 
@@ -437,27 +437,6 @@ fn files_of_a_data_folder_keep_their_owner() {
     for name in ["", "database"] {
         assert_eq!(owner(target.path().join(name)), owner(source.path().join(name)));
     }
-}
-
-#[test]
-fn copy_of_a_tree_gets_its_owners_back() {
-    let (_folder, store) = store(AMPLE_QUOTA);
-    let tree_of = |users: &[u32]| {
-        let mut tree = TreeBuilder::new(&store, Class::Data);
-        for (name, &user) in ["a", "b", "c", "d"].into_iter().zip(users) {
-            let mut entry = Entry::folder(TreePath::default().join(OsStr::new(name)));
-            entry.attributes.owner = Some(FileOwner { user, group: user + 1 });
-            tree.push(entry, None).unwrap();
-        }
-        tree.finish(Some(agent()), None).unwrap().0
-    };
-    let original = tree_of(&[0, 999, 999]);
-    let ownership = store.ownership(original.content).unwrap();
-
-    let results = [&[7, 7, 7][..], &[7, 7], &[7, 7, 7, 7]]
-        .map(|users| store.put_with_ownership(tree_of(users).content, &ownership).ok());
-
-    assert_eq!(results, [Some(original), None, None]);
 }
 
 #[test]

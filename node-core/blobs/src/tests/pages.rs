@@ -5,7 +5,7 @@ use crate::{
     builder::TreeBuilder,
     index::Class,
     page::{Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
-    path::{Bytes, TreePath},
+    path::TreePath,
 };
 
 /// Stores a tree with up to `count` files in one folder, without reading them from a disk.

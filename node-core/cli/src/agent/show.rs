@@ -18,7 +18,7 @@ use serde_json::json;
 
 use super::{addresses_at, agent_table, instances, services::service_table, traffic};
 use crate::{
-    CliError, CliResult,
+    CliError, CliResult, backup_age,
     client::Client,
     data, node,
     out::Out,
@@ -91,6 +91,11 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
 
     for agent in &agents {
         data::describe(client, out, &agent.id).await?;
+        if !out.json
+            && let Some(backup) = &agent.backup
+        {
+            out.line(&backup_age::agent_line(backup, clock::wall()));
+        }
     }
     unprotected::print(client, out, Some(name)).await?;
 

@@ -13,7 +13,8 @@ up to then: `yesterday` (24 hours ago), `2h` (ago), or `2026-01-31T12:00` (local
 Examples:
   covey data ls notes
   covey data restore notes yesterday --path todo.txt
-  covey data export /mnt/backup";
+
+For a copy outside your computers, see `covey backup --help`.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DataVerb {
@@ -106,22 +107,6 @@ pub(crate) enum DataVerb {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Name,
-    },
-    /// Back up agents and their newest data to a folder. This replaces their earlier backups there
-    Export {
-        /// Folder for the backup, ideally on another disk
-        folder: PathBuf,
-        /// Names of agents. Default: all with data
-        #[arg(value_name = "AGENT")]
-        names: Vec<Name>,
-    },
-    /// Restore agents and their data from a backup, and start them
-    Import {
-        /// Folder that `covey data export` wrote
-        folder: PathBuf,
-        /// Names of agents. Default: all in the folder
-        #[arg(value_name = "AGENT")]
-        names: Vec<Name>,
     },
 }
 

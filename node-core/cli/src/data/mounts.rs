@@ -50,7 +50,9 @@ pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
         .iter()
         .any(|mount| matches!(mount.class, MountClass::StaysHere | MountClass::NetworkShare));
     if has_unprotected_mount {
-        lines.push("Only data gets snapshots: back up the other files yourself.".to_owned());
+        lines.push(
+            "Only data gets snapshots: `covey backup` shows how to back up the rest.".to_owned(),
+        );
     }
     if agent.is_pinned() {
         lines.push(format!("{} has no failover: it stays on one computer.", agent.spec.name));
@@ -74,7 +76,7 @@ fn plan_row(mount: &PlannedMount) -> Vec<String> {
     ]
 }
 
-/// Shows for each mount whether it has snapshots, a second copy and an export. Returns `None` if
+/// Shows for each mount whether it has snapshots, a second copy and a backup. Returns `None` if
 /// there are no mounts.
 pub(crate) fn protection_text(mounts: &[MountView]) -> Option<String> {
     if mounts.is_empty() {
@@ -83,7 +85,7 @@ pub(crate) fn protection_text(mounts: &[MountView]) -> Option<String> {
 
     let now = clock::wall();
     let rows: Vec<_> = mounts.iter().map(|mount| protection_row(mount, now)).collect();
-    let head = ["MOUNT", "CLASS", "SIZE", "HISTORY", "SECOND COMPUTER", "LAST EXPORT", "WHY"];
+    let head = ["MOUNT", "CLASS", "SIZE", "HISTORY", "SECOND COMPUTER", "BACKUP", "WHY"];
     Some(table(&head, &rows))
 }
 
@@ -96,9 +98,9 @@ fn protection_row(mount: &MountView, now: Wall) -> Vec<String> {
     };
     let history = if mount.snapshot.is_some() { "yes" } else { absent };
     let second_copy = if mount.has_second_copy { "yes" } else { absent };
-    let export = match mount.backup {
+    let backup = match mount.backup {
         Some(at) => text::ago(now, at) + " old",
-        None if mount.class == MountClass::Data => "none known".to_owned(),
+        None if mount.class == MountClass::Data => "none".to_owned(),
         None => absent.to_owned(),
     };
 
@@ -108,7 +110,7 @@ fn protection_row(mount: &MountView, now: Wall) -> Vec<String> {
         text::or_dash(mount.bytes.map(size)),
         history.to_owned(),
         second_copy.to_owned(),
-        export,
+        backup,
         mount.reason.clone(),
     ]
 }

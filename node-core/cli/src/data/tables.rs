@@ -7,16 +7,22 @@ use covey_node::control::{
     DataHistory, DataWaitView, FileChanges, FileListing, ListedKind, PathChangeKind,
     SnapshotStanding, SnapshotView,
 };
-use covey_types::{Name, NodeId, Wall};
+use covey_types::{Name, NodeId, Wall, backup::BackupView};
 
 use super::newest;
 use crate::{
+    backup_age::agent_age,
     out::table,
     text::{self, NodeNameTable},
 };
 
 /// Formats a row for each agent that has data, including agents that were removed.
-pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String {
+pub(super) fn agents(
+    histories: &[DataHistory],
+    backup: &BackupView,
+    names: &NodeNameTable,
+    now: Wall,
+) -> String {
     if histories.is_empty() {
         return "No agent has snapshots. To get them, start an agent with `--keep-data` or a named \
              volume."
@@ -31,11 +37,12 @@ pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String
             text::or_dash(latest.map(|snapshot| text::format_time(snapshot.taken))),
             text::or_dash(latest.map(|snapshot| size(snapshot.size))),
             text::or_dash(latest.map(|snapshot| join_node_names(&snapshot.nodes, names, ", "))),
+            text::or_dash(data.has_agent.then(|| agent_age(backup, &data.name, now))),
             agent_notes(data),
         ]);
     }
 
-    table(&["NAME", "NEWEST", ">SIZE", "COMPUTERS", "NOTE"], &rows)
+    table(&["NAME", "NEWEST", ">SIZE", "COMPUTERS", "BACKUP", "NOTE"], &rows)
 }
 
 /// Lists in a few words what needs attention about the data of an agent.
@@ -198,7 +205,7 @@ pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTa
 }
 
 /// Formats the files of a folder.
-pub(super) fn files(listing: &FileListing) -> String {
+pub(crate) fn files(listing: &FileListing) -> String {
     if listing.total == 0 {
         return "The folder is empty.".to_owned();
     }
@@ -206,11 +213,15 @@ pub(super) fn files(listing: &FileListing) -> String {
     let mut rows = Vec::new();
     for file in &listing.entries {
         let (suffix, size) = match file.kind {
+            // A backup does not know the sizes of its folders.
+            ListedKind::Folder if file.size == 0 => ("/", "-".to_owned()),
             ListedKind::Folder => ("/", size(file.size)),
             ListedKind::File => ("", size(file.size)),
             ListedKind::Link => ("", "link".to_owned()),
         };
-        let time = text::or_dash(file.modified.map(text::format_time));
+        // A backup stores an unknown time as zero.
+        let modified = file.modified.filter(|time| time.0 > 0);
+        let time = text::or_dash(modified.map(text::format_time));
         rows.push(vec![time, size, format!("{}{suffix}", file.name)]);
     }
 
@@ -246,7 +257,7 @@ pub(super) fn snapshot_label(snapshot: &SnapshotView) -> String {
     format!("snapshot {} of {}", snapshot.short_id(), text::format_time(snapshot.taken))
 }
 
-pub(super) fn count_with_noun(count: u64, noun: &str) -> String {
+pub(crate) fn count_with_noun(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 

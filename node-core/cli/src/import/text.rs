@@ -227,7 +227,7 @@ fn access_lines(agent: &ImportedAgent) -> Vec<String> {
         .collect()
 }
 
-fn access_text(access: &ImportAccess) -> String {
+pub(crate) fn access_text(access: &ImportAccess) -> String {
     match access {
         ImportAccess::UserFiles => "all files of the user that runs Covey".to_owned(),
         ImportAccess::Path { path, is_writable } => format!("{} {path}", mode(*is_writable)),

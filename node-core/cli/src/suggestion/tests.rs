@@ -61,6 +61,8 @@ fn error_for_an_unknown_word_suggests_the_intended_command() {
         ("run -p 53:53 --privileged dns", "write a compose file"),
         ("exec -u www web sh", "su USER"),
         ("rm web --dry-run", "nothing was changed. This command has no preview"),
+        ("data export /mnt/usb", "`covey backup setup FOLDER`"),
+        ("data import /mnt/usb", "`covey backup restore`"),
         ("apply --plan", "Use `--dry-run`"),
         ("compose up -d", "`covey apply`"),
         ("up -d", "`covey apply compose.yaml`"),

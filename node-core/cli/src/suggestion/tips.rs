@@ -80,8 +80,23 @@ pub(super) const TIPS: &[(&str, &[&str], &str)] = &[
     ),
     (
         "",
-        &["backup", "save", "snapshot", "snapshots"],
-        "`covey data export FOLDER` writes a backup; `covey data ls AGENT` lists the snapshots",
+        &["save", "snapshot", "snapshots"],
+        "`covey backup now` makes a backup; `covey data ls AGENT` lists the snapshots",
+    ),
+    (
+        "",
+        &["restore", "recover"],
+        "`covey data restore AGENT yesterday` restores files from a snapshot; `covey backup restore` restores from a backup",
+    ),
+    (
+        "data",
+        &["export", "backup"],
+        "`covey backup setup FOLDER` sets up a nightly backup; `covey data get AGENT FOLDER` copies an agent's files",
+    ),
+    (
+        "data",
+        &["import"],
+        "`covey backup restore` restores agents from a backup; `covey data put AGENT FOLDER` replaces an agent's files",
     ),
     ("", &["import"], "`covey apply compose.yaml` starts the services of a compose file"),
     (

@@ -195,6 +195,12 @@ impl Tasks {
         self.records.iter()
     }
 
+    /// Returns the strategy of the queues that have none of their own.
+    #[must_use]
+    pub fn default_strategy(&self) -> StrategyKind {
+        self.strategy
+    }
+
     /// Returns the selection strategy of a queue.
     #[must_use]
     pub fn strategy(&self, queue: &Queue) -> StrategyKind {

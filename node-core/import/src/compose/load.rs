@@ -31,13 +31,13 @@ const MAX_FILES: usize = 256;
 
 /// The merged YAML, and the paths of the override files that were merged into it.
 #[derive(Debug)]
-pub(super) struct Document {
-    pub(super) root: Yaml,
+pub(crate) struct Document {
+    pub(crate) root: Yaml,
     pub(super) overrides: Vec<PathBuf>,
 }
 
 /// Loads the compose file `source`, and merges all the files that belong to it.
-pub(super) fn load(
+pub(crate) fn load(
     source: &ImportSource<'_>,
     variables: &mut Variables,
 ) -> Result<Document, String> {

@@ -73,7 +73,7 @@ fn merge_lists(key: &str, base: &[Yaml], layer: &[Yaml]) -> Yaml {
 
 /// Compose allows two spellings for some keys. Converts `value` to the one that can be merged, for
 /// example `environment: [A=1]` to `environment: {A: "1"}`.
-pub(super) fn normalize(key: &str, value: &Yaml) -> Yaml {
+pub(crate) fn normalize(key: &str, value: &Yaml) -> Yaml {
     let entries = value.items().iter().filter_map(Yaml::text);
     let is_list =
         matches!(value, Yaml::List(items) if items.iter().all(|item| item.text().is_some()));

@@ -278,6 +278,14 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         },
         // Devices install the certificate of the authority, and then believe all that it signs.
         SharedKey::TlsAuthority | SharedKey::TlsKeyHolder(..) => Role::Admin,
+        // A backup holds every secret, and a forged result would hide that it has stopped.
+        SharedKey::FormerBackup(subject) if *subject == node => Role::Observer,
+        SharedKey::BackupConfig
+        | SharedKey::BackupPlan
+        | SharedKey::BackupAccess(..)
+        | SharedKey::BackupHistory
+        | SharedKey::AgentBackup(_)
+        | SharedKey::FormerBackup(_) => Role::Admin,
 
         // Only an admin writes a secret, or chooses its readers, in the name of another owner.
         SharedKey::Secret(_) => match value {

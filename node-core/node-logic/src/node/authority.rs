@@ -26,7 +26,7 @@ use crate::{
     outbox::{CommandError, CommandOutcome, InternalEvent, Outbox, StoreRecord},
     records::{SharedKey, SharedValue},
     secrets,
-    supervision::{AgentOrder, LocalView, Supervision},
+    supervision::{AgentOrder, LocalView, Supervision, record_first_stopped},
 };
 
 /// Permission required by a command.
@@ -53,6 +53,7 @@ impl Command {
             | Self::AcceptDataLoss { .. }
             | Self::DiscardSnapshot { .. }
             | Self::StartAgentWithData { .. }
+            | Self::RestoreAgent { .. }
             | Self::ReplaceData { .. }
             | Self::RollBackWithData { .. }
             | Self::ReportDataFailure { .. }
@@ -82,6 +83,7 @@ impl Command {
             | Self::SetRole { .. }
             | Self::SetTlsAuthority { .. }
             | Self::AddTlsKeyHolder { .. }
+            | Self::Backup(_)
             | Self::BeginGeneration { .. } => RequiredRole::Role(Role::Admin),
             Self::Ask { .. }
             | Self::Withdraw
@@ -106,8 +108,11 @@ impl Command {
     }
 
     /// Whether the command is accepted while the node cannot write to its database. Such a node
-    /// must still be able to hand its agents over and to stop.
+    /// must still be able to hand its agents over, to back them up, and to stop.
     fn is_allowed_when_read_only(&self) -> bool {
+        if let Self::Backup(command) = self {
+            return command.is_report();
+        }
         matches!(self, Self::Leave | Self::Detach(_) | Self::HandOver { .. } | Self::EndHandOver)
     }
 }
@@ -232,6 +237,20 @@ impl Node {
             Command::StartAgentWithData { spec, pin, set } => {
                 self.start_agent_with_data(actor, *spec, pin, set)?;
             }
+            Command::RestoreAgent { spec, pin, set, has_data, stopped_services } => {
+                let name = spec.name.clone();
+                let order = new_agent_order(*spec, pin);
+                self.start_agent(
+                    actor,
+                    AgentOrder {
+                        run: false,
+                        data_set: Some(set),
+                        has_first_data: has_data,
+                        ..order
+                    },
+                )?;
+                record_first_stopped(name, stopped_services, &mut self.out);
+            }
             Command::ReplaceData { name, replacement } => {
                 let view = local_view!(self);
                 DataService::order_replacement(actor, name, *replacement, view, &mut self.out)?;
@@ -334,6 +353,7 @@ impl Node {
                 self.add_tls_key_holder(now, authority, node);
             }
             Command::ModelKey(command) => self.change_model_keys(now, command)?,
+            Command::Backup(command) => self.on_backup_command(actor, *command),
 
             Command::UninviteAll => self.revoke_all_invites(now),
             Command::Ask { .. }
@@ -398,7 +418,8 @@ impl Node {
         set: DataSetId,
     ) -> Result<(), CommandError> {
         let names: Vec<Name> = spec.instances().collect();
-        let order = AgentOrder { first_data: Some(set), ..new_agent_order(spec, pin) };
+        let order =
+            AgentOrder { data_set: Some(set), has_first_data: true, ..new_agent_order(spec, pin) };
         self.start_agent(actor, order)?;
 
         for name in names {
@@ -563,5 +584,13 @@ impl Node {
 
 /// Returns the order to run an agent that replaces no other, and begins without data.
 fn new_agent_order(spec: AgentSpec, pin: Option<NodeId>) -> AgentOrder {
-    AgentOrder { spec, pin, replace: false, run: true, first_data: None, restores_data: false }
+    AgentOrder {
+        spec,
+        pin,
+        replace: false,
+        run: true,
+        data_set: None,
+        has_first_data: false,
+        restores_data: false,
+    }
 }

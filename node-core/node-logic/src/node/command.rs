@@ -3,7 +3,10 @@
 //! Each command comes with a ticket, to which the node replies at once or when the work is done.
 //! `authority` defines the role that a command requires, and passes it to the responsible service.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_types::{
     agent::{AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ServiceImages},
@@ -19,7 +22,7 @@ use crate::{
     crdt::CrdtCommand,
     migration::{HandOverReason, Rebalance},
     name_registry::NameCommand,
-    node::ModelKeyCommand,
+    node::{BackupCommand, ModelKeyCommand},
     problems::{ProblemCommand, ProblemKey},
     records::{InviteKey, TlsAuthority},
     supervision::DetachReason,
@@ -38,6 +41,16 @@ pub enum Command {
     },
     /// Starts a new agent with the data set `set`, whose first snapshots this node has recorded.
     StartAgentWithData { spec: Box<AgentSpec>, pin: Option<NodeId>, set: DataSetId },
+    /// Creates a stopped agent from a backup.
+    RestoreAgent {
+        spec: Box<AgentSpec>,
+        pin: Option<NodeId>,
+        set: DataSetId,
+        /// `true` if this node has recorded the first snapshots of `set`.
+        has_data: bool,
+        /// Services of a stack that stay stopped when the stack starts.
+        stopped_services: BTreeSet<String>,
+    },
     /// Creates an agent that is stopped.
     CreateAgent {
         spec: Box<AgentSpec>,
@@ -199,4 +212,6 @@ pub enum Command {
     AddTlsKeyHolder { authority: u64, node: NodeId },
     /// Changes the API keys for the language models, or counts their usage.
     ModelKey(ModelKeyCommand),
+    /// Changes the configuration of the backup, or records its results.
+    Backup(Box<BackupCommand>),
 }

@@ -160,6 +160,10 @@ impl Node {
             self.imported.clear();
             Vec::new()
         };
+        let backup = match own_agents {
+            OwnAgents::Transferred => self.export_backup(certificate.role()),
+            OwnAgents::LeftBehind => Vec::new(),
+        };
 
         if own_agents == OwnAgents::LeftBehind {
             self.out.event(EventKind::MemberRevoked { node: self.me });
@@ -185,6 +189,7 @@ impl Node {
         self.share_own_certificate(now);
         self.import_agents(now);
         self.import_secrets(now, &secrets);
+        self.import_backup(now, backup);
 
         self.on_roster(now);
         // Do not place agents until the new members have reported what they already run.

@@ -478,6 +478,7 @@ impl Node {
                 None
             },
             unprotected: self.unprotected_places(spec, name),
+            backup: self.agent_backup_view(spec, name),
             group: spec.group.clone(),
             depends_on: spec
                 .depends_on

@@ -1,4 +1,4 @@
-//! Preconditions, progress and problems of commands that restore, upload or export an agent's data.
+//! Preconditions, progress and problems of commands that restore or upload an agent's data.
 //!
 //! A *replacement* exchanges the files in an agent's data folder. An operator orders it through a
 //! shared value, and one member, the *executor*, carries it out. `covey-node` calls the queries

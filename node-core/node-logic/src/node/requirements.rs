@@ -7,7 +7,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use covey_types::{
-    agent::{AgentSpec, Requirement, RuntimeKind, UnmetRequirements},
+    agent::{AgentSpec, Requirement, Runtime, RuntimeKind, UnmetRequirements},
     alert::Subject,
     certificate::Role,
     ids::{Name, NodeId},
@@ -81,6 +81,29 @@ impl Node {
     pub fn preferred_node(&self, name: &Name) -> Option<NodeId> {
         let (_, intent) = stored_agent(&self.gossip, name)?;
         intent.pin
+    }
+
+    /// Returns the computer that has the mounts of a stack or container that stay in one place.
+    #[must_use]
+    pub fn mount_home(&self, name: &Name) -> Option<NodeId> {
+        let desired = self.desired_first_instance(name)?;
+        let Runtime::Project(project) = &desired.spec.runtime else {
+            return None;
+        };
+        project.home.or(desired.intent.pin)
+    }
+
+    /// Returns the specification of an agent whose mounts this node may read for a backup. Any
+    /// operator can write a specification, so it counts only if this node would agree to run it.
+    #[must_use]
+    pub fn spec_with_local_mounts(&self, name: &Name) -> Option<AgentSpec> {
+        let desired = self.desired_first_instance(name)?;
+        let summary = summary_of(&self.gossip, self.me)?;
+
+        let is_permitted = self.mount_home(name) == Some(self.me)
+            && self.roster.role(self.me) >= Some(Role::Worker)
+            && placement::is_permitted(desired.spec, &desired.intent, self.me, summary);
+        is_permitted.then(|| AgentSpec::clone(desired.spec))
     }
 
     /// Returns the specification of an agent, if this node would run it after an edit by `editor`.

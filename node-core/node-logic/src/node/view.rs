@@ -12,6 +12,7 @@ use covey_types::{
         AgentExit, AgentKind, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime,
         SupervisionGroup, UnprotectedLocation,
     },
+    backup::AgentBackupView,
     certificate::Role,
     credits::Ask,
     ids::{ClusterId, Name, NodeId},
@@ -322,6 +323,10 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<UnprotectedLocation>>")]
     pub unprotected: Vec<UnprotectedLocation>,
+    /// State of the agent's backup; `None` while backups are off, and for an agent without files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub backup: Option<AgentBackupView>,
     /// Supervision group of the agent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]

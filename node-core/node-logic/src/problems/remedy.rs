@@ -169,6 +169,12 @@ impl Remedy {
         Self::open("View certificates", "https", "settings?tab=devices")
     }
 
+    /// Shows the state of the backup.
+    #[must_use]
+    pub fn view_backup() -> Self {
+        Self::open("View backup", "backup", "backup")
+    }
+
     /// Shows the copies of models.
     #[must_use]
     pub fn view_model_copies() -> Self {

@@ -102,13 +102,23 @@ impl ProblemView {
     /// so that the problem comes back when there is something new to see, such as the next failed
     /// update.
     pub(crate) fn fingerprint(&self) -> u64 {
-        use ProblemKind::{DataConflict, OperationFailed, SecretExposed, UpdateFailed};
+        use ProblemKind::{
+            BackupDamaged, BackupExposed, DataConflict, OperationFailed, SecretExposed,
+            UpdateFailed,
+        };
 
         // An incident is a single event, so a new text or time means a new incident. A lasting
         // condition stays the same problem while its text changes. Parts that must not affect the
         // hash are replaced with constants.
-        let is_incident =
-            matches!(self.kind, DataConflict | OperationFailed | SecretExposed | UpdateFailed);
+        let is_incident = matches!(
+            self.kind,
+            BackupDamaged
+                | BackupExposed
+                | DataConflict
+                | OperationFailed
+                | SecretExposed
+                | UpdateFailed
+        );
         let text = if is_incident || self.is_notice() {
             self.text.as_str()
         } else {

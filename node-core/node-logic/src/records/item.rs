@@ -24,11 +24,11 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, Amendment, CounterEntry, DataRecord, Discarded, Dismissal, Freeze, ImageReport,
-    InviteId, InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord,
-    ProblemReceipt, QuestionReceipt, RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret,
-    SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry,
-    WrappedKey, WriterId,
+    AgentBackup, Alert, Amendment, BackupConfig, BackupHistory, BackupPlan, CounterEntry,
+    DataRecord, Discarded, Dismissal, Envelope, Freeze, ImageReport, InviteId, InviteRecord,
+    KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, ProblemReceipt, QuestionReceipt,
+    RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret, SnapshotVersion, SpecVersion,
+    TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -260,6 +260,18 @@ pub enum SharedKey {
     ProblemReceipt(ReceiverId, AlertRule, Subject),
     /// Open questions that a receiver has accepted.
     QuestionReceipts(ReceiverId),
+    /// Repository of the backup.
+    BackupConfig,
+    /// Switch and options of the backup.
+    BackupPlan,
+    /// Password and credentials of this [`BackupConfig::version`], for one admin.
+    BackupAccess(u64, NodeId),
+    /// Results of backups and checks.
+    BackupHistory,
+    /// Result of the backups of an agent or a replica.
+    AgentBackup(Name),
+    /// Mark of a node that had a backup in its former cluster.
+    FormerBackup(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -385,6 +397,18 @@ pub enum SharedValue {
     ProblemReceipt(ProblemReceipt),
     /// Open questions that a receiver has accepted.
     QuestionReceipts(Arc<Vec<QuestionReceipt>>),
+    /// Repository of the backup.
+    BackupConfig(Arc<BackupConfig>),
+    /// Switch and options of the backup.
+    BackupPlan(Arc<BackupPlan>),
+    /// Password and credentials of the backup, for one admin.
+    BackupAccess(Arc<Envelope>),
+    /// Results of backups and checks.
+    BackupHistory(Arc<BackupHistory>),
+    /// Result of the backups of an agent or a replica.
+    AgentBackup(Arc<AgentBackup>),
+    /// Id of the repository that a node's former cluster used.
+    FormerBackup(String),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

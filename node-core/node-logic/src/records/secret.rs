@@ -34,3 +34,10 @@ pub struct SealedKey {
     /// Ciphertext and tag.
     pub sealed: Vec<u8>,
 }
+
+/// Bytes that only one node can decrypt. They are encrypted in the same way as a secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Envelope {
+    pub(crate) key: SealedKey,
+    pub(crate) ciphertext: Vec<u8>,
+}

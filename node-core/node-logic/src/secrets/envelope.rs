@@ -2,17 +2,9 @@
 
 use covey_types::ids::NodeId;
 use ed25519_dalek::SigningKey;
-use serde::{Deserialize, Serialize};
 
 use super::cipher;
-use crate::records::SealedKey;
-
-/// Bytes that only one node can decrypt. They are encrypted in the same way as a secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Envelope {
-    key: SealedKey,
-    ciphertext: Vec<u8>,
-}
+use crate::records::Envelope;
 
 impl Envelope {
     /// Encrypts `text` for `reader`, who needs the same `context` to open it. `entropy` must be

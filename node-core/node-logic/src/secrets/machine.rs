@@ -41,18 +41,23 @@ impl Secrets {
             InternalEvent::MembersChanged
                 | InternalEvent::LivenessChanged(..)
                 | InternalEvent::SharedChanged(
-                    SharedKey::Secret(_) | SharedKey::SecretReaders(..) | SharedKey::WrappedKey(..)
+                    SharedKey::Secret(_)
+                        | SharedKey::SecretReaders(..)
+                        | SharedKey::WrappedKey(..)
+                        | SharedKey::BackupConfig
+                        | SharedKey::BackupAccess(..)
                 )
         );
     }
 
+    /// Returns `true` once after each change that may leave a member without a key.
+    pub fn take_outdated(&mut self) -> bool {
+        std::mem::take(&mut self.is_outdated)
+    }
+
     /// Wraps the keys that readers lack, and withdraws the keys of former readers, for each secret
     /// that this node is responsible for. `identity` is the signing key of this node.
-    pub fn distribute(&mut self, identity: &SigningKey, view: LocalView<'_>, out: &mut Outbox) {
-        if !std::mem::take(&mut self.is_outdated) {
-            return;
-        }
-
+    pub fn distribute(&self, identity: &SigningKey, view: LocalView<'_>, out: &mut Outbox) {
         for (name, secret) in secrets(view.gossip) {
             self.distribute_key(name, secret, identity, view, out);
         }

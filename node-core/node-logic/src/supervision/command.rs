@@ -49,8 +49,10 @@ pub struct AgentOrder {
     pub replace: bool,
     /// `false` to leave the agent stopped.
     pub run: bool,
-    /// Id of data that was stored in advance, as by an import, for a new agent to start from.
-    pub first_data: Option<DataSetId>,
+    /// Data set of a new agent; `None` draws a random one.
+    pub data_set: Option<DataSetId>,
+    /// `true` if the first snapshots of `data_set` were stored in advance, as by a restore.
+    pub has_first_data: bool,
     /// `true` for a rollback that restores the earlier data together with this specification.
     pub restores_data: bool,
 }
@@ -83,7 +85,8 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let AgentOrder { mut spec, mut pin, replace, run, first_data, restores_data } = order;
+        let AgentOrder { mut spec, mut pin, replace, run, data_set, has_first_data, restores_data } =
+            order;
         spec.check()?;
         self.check_quorum(&spec)?;
 
@@ -123,8 +126,8 @@ impl Supervision {
             moves: 0,
             pin,
             owner: actor,
-            data_set: first_data.unwrap_or_default(),
-            has_first_data: first_data.is_some(),
+            data_set: data_set.unwrap_or_default(),
+            has_first_data,
         };
         if let Some(previous) = &previous {
             intent.generation = previous.intent.generation + 1;

@@ -57,6 +57,14 @@ pub(super) fn record(
     }
 }
 
+/// Publishes the stopped services of a stack that has just been created.
+pub(crate) fn record_first_stopped(name: Name, services: BTreeSet<String>, out: &mut Outbox) {
+    if !services.is_empty() {
+        let stopped = Arc::new(StoppedServices { restart: 0, services });
+        out.write_shared(SharedKey::StoppedServices(name), SharedValue::StoppedServices(stopped));
+    }
+}
+
 /// Identifies the latest restart by a user. The generation grows with both restarts and moves, so
 /// we subtract the moves since that restart.
 fn last_restart(intent: Intent) -> u64 {

@@ -347,7 +347,7 @@ async fn receive(
 }
 
 /// Reply of a holder to the request for one object.
-enum ObjectReply {
+pub(super) enum ObjectReply {
     Object(Vec<u8>),
     /// The holder does not have the object, or withholds it.
     Lacking,
@@ -356,7 +356,7 @@ enum ObjectReply {
 }
 
 /// Reads the reply for the next object of a batch.
-async fn read_object(tunnel: &mut Tunnel) -> io::Result<ObjectReply> {
+pub(super) async fn read_object(tunnel: &mut Tunnel) -> io::Result<ObjectReply> {
     let length = timeout(OBJECT_TIMEOUT, tunnel.read_u32()).await??;
     let length = usize::try_from(length).map_err(io::Error::other)?;
     if length == 0 {

@@ -1,4 +1,4 @@
-//! Commands about the data folders of agents: history, restore, export.
+//! Commands about the data folders of agents: history, download, restore.
 //!
 //! The handlers only unpack their requests; `operations::backup` does the work.
 //!
@@ -21,7 +21,7 @@ pub use self::folder::{FolderEntry, FolderListing, ListFolder};
 use super::{ApiResult, Control, dispatch::up_to, requests::requests_with};
 pub use crate::operations::data::{SnapshotError, view::*};
 use crate::operations::data::{
-    edits, export, files,
+    edits, files,
     history::{self, History},
     replace,
 };
@@ -53,17 +53,13 @@ requests_with! {
     SendEdits
 }
 
-requests_with! {
-    {
-        /// Name of the agent.
-        pub name: Name,
-        /// Folder of this computer: an absolute path, or a path that begins with `~`.
-        pub folder: String,
-    }
-    /// Replaces the files of an agent by a copy of a folder.
-    PutData
-    /// Writes the newest snapshot and the specification of an agent below a folder.
-    ExportData
+/// Replaces the files of an agent by a copy of a folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct PutData {
+    pub name: Name,
+    /// Folder of this computer: an absolute path, or a path that begins with `~`.
+    pub folder: String,
 }
 
 /// Lists one folder of a snapshot.
@@ -142,17 +138,6 @@ pub struct StartWithData {
     pub folder: String,
 }
 
-/// Starts the agents of an export with their data.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(deny_unknown_fields)]
-#[ts(optional_fields)]
-pub struct ImportData {
-    /// Folder of the export: an absolute path, or a path that begins with `~`.
-    pub folder: String,
-    /// Names of agents; default: all in the folder.
-    pub names: Option<Vec<Name>>,
-}
-
 pub(super) async fn list(control: &Control, _: ListData) -> ApiResult<Vec<DataHistory>> {
     let histories = History::all_tips(&control.node).await?;
     Ok(histories.into_iter().map(|history| history.view).collect())
@@ -215,16 +200,6 @@ pub(super) async fn restore(control: &Control, request: RestoreData) -> ApiResul
 pub(super) async fn start(control: &Control, request: StartWithData) -> ApiResult<()> {
     let StartWithData { spec, pin, folder } = request;
     Ok(replace::start(&control.node, &control.data, spec, pin, &folder).await?)
-}
-
-pub(super) async fn export(control: &Control, request: ExportData) -> ApiResult<WrittenSnapshot> {
-    let ExportData { name, folder } = request;
-    Ok(export::export(&control.node, &control.data, name, &folder).await?)
-}
-
-pub(super) async fn import(control: &Control, request: ImportData) -> ApiResult<Vec<ImportedData>> {
-    let ImportData { folder, names } = request;
-    Ok(export::import(&control.node, &control.data, &folder, names).await?)
 }
 
 /// Validates the argument `limit`, and fills in its default.

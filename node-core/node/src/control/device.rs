@@ -266,6 +266,9 @@ mod tests {
         {
             assert_eq!(verdicts(command), [false; 3], "{command}");
         }
+        for entry in COMMANDS.iter().filter(|entry| entry.name.starts_with("backup.")) {
+            assert_eq!(verdicts(entry.name), [entry.name == "backup.status"; 3], "{}", entry.name);
+        }
         for command in ["exec.open", "exec.write", "exec.read", "exec.close"] {
             assert_eq!(verdicts(command), [false; 3], "{command}");
         }

@@ -17,7 +17,10 @@ use super::{
     ApiError, ApiResult, ErrorCode, Subscription, Topic, access::CurrentToken, caller::Caller,
     commands, demo::Demo,
 };
-use crate::{NodeHandle, Views, operations::data::DataOperations};
+use crate::{
+    NodeHandle, Views,
+    operations::{backup::restore::Restores, data::DataOperations},
+};
 
 /// Control interface of a node; cheap to clone.
 #[derive(Clone, Debug)]
@@ -26,6 +29,7 @@ pub struct Control {
     /// On whose behalf commands run: the node's user, or a program (see [`Self::for_token`]).
     pub(crate) caller: Caller,
     pub(super) data: DataOperations,
+    pub(super) restores: Restores,
     pub(super) demo: Demo,
     /// Token of the HTTP endpoint; `None` until the endpoint is open. All clones share this slot.
     pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
@@ -42,6 +46,7 @@ impl Control {
             node,
             caller,
             data: DataOperations::default(),
+            restores: Restores::default(),
             demo: Demo::default(),
             token: Arc::default(),
             stop: Arc::new(watch::Sender::new(false)),

@@ -277,6 +277,8 @@ pub enum ErrorCode {
     WakeRejected { reason: WakeError },
     /// A command about the data of an agent failed.
     DataRejected { reason: Box<SnapshotError> },
+    /// A command about the backup failed; `reason` includes the remedy.
+    BackupRejected { reason: String },
 }
 
 impl ErrorCode {

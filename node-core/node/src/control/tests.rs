@@ -1,6 +1,8 @@
 //! Tests of the control interface against real nodes, which run in this process on loopback.
 
 mod assistants;
+#[cfg(unix)]
+mod backup_contents;
 mod bindings;
 mod commands;
 mod content;

@@ -3,7 +3,11 @@
 //! `NodeParts` bundles a handle to each component. The event loop executes the node's effects
 //! through these handles, and commands use them for work that does not involve the state machine.
 
-use std::{net::IpAddr, path::PathBuf, sync::Arc};
+use std::{
+    net::IpAddr,
+    path::PathBuf,
+    sync::{Arc, atomic::AtomicBool},
+};
 
 use covey_database::Store;
 use covey_net::Net;
@@ -27,7 +31,10 @@ use crate::{
         models::Models,
         wake_on_lan::WakeOnLan,
     },
-    work::{exec::ExecSessions, jobs::Jobs, maps::Maps, messages::Messages, stacks::Stacks},
+    work::{
+        exec::ExecSessions, jobs::Jobs, maps::Maps, messages::Messages, power::Workload,
+        stacks::Stacks,
+    },
 };
 
 /// Components of a node other than the event loop; cheap to clone.
@@ -47,8 +54,10 @@ pub(crate) struct NodeParts {
     pub(crate) tasks: TaskSet,
     /// State that this node kept from the clusters that it has left.
     pub(crate) archives: Archives,
-    /// File that lists the folders to which this node has exported.
-    pub(crate) export_targets: PathBuf,
+    /// Folder in which the node keeps all of its own files.
+    pub(crate) data_dir: PathBuf,
+    /// `true` while a restore from a backup waits for its confirmation.
+    pub(crate) is_restore_pending: Arc<AtomicBool>,
     pub(crate) name_lease: NameLeaseClock,
     pub(crate) sealed_bids: SealedBidStore,
     /// Source of the metrics of this node.
@@ -59,6 +68,7 @@ pub(crate) struct NodeParts {
     pub(crate) jobs: Jobs,
     /// Jobs that were started together, one for each input.
     pub(crate) maps: Maps,
+    pub(crate) workload: Workload,
     pub(crate) execs: ExecSessions,
     pub(crate) stacks: Stacks,
     pub(crate) gateway: Gateway,

@@ -11,6 +11,7 @@ mod models;
 mod panics;
 mod ports;
 mod reservations;
+mod restore;
 mod schedules;
 mod snapshots;
 mod survivor;
@@ -58,6 +59,7 @@ impl ShellProblems {
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));
         problems.extend(parts.stacks.problems());
+        problems.extend(restore::notice(me, parts));
         problems.extend(https::problem(me, &parts.https.faults()));
         problems.extend(models::failed_copies(me, &parts.model_copies.views()));
         problems.extend(models::unsaved_files(

@@ -506,6 +506,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::ExecRejected { .. }
         | ErrorCode::CopyRejected { .. }
         | ErrorCode::WakeRejected { .. }
+        | ErrorCode::BackupRejected { .. }
         | ErrorCode::DataRejected { .. }
         | ErrorCode::TooManyNames { .. }
         | ErrorCode::TooManySecrets { .. }

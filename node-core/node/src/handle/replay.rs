@@ -25,7 +25,10 @@ use ts_rs::TS;
 use super::{
     ChangeError, NodeHandle, ScopedPrimitives, ScopedValueKind, SettingRequest, SettingsChanged,
 };
-use crate::{base::requests::AskError, former_cluster::ArchiveError};
+use crate::{
+    base::requests::AskError,
+    former_cluster::{ArchiveError, ArchivedGroup},
+};
 
 /// Result of a replay. A repeated replay finds the restored items as existing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -150,19 +153,28 @@ impl NodeHandle {
     /// See [`ReplayError`].
     pub async fn replay_archive(&self, id: Wall) -> Result<Replayed, ReplayError> {
         let archive = self.parts.archives.read(id)?;
-        let mut replayed = Replayed::default();
-        let group = archive.group.clone().unwrap_or_default();
+        let mut group = archive.group.unwrap_or_default();
+        group.counters.extend(archive.state.counters);
+        group.variables.extend(archive.state.variables);
+        self.replay(archive.left, &group).await
+    }
 
+    /// Restores what this cluster lacks of the state that an archive or a backup saved at `time`.
+    pub(crate) async fn replay(
+        &self,
+        time: Wall,
+        group: &ArchivedGroup,
+    ) -> Result<Replayed, ReplayError> {
+        let mut replayed = Replayed::default();
         self.replay_settings(&group.settings, &mut replayed).await?;
 
-        let replay = Replay { primitives: self.scoped_primitives(), archive: archive.left };
-        let counters = group.counters.iter().chain(&archive.state.counters);
-        for (number, counter) in counters.enumerate() {
+        let replay = Replay { primitives: self.scoped_primitives(), archive: time };
+        for (number, counter) in group.counters.iter().enumerate() {
             let outcome = replay.restore_counter(number, counter).await?;
             replayed.record(ArchivedKind::Counter, &counter.name, Some(&counter.value), outcome);
         }
 
-        for variable in group.variables.iter().chain(&archive.state.variables) {
+        for variable in &group.variables {
             let outcome = replay.restore_variable(variable).await?;
             let value = variable.value.as_deref();
             replayed.record(ArchivedKind::Variable, &variable.name, value, outcome);

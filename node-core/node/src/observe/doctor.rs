@@ -6,6 +6,7 @@
 //!
 //! Verdicts require evidence: a port that no other node has tried is `unknown`, not `ok`.
 
+mod backup;
 mod clusters;
 mod facts;
 mod machine;
@@ -24,7 +25,7 @@ pub(crate) use machine::{collect_evidence, tcp_listeners};
 
 /// Runs all checks on the collected facts.
 pub(crate) fn examine(facts: &DoctorFacts<'_>) -> DoctorReport {
-    let checks = vec![
+    let mut checks = vec![
         paths::interfaces(facts),
         paths::multicast(facts),
         settings::ports(facts),
@@ -38,6 +39,7 @@ pub(crate) fn examine(facts: &DoctorFacts<'_>) -> DoctorReport {
         settings::settings(facts),
         settings::sources(facts),
     ];
+    checks.extend(backup::problems(facts));
 
     let worst_verdict = checks
         .iter()

@@ -1,12 +1,11 @@
-//! History, restore and export of the data folders of agents.
+//! History and restore of the data folders of agents.
 //!
 //! The cluster takes snapshots of each data folder by itself. This module has what a person does
-//! with them through `covey data` or the panel: list and compare them, download or restore their
-//! files, and export an agent to a plain folder from which another cluster can import it.
+//! with them through `covey data` or the panel: list and compare them, and download or restore
+//! their files.
 
 pub(crate) mod edits;
 mod error;
-pub(crate) mod export;
 pub(crate) mod files;
 pub(crate) mod history;
 pub(crate) mod paths;
@@ -15,8 +14,6 @@ pub(crate) mod refresh;
 pub(crate) mod replace;
 mod running;
 mod selector;
-mod stack_gaps;
-mod target;
 pub(crate) mod view;
 
 pub use self::error::SnapshotError;

@@ -9,7 +9,7 @@
 
 use std::{collections::BTreeMap, io, path::Path, sync::Arc};
 
-use covey_blobs::{CopyProgress, PathProbe};
+use covey_blobs::{CopyProgress, OutsideFiles, PathProbe};
 use covey_types::{
     Name,
     agent::{DataOperation, DataOutcome, DataSetId, Project},
@@ -212,6 +212,25 @@ impl Host {
                 folders.with_proxy_fallback(|files| files.probe(&path, max_files))
             })
             .await
+    }
+
+    /// Describes an absolute path, without counting its entries.
+    ///
+    /// # Errors
+    ///
+    /// `InvalidData` if a link leads out of a writable place, and other I/O errors.
+    pub async fn resolve_path(&self, path: &Path) -> io::Result<PathProbe> {
+        let path = path.to_owned();
+        self.inner.on_disk(move |folders| folders.resolve_path(&path)).await
+    }
+
+    /// Returns access to all files of this computer, with owners as the containers see them.
+    ///
+    /// # Errors
+    ///
+    /// The node needs its file proxy, and the engine cannot start it.
+    pub async fn outside_files(&self) -> io::Result<OutsideFiles> {
+        self.inner.on_disk(|folders| folders.outside_files()).await
     }
 
     /// Reads a file of up to 1 MiB.

@@ -76,6 +76,13 @@ impl ProjectService {
         }
     }
 
+    /// Returns `true` if the image was built or loaded by hand, so that no registry has it.
+    #[must_use]
+    pub fn has_local_image(&self) -> bool {
+        let is_unpullable = self.never_pull || self.pinned_image().remote_reference().is_none();
+        is_unpullable && self.image_id.is_some()
+    }
+
     /// Returns the name to give an engine: the id of the image, unless it has a digest.
     #[must_use]
     pub fn image_reference(&self) -> String {

@@ -111,6 +111,9 @@ pub struct Project {
 impl Project {
     /// Folder within the data folder that contains one folder for each named volume.
     pub const VOLUMES_FOLDER: &str = "volumes";
+    /// File within the data folder that records the volumes which the images declare.
+    pub const VOLUME_RECORD: &str = ".covey-volumes";
+
     /// Default start timeout, in milliseconds. A first start creates and migrates databases, which
     /// takes minutes on a small computer.
     const START_TIMEOUT_MS: u64 = 300_000;

@@ -14,7 +14,7 @@ use crate::agent::{
     runtime::is_absolute_path,
 };
 
-/// Location to which an agent may write, and that no snapshot, export, rollback or move includes.
+/// Location to which an agent may write, and that no snapshot, rollback or move includes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind", content = "name")]
 pub enum UnprotectedLocation {
@@ -182,7 +182,9 @@ impl Project {
         places.into_iter().collect()
     }
 
-    fn path_or_volume(&self, source: &str) -> UnprotectedLocation {
+    /// Returns the place of the mount with this `source`.
+    #[must_use]
+    pub fn path_or_volume(&self, source: &str) -> UnprotectedLocation {
         if source.starts_with('/') {
             UnprotectedLocation::Path(source.to_owned())
         } else {

@@ -142,7 +142,7 @@ kinds! {
     /// An agent runs on a node that has restarted. Its standby node has not answered since, and may
     /// have taken over and written newer data in the meantime.
     DataUnconfirmed "data_unconfirmed" Notice;
-    /// A restore, a put, an import or an export has failed after its client left, or waits for a
+    /// A restore or an upload of files has failed after its client left, or waits for a
     /// node.
     OperationFailed "operation_failed" Warning;
     /// An agent may write to folders, volumes or files that no snapshot includes.
@@ -166,6 +166,20 @@ kinds! {
     ReservationContested "reservation_contested" Warning;
     /// A receiver of notifications does not accept them.
     NotificationsFailing "notifications_failing" Warning;
+    /// The latest backup or check failed, or was interrupted.
+    BackupFailed "backup_failed" Warning;
+    /// The latest backup lacks some agents or files.
+    BackupPartial "backup_partial" Warning;
+    /// A night has passed without a backup, and was not made up.
+    BackupOverdue "backup_overdue" Warning;
+    /// A check has found damage in the backup.
+    BackupDamaged "backup_damaged" Critical;
+    /// A node that is no longer an admin had the password of the backup.
+    BackupExposed "backup_exposed" Warning;
+    /// A node had a backup, which did not come along into its new cluster.
+    BackupStopped "backup_stopped" Warning;
+    /// Restored agents stay stopped until a person confirms the restore.
+    RestorePending "restore_pending" Notice;
 }
 
 impl ProblemKind {

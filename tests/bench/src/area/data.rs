@@ -13,7 +13,7 @@
 //! - `move_gap`: time between two instances of a program with these files. `move_gap_one_file` is
 //!   the same with one changed page in a file of 2 GiB.
 
-mod agent;
+pub(super) mod agent;
 
 use std::{
     fs::{self, File},
@@ -44,7 +44,7 @@ const ONE_FILE_SCRIPT: &str = "
 head -c 1G /dev/urandom > file
 while sleep 0.1; do dd if=/dev/urandom of=file bs=1M count=10 conv=notrunc status=none; done
 ";
-const IDLE_SCRIPT: &str = "sleep 3600 & wait";
+pub(super) const IDLE_SCRIPT: &str = "sleep 3600 & wait";
 /// Minimum size of a snapshot of the whole folder, in bytes: a gibibyte less one file, which the
 /// program may be rewriting.
 const MIN_SNAPSHOT_BYTES: u64 = (1 << 30) - (1 << 20);
@@ -176,30 +176,33 @@ async fn measure_large_file(report: &mut Report) -> Result<(), BenchError> {
 }
 
 /// Returns the milliseconds of a backup of `files` into a new repository; `None` if restic is not installed.
-async fn time_restic_backup(files: &Path) -> Result<Option<f64>, BenchError> {
-    let run = async |arguments: &[&str]| {
-        let mut command = Command::new("restic");
-        command
-            .args(["--quiet", "--no-cache", "--repo"])
-            .arg(files.with_extension("restic"));
-        command
-            .args(arguments)
-            .current_dir(files)
-            .env("RESTIC_PASSWORD", "bench");
-        command.stdin(Stdio::null()).kill_on_drop(true).output().await
+pub(super) async fn time_restic_backup(files: &Path) -> Result<Option<f64>, BenchError> {
+    time_restic(files, &["init"]).await?;
+    time_restic(files, &["backup", "."]).await
+}
+
+/// Returns the milliseconds of a restic command in the folder `files`; `None` if restic is not installed.
+pub(super) async fn time_restic(
+    files: &Path,
+    arguments: &[&str],
+) -> Result<Option<f64>, BenchError> {
+    let mut command = Command::new("restic");
+    command
+        .args(["--quiet", "--no-cache", "--repo"])
+        .arg(files.with_extension("restic"));
+    command
+        .args(arguments)
+        .current_dir(files)
+        .env("RESTIC_PASSWORD", "bench");
+
+    let started_at = Instant::now();
+    let output = match command.stdin(Stdio::null()).kill_on_drop(true).output().await {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        output => output.map_err(BenchError::io("run restic"))?,
     };
-    let mut started_at = Instant::now();
-    for arguments in [&["init"][..], &["backup", "."]] {
-        // Restarting the clock leaves only the last command, the backup, in the result.
-        started_at = Instant::now();
-        let output = match run(arguments).await {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            output => output.map_err(BenchError::io("run restic"))?,
-        };
-        if !output.status.success() {
-            let answer = String::from_utf8_lossy(&output.stderr).into_owned();
-            return Err(BenchError::Refused { command: "restic".to_owned(), answer });
-        }
+    if !output.status.success() {
+        let answer = String::from_utf8_lossy(&output.stderr).into_owned();
+        return Err(BenchError::Refused { command: "restic".to_owned(), answer });
     }
     Ok(Some(ms(started_at.elapsed())))
 }
@@ -217,6 +220,6 @@ fn write_small_files(folder: &Path, count: u64) -> io::Result<()> {
         .map(drop)
 }
 
-fn write_random(path: &Path, size: u64) -> io::Result<()> {
+pub(super) fn write_random(path: &Path, size: u64) -> io::Result<()> {
     io::copy(&mut File::open("/dev/urandom")?.take(size), &mut File::create(path)?).map(drop)
 }

@@ -161,14 +161,12 @@ export const pictures = {
     return findDialog(page);
   },
 
-  async backup(page) {
-    const form = await openScheduleForm(page, "Back up agents");
-    await form.getByLabel("Save backups in").first().fill("/mnt/usb/covey");
-    return form;
-  },
-
   async schedule(page) {
-    const form = await openScheduleForm(page, "Run a command");
+    await show(page, "#/jobs");
+    await press(page, "Add a schedule");
+
+    const form = findDialog(page);
+    await form.getByText("Run a command", { exact: true }).click();
     await form
       .getByLabel("Command", { exact: true })
       .fill("python3 /srv/scripts/report.py");
@@ -183,10 +181,3 @@ export const pictures = {
     return findDialog(page);
   },
 };
-
-async function openScheduleForm(page, template) {
-  await show(page, "#/jobs");
-  await press(page, "Add a schedule");
-  await findDialog(page).getByText(template, { exact: true }).click();
-  return findDialog(page);
-}

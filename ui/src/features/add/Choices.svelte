@@ -68,7 +68,7 @@
         choice(
           "Schedule",
           CalendarClock,
-          "A command at set times, such as a nightly backup.",
+          "A command at set times, such as a nightly clean-up.",
           intent("jobs", "schedule"),
         ),
         choice(

@@ -3,6 +3,7 @@
   import Button from "$design/Button.svelte";
   import Empty from "$design/Empty.svelte";
   import { demoReason, offersDemo, startDemo } from "$lib/state/demo.svelte";
+  import { go } from "$lib/state/route.svelte";
   import { type FirstTemplate, openAdd } from "$lib/state/ui.svelte";
 
   type Props = { reason: string | null; onchoose: (template: FirstTemplate) => void };
@@ -22,19 +23,34 @@
   {#each choices as { template, label } (template)}
     <Button {reason} onclick={() => onchoose(template)}>{label}</Button>
   {/each}
-  {#if offersDemo()}
-    <p class="demo quiet">
-      New here? Watch a failover in a demo that simulates three computers.
-      <Button reason={demoReason()} onclick={startDemo}>Try the demo</Button>
+  <div class="others quiet">
+    {#if offersDemo()}
+      <p>
+        New here? Watch a failover.
+        <Button reason={demoReason()} onclick={startDemo}>Try the demo</Button>
+      </p>
+    {/if}
+    <p>
+      Used Covey before?
+      <Button {reason} onclick={() => go({ page: "backup", query: { do: "restore" } })}
+        >Restore from a backup</Button
+      >
     </p>
-  {/if}
+  </div>
 </Empty>
 
 <style>
-  .demo {
+  p {
     display: grid;
     justify-items: center;
     gap: var(--space-2);
+  }
+
+  .others {
+    display: flex;
+    flex-wrap: wrap;
+    justify-content: center;
+    gap: var(--space-3) var(--space-6);
     width: 100%;
     margin-top: var(--space-4);
   }

@@ -12,7 +12,8 @@
   <div>
     <StatusMark tone="warn" label="Not protected" bare />
     <p>
-      No snapshots of {describePlaces(places)}. Covey doesn't copy, export or roll back these files.
+      No snapshots of {describePlaces(places)}. Covey doesn't copy these files to other computers,
+      or roll them back.
     </p>
   </div>
 {/if}

@@ -1,4 +1,4 @@
-<!-- @component Files of one folder of a snapshot. -->
+<!-- @component Files of one folder of a snapshot or a backup. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
 
@@ -8,10 +8,15 @@
   import { formatDateTime, formatTime } from "$lib/format/time";
   import type { FileListing } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
-  import { readFiles } from "$lib/state/data";
 
-  type Props = { name: string; snapshot: string; now: number; actions: Snippet<[path: string]> };
-  const { name, snapshot, now, actions }: Props = $props();
+  type Props = {
+    name: string;
+    /** Lists the folder at `path`. */
+    read: (path: string) => Promise<Result<FileListing>>;
+    now: number;
+    actions: Snippet<[path: string]>;
+  };
+  const { name, read, now, actions }: Props = $props();
 
   let folders = $state.raw<readonly string[]>([]);
   let listing = $state.raw<Result<FileListing>>();
@@ -19,7 +24,7 @@
   $effect(() => {
     let isCurrent = true;
     listing = undefined;
-    void readFiles(name, snapshot, folders.join("/")).then((result) => {
+    void read(folders.join("/")).then((result) => {
       if (isCurrent) listing = result;
     });
     return () => (isCurrent = false);
@@ -52,9 +57,12 @@
               <button type="button" onclick={() => (folders = [...folders, file])}>{file}/</button>
             {:else}{file}{/if}
           </th>
-          <td class="number spare">{kind === "link" ? "link" : bytes(size)}</td>
-          <td class="roomy" title={modified === null ? undefined : formatDateTime(modified)}>
-            {modified === null ? "" : formatTime(modified, now)}
+          <td class="number spare">
+            <!-- A backup does not know the sizes of its folders. -->
+            {#if kind === "link"}link{:else if kind === "file" || size > 0}{bytes(size)}{/if}
+          </td>
+          <td class="roomy" title={modified ? formatDateTime(modified) : undefined}>
+            {modified ? formatTime(modified, now) : ""}
           </td>
           <td class="number">{@render actions([...folders, file].join("/"))}</td>
         </tr>

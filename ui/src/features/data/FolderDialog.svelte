@@ -20,7 +20,7 @@
     /** Initial value of the field. */
     first?: string;
     /** Returns the equivalent command line. */
-    line: (folder: string) => string;
+    line?: (folder: string) => string;
     /** Returns the error message, or null. */
     onsubmit: (folder: string) => Promise<string | null>;
     onclose: () => void;
@@ -59,7 +59,7 @@
   <form {id} novalidate onsubmit={submit}>
     <p>{sentence}</p>
     <PathField label="Folder on {computer}" kind="folder" bind:value={folder} />
-    <CommandLine line={line(path === "" ? "FOLDER" : path)} />
+    {#if line}<CommandLine line={line(path === "" ? "FOLDER" : path)} />{/if}
     {#if errorText !== null}<p class="refusal" role="alert">{errorText}</p>{/if}
   </form>
   {#snippet footer()}

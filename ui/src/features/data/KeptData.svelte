@@ -1,20 +1,7 @@
-<!-- @component Data of removed agents, leftover files, and the import of an export. -->
+<!-- @component Data of removed agents, and leftover files. -->
 <script lang="ts">
-  import Button from "$design/Button.svelte";
-  import { commandLineOf } from "$lib/format/shell";
-  import { followData, followLeftovers, importData } from "$lib/state/data";
-  import { agentHref, route, setQuery } from "$lib/state/route.svelte";
-
-  import FolderDialog from "./FolderDialog.svelte";
-
-  type Props = {
-    /** True if the cluster has no agent, as after the loss of all computers. */
-    isEmpty: boolean;
-    /** Name of this computer. */
-    computer: string;
-    reason: string | null;
-  };
-  const { isEmpty, computer, reason }: Props = $props();
+  import { followData, followLeftovers } from "$lib/state/data";
+  import { agentHref } from "$lib/state/route.svelte";
 
   let removed = $state.raw<readonly string[]>([]);
   let withLeftovers = $state.raw<readonly string[]>([]);
@@ -42,7 +29,7 @@
   );
 </script>
 
-{#if lists.length > 0 || isEmpty}
+{#if lists.length > 0}
   <div class="kept">
     {#each lists as { label, names } (label)}
       <p>
@@ -52,20 +39,7 @@
         {/each}
       </p>
     {/each}
-    <Button small {reason} onclick={() => setQuery({ show: "import" })}>Import an export…</Button>
   </div>
-{/if}
-
-{#if route().query["show"] === "import"}
-  <FolderDialog
-    title="Import an export"
-    sentence="Starts the agents that were exported to this folder, each with its data. Existing agents are not replaced."
-    action="Import"
-    {computer}
-    line={(folder) => commandLineOf("data.import", folder)}
-    onsubmit={importData}
-    onclose={() => setQuery({ show: null })}
-  />
 {/if}
 
 <style>

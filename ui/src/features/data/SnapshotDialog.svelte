@@ -10,7 +10,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
-  import { discard, restore } from "$lib/state/data";
+  import { discard, readFiles, restore } from "$lib/state/data";
 
   import ChangeTable from "./ChangeTable.svelte";
   import FileTable from "./FileTable.svelte";
@@ -71,7 +71,7 @@
         {/snippet}
       </ChangeTable>
     {:else}
-      <FileTable {name} snapshot={id} {now}>
+      <FileTable {name} read={(path) => readFiles(name, id, path)} {now}>
         {#snippet actions(path)}
           <Button small aria-label="Download {path}" onclick={() => ondownload(path)}>
             Download…

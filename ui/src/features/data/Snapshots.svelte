@@ -11,7 +11,7 @@
   import { commandLineOf, shellQuote } from "$lib/format/shell";
   import type { DataHistory, SnapshotView } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
-  import { download, exportData, followHistory, putFolder } from "$lib/state/data";
+  import { download, followHistory, putFolder } from "$lib/state/data";
 
   import Conflict from "./Conflict.svelte";
   import DeletedFiles from "./DeletedFiles.svelte";
@@ -37,7 +37,7 @@
   const { name, shows, now, nodeName, computer, reason }: Props = $props();
 
   type Dialog =
-    | { kind: "put" | "export" | "deleted" }
+    | { kind: "put" | "deleted" }
     | { kind: "snapshot"; snapshot: SnapshotView }
     | { kind: "download"; snapshot: SnapshotView; path: string };
 
@@ -77,12 +77,11 @@
         <Button small {reason} onclick={() => (dialog = { kind: "put" })}
           >Replace from a folder…</Button
         >
-        <Button small {reason} onclick={() => (dialog = { kind: "export" })}>Export…</Button>
       {/if}
       <Help about="snapshots">
         <p>A snapshot is a copy of the agent's files at one moment.</p>
         <p>Covey keeps fewer snapshots as they get older.</p>
-        <p>Export a backup too, in case you lose all your computers.</p>
+        <p>Set up a backup too, in case you lose all your computers.</p>
       </Help>
     {/snippet}
     {#if history?.risk}
@@ -151,16 +150,6 @@
     {computer}
     line={(folder) => commandLineOf("data.put", name, folder)}
     onsubmit={(folder) => putFolder(name, folder)}
-    {onclose}
-  />
-{:else if dialog?.kind === "export"}
-  <FolderDialog
-    title="Export {name}"
-    sentence="Saves the newest snapshot and the agent's settings to a folder outside Covey, ideally on another disk. You can import it into a new cluster."
-    action="Export"
-    {computer}
-    line={(folder) => commandLineOf("data.export", folder, name)}
-    onsubmit={(folder) => exportData(name, folder)}
     {onclose}
   />
 {/if}

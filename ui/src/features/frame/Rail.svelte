@@ -3,6 +3,7 @@
   import Activity from "@lucide/svelte/icons/activity";
   import Box from "@lucide/svelte/icons/box";
   import Brain from "@lucide/svelte/icons/brain";
+  import DatabaseBackup from "@lucide/svelte/icons/database-backup";
   import Ellipsis from "@lucide/svelte/icons/ellipsis";
   import Gavel from "@lucide/svelte/icons/gavel";
   import Gauge from "@lucide/svelte/icons/gauge";
@@ -37,6 +38,7 @@
     { page: "sessions", label: "Sessions", icon: MessagesSquare },
     { page: "auctions", label: "Auctions", icon: Gavel },
     { page: "computers", label: "Computers", icon: Monitor },
+    { page: "backup", label: "Backup", icon: DatabaseBackup },
     { page: "load", label: "Load", icon: Gauge },
     { page: "activity", label: "Activity", icon: Activity },
     { page: "settings", label: "Settings", icon: Settings },
@@ -231,6 +233,10 @@
       display: grid;
       grid-template-columns: repeat(5, minmax(0, 1fr));
       gap: 0;
+    }
+
+    .expanded ul {
+      grid-template-columns: repeat(4, minmax(0, 1fr));
     }
 
     .last {

@@ -49,7 +49,7 @@
   </ul>
   <More hidden={schedules.length - limit} bind:isOpen />
 {:else}
-  <p class="quiet">Nothing is planned. A nightly backup is a good start.</p>
+  <p class="quiet">No jobs are scheduled.</p>
   <Button
     small
     reason={operatorReason()}

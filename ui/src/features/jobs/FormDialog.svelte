@@ -10,16 +10,18 @@
   type Props = {
     title: string;
     action: string;
+    /** Label of the button while a slow action is under way. */
+    progress?: string;
     /** Sends the form. Returns the error, or null. */
     onsubmit: () => Promise<string | null>;
     onclose: () => void;
     children: Snippet;
   };
-  const { title, action, onsubmit, onclose, children }: Props = $props();
+  const { title, action, progress, onsubmit, onclose, children }: Props = $props();
   const id = $props.id();
 
   let fault = $state<string | null>(null);
-  let isSending = false;
+  let isSending = $state(false);
 
   async function submit(event: SubmitEvent) {
     // The form of a dialog within this dialog is not this form.
@@ -40,7 +42,9 @@
   {#snippet footer()}
     {#if fault !== null}<p role="alert">{fault.replaceAll("`", "")}</p>{/if}
     <Button onclick={onclose}>Cancel</Button>
-    <Button look="primary" type="submit" form={id} reason={operatorReason()}>{action}</Button>
+    <Button look="primary" type="submit" form={id} reason={operatorReason()}
+      >{isSending ? (progress ?? action) : action}</Button
+    >
   {/snippet}
 </Modal>
 

@@ -26,7 +26,6 @@
 
   const TEMPLATES = [
     { value: "backup", label: "Back up a folder" },
-    { value: "export", label: "Back up agents" },
     { value: "command", label: "Run a command" },
   ] as const;
   const REPEATS = {
@@ -94,7 +93,12 @@
     </div>
   {/if}
   {#if draft.template === "backup"}
-    <PathField label="Folder to back up" kind="folder" bind:value={draft.source} />
+    <PathField
+      label="Folder to back up"
+      kind="folder"
+      hint="For a folder outside Covey. To back up your agents, use the Backup page."
+      bind:value={draft.source}
+    />
     <PathField
       label="Save backups in"
       kind="folder"
@@ -103,17 +107,6 @@
     />
     <ComputerField
       hint="The computer that has both folders. If it is off, the backup waits for it."
-      bind:value={draft.backupNode}
-    />
-  {:else if draft.template === "export"}
-    <PathField
-      label="Save backups in"
-      kind="folder"
-      hint="Choose another disk if you can. Each run exports the settings and snapshots of all agents with data, and Covey keeps the last two exports. Secrets and compose files aren't included, so keep your own copy of them."
-      bind:value={draft.destination}
-    />
-    <ComputerField
-      hint="The computer that has this folder. If it is off, the backup waits for it."
       bind:value={draft.backupNode}
     />
   {:else}

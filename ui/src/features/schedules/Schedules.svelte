@@ -90,7 +90,7 @@
             >
           {/snippet}
           {#if backup}
-            <p>Backs up {backup.source || "the data of all agents"} to {backup.destination}</p>
+            <p>Backs up {backup.source} to {backup.destination}</p>
           {:else}
             <code class={{ clip: !isOpen }}>{lineOf(schedule)}</code>
           {/if}

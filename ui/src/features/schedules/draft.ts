@@ -14,10 +14,9 @@ import { type Timing, timingOf } from "$lib/format/schedule";
 import type { AddSchedule, JobSpec, ScheduleView } from "$lib/ipc/bindings";
 
 import BACKUP_SCRIPT from "./backup.sh?raw";
-import EXPORT_SCRIPT from "./export.sh?raw";
 
 export type ScheduleDraft = {
-  template: "backup" | "export" | "command";
+  template: "backup" | "command";
   name: string;
   source: string;
   destination: string;
@@ -33,9 +32,9 @@ export type ScheduleDraft = {
   cron: string;
 };
 
-/** Returns the folders of a schedule that a backup template made. An export has no source. */
+/** Returns the folders of a schedule that the backup template made. */
 export function backupOf(job: JobSpec | null | undefined) {
-  if (!job || ![BACKUP_SCRIPT, EXPORT_SCRIPT].includes(job.command[2] ?? "")) return undefined;
+  if (job?.command[2] !== BACKUP_SCRIPT) return undefined;
   return { source: job.env["SOURCE"] ?? "", destination: job.env["DESTINATION"] ?? "" };
 }
 
@@ -55,7 +54,7 @@ export function draftOf(schedule: ScheduleView | undefined, self: string): Sched
   const clock = "hour" in timing ? [timing.hour, timing.minute] : [2, 0];
   const isCommand = schedule !== undefined && backup === undefined;
   return {
-    template: isCommand ? "command" : backup?.source === "" ? "export" : "backup",
+    template: isCommand ? "command" : "backup",
     name: schedule?.name ?? "",
     ...(backup ?? { source: "", destination: "" }),
     backupNode: schedule?.job?.node ?? self,
@@ -78,8 +77,6 @@ export function cronOf({ repeat, time, weekday, minutes, cron }: ScheduleDraft):
 
 /** Returns the name that a schedule gets if the user types none. */
 export function defaultName({ template, source, command }: ScheduleDraft): string {
-  if (template === "export") return "backup-agents";
-
   const lastPart = (path = "") => path.split("/").findLast((part) => part !== "") ?? "";
   return toName(
     template === "backup" ? `backup ${lastPart(source)}` : lastPart(command.trim().split(" ")[0]),
@@ -103,8 +100,6 @@ export function draftFault(draft: ScheduleDraft): string | null {
   }
 
   const isWhole = (path: string) => /^(\/|~\/|~$)/u.test(path.trim());
-  if (draft.template === "export")
-    return isWhole(draft.destination) ? null : "Choose a folder, such as /mnt/backup.";
   if (![draft.source, draft.destination].every(isWhole))
     return "Choose both folders, or enter their full paths, such as ~/Photos.";
   if (withSlash(draft.destination).startsWith(withSlash(draft.source)))
@@ -117,13 +112,12 @@ export function requestOf(draft: ScheduleDraft, schedule: ScheduleView | undefin
   const { options } = draft;
   const name = schedule?.name ?? (toName(draft.name) || defaultName(draft));
   const keepsCommand = schedule !== undefined && draft.command === lineOf(schedule);
-  const isExport = draft.template === "export";
   const job =
-    draft.template !== "command"
+    draft.template === "backup"
       ? {
-          command: ["sh", "-c", isExport ? EXPORT_SCRIPT : BACKUP_SCRIPT],
+          command: ["sh", "-c", BACKUP_SCRIPT],
           env: {
-            SOURCE: isExport ? "" : draft.source.trim(),
+            SOURCE: draft.source.trim(),
             DESTINATION: draft.destination.trim(),
             SCHEDULE: name,
           },

@@ -71,11 +71,11 @@
           {#if mount.class === "data"}
             {@render mark(snapshot !== null && "Snapshots", "No snapshot yet")}
             {@render mark(mount.has_second_copy && "Second computer", "No current copy elsewhere")}
-            <span class="quiet" title="Covey doesn't check that an export still exists.">
-              {backup === null ? "No known export" : `Last export: data from ${ago(backup, now())}`}
-            </span>
           {:else if mount.class !== "system"}
-            <StatusMark tone="warn" label="No snapshots, copy or backup" />
+            <StatusMark tone="warn" label="No snapshots or copy" />
+          {/if}
+          {#if mount.class !== "system"}
+            {@render mark(backup !== null && `Backed up ${ago(backup, now())}`, "No backup")}
           {/if}
           {#each mount.choices.filter((choice) => choice !== mount.class) as choice (choice)}
             <Confirm

@@ -85,6 +85,11 @@ const APPEARANCES = {
   secret_set: { category: "settings", tone: "idle" },
   secret_shared: { category: "settings", tone: "idle" },
   secret_removed: { category: "settings", tone: "idle" },
+  backup_configured: { category: "settings", tone: "active" },
+  backup_turned_off: { category: "settings", tone: "warn" },
+  backup_ended: { category: "agents", tone: "idle" },
+  backup_checked: { category: "agents", tone: "idle" },
+  backups_forgotten: { category: "agents", tone: "warn" },
   lease_granted: { category: "consensus", tone: "active" },
   lease_ended: { category: "consensus", tone: "idle" },
   barrier_ended: { category: "consensus", tone: "idle" },
@@ -130,8 +135,8 @@ export const eventCategory = (event: EventRecord): string =>
   CATEGORIES[appearanceOf(event).category];
 
 /**
- * Returns the tone of an event. The kind determines the tone, except for exits, problems and
- * calls of assistants.
+ * Returns the tone of an event. The kind determines the tone, except for exits, problems, backups
+ * and calls of assistants.
  */
 export function eventTone(event: EventRecord): Tone {
   const { payload } = event;
@@ -142,6 +147,9 @@ export function eventTone(event: EventRecord): Tone {
   }
   if (payload.kind === "problem_opened" && payload.severity !== "critical") return "warn";
   if (payload.kind === "assistant_called" && payload.outcome !== "succeeded") return "warn";
+  if (payload.kind === "backup_ended" || payload.kind === "backup_checked") {
+    if (payload.outcome !== "cancelled") return payload.outcome === "complete" ? "ok" : "bad";
+  }
   return appearanceOf(event).tone;
 }
 

@@ -3,11 +3,13 @@
 import type { CommandFault } from "$lib/ipc/backend";
 
 export function faultSentence(
-  { fields, message }: CommandFault,
+  { code, fields, message }: CommandFault,
   nodeName: (id: string) => string = (id) => id.slice(0, 8),
 ): string {
   const { what, why, next } = fields;
-  const parts = [what, why, next].filter((part) => typeof part === "string" && part !== "");
+  // The reason of a backup error includes the remedy. The rest only points to the page Backup.
+  const sentences = code === "backup_rejected" ? [why] : [what, why, next];
+  const parts = sentences.filter((part) => typeof part === "string" && part !== "");
   const text = parts.length > 0 ? parts.join(" ") : message;
   // Replace node ids with names. An owner's account contains a full id (`owner/ID`), and a computer
   // is written with the first eight digits of its id (`computer ID`).

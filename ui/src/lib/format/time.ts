@@ -101,6 +101,17 @@ export function formatMinute(at: number, now: number): string {
   return isToday ? minuteOfDay(at) : `${dayOfYear(at)} ${minuteOfDay(at)}`;
 }
 
+const dateMinuteFormat = new Intl.DateTimeFormat(LANGUAGE, {
+  dateStyle: "medium",
+  timeStyle: "short",
+  hourCycle: "h23",
+});
+
+/** Formats the date with its year, and the time of day to the minute. */
+export function formatDateMinute(at: number): string {
+  return dateMinuteFormat.format(at);
+}
+
 /** Formats the full date with its time zone, for a tooltip. */
 export function formatDateTime(at: number): string {
   return dateTimeFormat.format(at);

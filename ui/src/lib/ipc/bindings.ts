@@ -277,6 +277,27 @@ outage_count: number,
 outages: Array<Outage>, };
 
 /**
+ * State of the backup of one agent or replica.
+ */
+export type AgentBackupView = { name: string, 
+/**
+ * Time of the data in its latest complete, verified backup; `None` without one.
+ */
+taken: number | null, 
+/**
+ * Size of its files in that backup, in bytes.
+ */
+bytes: number | null, 
+/**
+ * Reason why the latest backup of the agent failed or is partial.
+ */
+error: string | null, 
+/**
+ * Folders, volumes and files of the agent that backups leave out, as phrases.
+ */
+left_out: Array<string>, };
+
+/**
  * Exit of an agent instance.
  */
 export type AgentExit = { reason: ExitReason, 
@@ -591,6 +612,10 @@ data?: DataView,
  */
 unprotected?: Array<UnprotectedLocation>, 
 /**
+ * State of the agent's backup; `None` while backups are off, and for an agent without files.
+ */
+backup?: AgentBackupView, 
+/**
  * Supervision group of the agent.
  */
 group?: SupervisionGroup, 
@@ -808,7 +833,7 @@ max: number, } | { "code": "no_answer" } | { "code": "stopping" } | { "code": "s
 /**
  * Endangered data, as sentences.
  */
-risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "copy_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: BackupError, });
+risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "copy_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: SnapshotError, } | { "code": "backup_rejected", reason: string, });
 
 /**
  * Application event.
@@ -1352,18 +1377,204 @@ stopped_ms: number,
 unknown_ms: number, };
 
 /**
- * Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
- * is unconfirmed.
+ * Mount of an agent that no snapshot includes.
  */
-export type BackupError = { "kind": "selector", text: string, } | { "kind": "no_snapshot", name: string, } | { "kind": "no_way_back", name: string, version: number, } | { "kind": "no_leftover", id: string, } | { "kind": "leftover", folder: string, reason: string, } | { "kind": "ambiguous_id", name: string, digits: string, } | { "kind": "no_file", path: string, 
+export type BackupMount = { 
 /**
- * Latest snapshot with the path.
+ * Name of the agent's specification.
  */
-latest: string | null, } | { "kind": "part_of_database", path: string, 
+agent: string, 
 /**
- * Folder of the database; empty for the data folder itself.
+ * Absolute path, or name of a volume.
  */
-folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "no_edits", name: string, } | { "kind": "edits_clash", name: string, reason: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "stale_export", name: string, reason: string, } | { "kind": "unfinished_update", name: string, } | { "kind": "folder", folder: string, reason: string, } | { "kind": "vanished_export", folder: string, } | { "kind": "changed_export", folder: string, };
+source: string, };
+
+/**
+ * Changes of [`BackupOptions`]. Omitted fields keep their values.
+ */
+export type BackupOptionChanges = { 
+/**
+ * Time of day, as `HH:MM`.
+ */
+time?: string, 
+/**
+ * Name of the time zone in the IANA database; at first, the zone of this computer.
+ */
+zone?: string, retention?: BackupRetention, 
+/**
+ * All chosen mounts, out of [`BackupView::mount_choices`].
+ */
+mounts?: Array<BackupMount>, };
+
+/**
+ * Choices of the user about the nightly backup.
+ */
+export type BackupOptions = { 
+/**
+ * Time of day, as `HH:MM`.
+ */
+time: string, 
+/**
+ * Name of the time zone in the IANA database.
+ */
+zone: string, retention: BackupRetention, 
+/**
+ * Mounts without snapshots that are backed up too. They are read while their agent runs.
+ */
+mounts: Array<BackupMount>, };
+
+/**
+ * Outcome of a backup or a check.
+ */
+export type BackupOutcome = "complete" | "partial" | "failed" | "interrupted" | "cancelled" | "damaged";
+
+/**
+ * Progress of a backup or a check.
+ */
+export type BackupProgress = { 
+/**
+ * Admin that does the work.
+ */
+node: string, started: number, step: BackupStep, 
+/**
+ * Agent that is being backed up.
+ */
+agent: string | null, agents_done: number, agents_total: number, 
+/**
+ * Files handled so far, including unchanged ones.
+ */
+files: number, 
+/**
+ * Bytes handled so far, including those of unchanged files.
+ */
+bytes: number, 
+/**
+ * Bytes written to the target so far.
+ */
+uploaded_bytes: number, };
+
+/**
+ * Backup or check that has ended.
+ */
+export type BackupResult = { 
+/**
+ * Admin that did the work.
+ */
+node: string, started: number, ended: number, outcome: BackupOutcome, 
+/**
+ * Cause and remedy; `None` if the work is complete or was cancelled.
+ */
+error: string | null, };
+
+/**
+ * Numbers of days, weeks and months of which the last backup is kept.
+ */
+export type BackupRetention = { daily: number, weekly: number, monthly: number, };
+
+/**
+ * Step of a backup or a check.
+ */
+export type BackupStep = "connecting" | "agents" | "cluster" | "pruning" | "checking";
+
+/**
+ * Address of a restic repository, with the credentials of its storage. Debug output shows only
+ * the address.
+ */
+export type BackupTarget = { 
+/**
+ * Address in restic's notation.
+ */
+repository: string, 
+/**
+ * For SFTP: password of the user.
+ */
+ssh_password?: string, 
+/**
+ * For SFTP: text of a private key file, or the short form from the recovery sheet.
+ */
+ssh_key?: string, 
+/**
+ * For SFTP: fingerprint of the server, `SHA256:…`. Set-up pins it if it is not given.
+ */
+host_key?: string, 
+/**
+ * For S3: id of the access key.
+ */
+access_key_id?: string, 
+/**
+ * For S3: secret of the access key.
+ */
+secret_access_key?: string, 
+/**
+ * For S3: region of the bucket. Set-up finds it if it is not given.
+ */
+region?: string, 
+/**
+ * For rclone: the remote's part of `rclone.conf`. Set-up copies it if it is not given.
+ */
+rclone_config?: string, };
+
+/**
+ * State of the cluster's backup.
+ */
+export type BackupView = { 
+/**
+ * Address of the repository, without credentials; `None` while backups are off.
+ */
+repository: string | null, 
+/**
+ * Address that was used until backups were turned off. Covey can still open it.
+ */
+former_repository: string | null, 
+/**
+ * Options in effect; the defaults before the first set-up.
+ */
+options: BackupOptions, 
+/**
+ * Sentences that state what is backed up and what is left out.
+ */
+summary: string, 
+/**
+ * `true` if every agent has a recent, complete backup, and no damage is known. Mounts that
+ * were not chosen do not count.
+ */
+is_healthy: boolean, 
+/**
+ * Backup or check that is running.
+ */
+progress: BackupProgress | null, 
+/**
+ * Latest backup that has ended.
+ */
+last_run: BackupResult | null, 
+/**
+ * Latest check that has ended.
+ */
+last_check: BackupResult | null, 
+/**
+ * Start of the latest complete backup.
+ */
+last_complete: number | null, 
+/**
+ * Time of the next backup or retry.
+ */
+next_run: number | null, 
+/**
+ * Size of the repository, in bytes.
+ */
+stored_bytes: number | null, 
+/**
+ * Agents with files. The others need only their specification, which every backup includes.
+ */
+agents: Array<AgentBackupView>, 
+/**
+ * Mounts that can be chosen in [`BackupOptions::mounts`], including the chosen ones.
+ */
+mount_choices: Array<BackupMount>, 
+/**
+ * Weaknesses of the set-up, as sentences.
+ */
+warnings: Array<string>, };
 
 /**
  * Overview of how tasks are distributed over queues and agents.
@@ -1651,6 +1862,11 @@ export type CancelAuction = { auction: number,
 reason?: string, };
 
 /**
+ * Cancels the running backup or check.
+ */
+export type CancelBackup = Record<symbol, never>;
+
+/**
  * Cancels the queued and running jobs of a map, and starts no further jobs.
  */
 export type CancelMap = { 
@@ -1671,6 +1887,11 @@ model: string,
  * Receiver; default: this computer.
  */
 to?: string, };
+
+/**
+ * Cancels the running transfer from a backup.
+ */
+export type CancelRestore = Record<symbol, never>;
 
 /**
  * Cancels a session, which then has no result.
@@ -1812,6 +2033,15 @@ export type CheckAgentImages = {
 name: string, };
 
 /**
+ * Starts a check of the repository.
+ */
+export type CheckBackup = { 
+/**
+ * `true` to read all data, instead of the part whose turn it is.
+ */
+all?: boolean, };
+
+/**
  * Verifies every stored event and reports corrupt ones.
  */
 export type CheckEvents = Record<symbol, never>;
@@ -1819,7 +2049,7 @@ export type CheckEvents = Record<symbol, never>;
 /**
  * Kind of a check.
  */
-export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source";
+export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source" | "backup";
 
 /**
  * Result of a check.
@@ -2002,6 +2232,11 @@ write: Array<string>, };
  * Accepts an offer to join a cluster, by confirming that both nodes show the same code.
  */
 export type ConfirmCode = Record<symbol, never>;
+
+/**
+ * Starts the restored agents that ran before, and turns on everything else.
+ */
+export type ConfirmRestore = Record<symbol, never>;
 
 /**
  * Confirmation that a command requires of a person.
@@ -2523,6 +2758,11 @@ export type DiscardData = { name: string,
 id: string, };
 
 /**
+ * Removes the agents and secrets of an unconfirmed restore.
+ */
+export type DiscardRestore = Record<symbol, never>;
+
+/**
  * Methods of discovery.
  */
 export type DiscoveryMethod = "mdns" | "address" | "address_book" | "same_machine" | "inbound" | "dns" | "referred";
@@ -2639,6 +2879,20 @@ moved: number,
 failed: Array<MigrationFailure>, };
 
 /**
+ * Changes the backup. Omitted fields keep their values.
+ */
+export type EditBackup = { 
+/**
+ * Another target, or the same address with other credentials. A former repository is left as
+ * it is.
+ */
+target?: BackupTarget, 
+/**
+ * Password from now on. It replaces the current password in the repository.
+ */
+password?: string, options?: BackupOptionChanges, };
+
+/**
  * Files that were edited in the original folders of a stack, and that the stack does not use yet.
  */
 export type EditedFiles = { 
@@ -2699,7 +2953,7 @@ export type EventKind = { "kind": "node_started", version: string, } | { "kind":
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
-confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "problem_opened", rule: AlertRule, subject: Subject, severity: AlertSeverity, text: Excerpt, episode: number, } | { "kind": "problem_ended", rule: AlertRule, subject: Subject, text: Excerpt, episode: number, } | { "kind": "problem_dismissed", subject: Subject, text: Excerpt, } | { "kind": "problem_restored", subject: Subject, text: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, };
+confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "problem_opened", rule: AlertRule, subject: Subject, severity: AlertSeverity, text: Excerpt, episode: number, } | { "kind": "problem_ended", rule: AlertRule, subject: Subject, text: Excerpt, episode: number, } | { "kind": "problem_dismissed", subject: Subject, text: Excerpt, } | { "kind": "problem_restored", subject: Subject, text: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "backup_configured", repository: string, } | { "kind": "backup_turned_off" } | { "kind": "backup_ended", outcome: BackupOutcome, } | { "kind": "backup_checked", outcome: BackupOutcome, } | { "kind": "backups_forgotten", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, };
 
 /**
  * Replication lag of a member.
@@ -2992,19 +3246,6 @@ name: string, };
  * Describes all agents and schedules as a compose file.
  */
 export type ExportCluster = Record<symbol, never>;
-
-/**
- * Writes the newest snapshot and the specification of an agent below a folder.
- */
-export type ExportData = { 
-/**
- * Name of the agent.
- */
-name: string, 
-/**
- * Folder of this computer: an absolute path, or a path that begins with `~`.
- */
-folder: string, };
 
 /**
  * Format of exported metrics.
@@ -3315,6 +3556,11 @@ limit?: number,
 wait_ms?: number, };
 
 /**
+ * Deletes the backups of a removed agent.
+ */
+export type ForgetBackups = { name: string, };
+
+/**
  * Compose project that has containers or volumes on a computer, and that Covey does not run.
  */
 export type FoundStack = { 
@@ -3426,6 +3672,11 @@ rejected_by_breaker: number,
 rejected_by_bulkhead: number, };
 
 /**
+ * Generates a key pair for an SFTP target, without storing it.
+ */
+export type GenerateBackupSshKey = Record<symbol, never>;
+
+/**
  * Lists the retained versions of an agent's specification, the latest first.
  */
 export type GetAgentHistory = { 
@@ -3519,6 +3770,32 @@ name?: string,
  * Time span that the report covers, in seconds before now; at most and by default 30 days.
  */
 span_s?: number, };
+
+/**
+ * Reads the state of the backup, with the progress of running work.
+ */
+export type GetBackup = Record<symbol, never>;
+
+/**
+ * Writes files of a backup to a folder of this computer.
+ */
+export type GetBackupFiles = { 
+/**
+ * Result of `backup.open`.
+ */
+backup: string, 
+/**
+ * Snapshot of an agent, from `backup.agents`.
+ */
+snapshot: string, 
+/**
+ * File or folder in the snapshot; empty for everything.
+ */
+path: string, 
+/**
+ * New or empty folder: an absolute path, or a path that begins with `~`.
+ */
+folder: string, };
 
 /**
  * Reads the task queues, their strategies and the load of the agents.
@@ -3689,6 +3966,16 @@ export type GetRebalance = Record<symbol, never>;
  * Reads what a forced recovery on this node would keep and may lose.
  */
 export type GetRecovery = Record<symbol, never>;
+
+/**
+ * Reads the recovery sheet, which includes the password and the credentials.
+ */
+export type GetRecoverySheet = Record<symbol, never>;
+
+/**
+ * Reads the progress of a restore, and the restore that waits for its confirmation.
+ */
+export type GetRestoreStatus = Record<symbol, never>;
 
 /**
  * Reads the result of a submitted call.
@@ -4134,19 +4421,6 @@ obstacles: Array<string>,
 missing_secrets: Array<string>, };
 
 /**
- * Starts the agents of an export with their data.
- */
-export type ImportData = { 
-/**
- * Folder of the export: an absolute path, or a path that begins with `~`.
- */
-folder: string, 
-/**
- * Names of agents; default: all in the folder.
- */
-names?: Array<string>, };
-
-/**
  * Reason why a file has no plan. The remedy is to correct the file, or to set `variables`.
  */
 export type ImportError = { message: string, 
@@ -4297,27 +4571,6 @@ sources?: StackSources,
  * The existing Compose project that the stack takes over, if any.
  */
 adoption?: Adoption, };
-
-/**
- * Agent that starts from an export.
- */
-export type ImportedData = { name: string, 
-/**
- * Time of the exported snapshot.
- */
-taken: number, 
-/**
- * Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
- */
-missing_secrets: Array<string>, 
-/**
- * Folders and volumes of the agent whose files the export does not have.
- */
-unprotected: Array<UnprotectedLocation>, 
-/**
- * Notes for the user about a stack's folders and compose text.
- */
-notes: Array<string>, };
 
 /**
  * Schedule of a file. Its work is either a job or a task.
@@ -5007,6 +5260,36 @@ limit?: number,
  * Allows a stale read from the local replica, without a quorum; default `false`.
  */
 stale?: boolean, };
+
+/**
+ * Lists the agents in a backup, including removed ones.
+ */
+export type ListBackupAgents = { 
+/**
+ * Result of `backup.open`.
+ */
+backup: string, 
+/**
+ * Id of a run, or its first digits; default: the newest.
+ */
+run?: string, };
+
+/**
+ * Lists one folder of an agent's backup.
+ */
+export type ListBackupFiles = { 
+/**
+ * Result of `backup.open`.
+ */
+backup: string, 
+/**
+ * Snapshot of an agent, from `backup.agents`.
+ */
+snapshot: string, 
+/**
+ * File or folder in the snapshot; empty for everything.
+ */
+path: string, };
 
 /**
  * Lists the agents that have data, even removed ones, with the newest snapshot and conflicts.
@@ -5990,7 +6273,7 @@ reason: string,
  */
 choices: Array<MountClass>, 
 /**
- * Path in snapshots and exports; `None` unless the class is data.
+ * Path in snapshots; `None` unless the class is data.
  */
 data_path: string | null, 
 /**
@@ -6007,8 +6290,7 @@ snapshot: number | null,
  */
 has_second_copy: boolean, 
 /**
- * Time of the mount's newest exported snapshot, as far as the reachable computers know. The
- * export may have been deleted since.
+ * Time of the data in the latest verified backup, if that includes the mount.
  */
 backup: number | null, };
 
@@ -6588,6 +6870,23 @@ deposit: Credits, } } | "revealed";
 export type OnLoss = "ignore" | "stop" | "restart";
 
 /**
+ * Opens a backup for reading.
+ */
+export type OpenBackup = { 
+/**
+ * Recovery code, or the whole text of the sheet; default: the backup of this cluster.
+ */
+recovery?: string, 
+/**
+ * Location of the repository, if it has moved or there is no recovery code.
+ */
+target?: BackupTarget, 
+/**
+ * Password of the repository, if there is no recovery code.
+ */
+password?: string, };
+
+/**
  * Starts a command in a running agent. The command ends after two minutes without a request for
  * it.
  */
@@ -6629,6 +6928,23 @@ at: number,
  * Session that awaits the answer; `None` for a question on its own.
  */
 session?: number, };
+
+/**
+ * Backup that this node has opened for reading.
+ */
+export type OpenedBackup = { 
+/**
+ * Argument `backup` of the other commands. It lasts until the node restarts.
+ */
+backup: string, 
+/**
+ * Location of the repository, without credentials.
+ */
+location: string, 
+/**
+ * Runs, the newest first. The first one is the default.
+ */
+runs: Array<StoredRun>, };
 
 /**
  * Unbroken time in which an agent should have served, and did not.
@@ -6888,6 +7204,27 @@ requested: number,
 expires: number, };
 
 /**
+ * Restored agents that are stopped until a person confirms.
+ */
+export type PendingRestore = { 
+/**
+ * Time of the backup.
+ */
+time: number, 
+/**
+ * Agents that the restore has created.
+ */
+agents: Array<string>, 
+/**
+ * Agents that were blocked, have failed or were interrupted. Another restore adds them.
+ */
+missing: Array<string>, 
+/**
+ * `true` if the confirmation also brings back the schedules, the settings and the backup.
+ */
+is_whole_cluster: boolean, };
+
+/**
  * Constraints on the node of an agent, and the strategy that selects a permitted node.
  */
 export type Placement = { 
@@ -7020,6 +7357,27 @@ mounts?: { [key in string]: MountClass }, };
 export type PlanPhase = "running" | "paused" | "aborted";
 
 /**
+ * Shows what a restore would do, and changes nothing.
+ */
+export type PlanRestore = { 
+/**
+ * Result of `backup.open`.
+ */
+backup: string, 
+/**
+ * Id of a run, or its first digits; default: the newest.
+ */
+run?: string, 
+/**
+ * Agents, also removed ones; default: the whole cluster, as it was at the run.
+ */
+names?: Array<string>, 
+/**
+ * Folder for files that cannot return to their original paths; default `~/covey-restored`.
+ */
+folder?: string, };
+
+/**
  * Plans a pasted or edited stack, and changes nothing. The plan of an edit lists only the mounts,
  * access and notes that are new.
  */
@@ -7093,6 +7451,35 @@ error: string | null, name: string, from: string, to: string,
  * Reason for the move, as shown to the user.
  */
 reason: string, };
+
+/**
+ * Part of a [`RestorePlan`] for one agent.
+ */
+export type PlannedRestore = { name: string, action: RestoreAction, 
+/**
+ * Time of the data.
+ */
+time: number, 
+/**
+ * Size of all files, in bytes.
+ */
+size: number, 
+/**
+ * `true` if the agent ran at the time of the backup, and so starts with the confirmation.
+ */
+was_running: boolean, 
+/**
+ * Folders, files and volumes outside Covey's own folder.
+ */
+paths: Array<RestoredPath>, 
+/**
+ * Lines of "Gets access to".
+ */
+access: Array<ImportAccess>, 
+/**
+ * Sentences about what is older, missing or different from before.
+ */
+notes: Array<string>, };
 
 /**
  * Port at which the program of an agent listens on loopback. Every member of the cluster reaches
@@ -7283,7 +7670,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing" | "backup_failed" | "backup_partial" | "backup_overdue" | "backup_damaged" | "backup_exposed" | "backup_stopped" | "restore_pending";
 
 /**
  * Severity of a problem, the most severe first.
@@ -7737,13 +8124,26 @@ export type PullAgentImages = { name: string,
 services?: Array<string>, };
 
 /**
+ * Puts files of a backup back into their agent. Its present files stay as a snapshot.
+ */
+export type PutBackupFiles = { 
+/**
+ * Result of `backup.open`.
+ */
+backup: string, 
+/**
+ * Snapshot of an agent, from `backup.agents`.
+ */
+snapshot: string, 
+/**
+ * File or folder in the snapshot; empty for everything.
+ */
+path: string, };
+
+/**
  * Replaces the files of an agent by a copy of a folder.
  */
-export type PutData = { 
-/**
- * Name of the agent.
- */
-name: string, 
+export type PutData = { name: string, 
 /**
  * Folder of this computer: an absolute path, or a path that begins with `~`.
  */
@@ -8065,6 +8465,39 @@ revision: number,
  * their callers may have been told that the outcome is unknown.
  */
 unconfirmed: number, };
+
+/**
+ * Everything that a person needs to restore the cluster, with or without Covey.
+ */
+export type RecoverySheet = { 
+/**
+ * Name of the cluster.
+ */
+cluster: string, 
+/**
+ * Time since which this sheet is valid.
+ */
+created: number, 
+/**
+ * Address in restic's notation.
+ */
+repository: string, password: string, 
+/**
+ * Address and credentials of the target.
+ */
+fields: Array<SheetField>, 
+/**
+ * Target and password as one text to paste.
+ */
+code: string, 
+/**
+ * Shell commands that restore files with restic. They may contain credentials.
+ */
+restic_commands: Array<string>, 
+/**
+ * Weaknesses of the target, as sentences.
+ */
+warnings: Array<string>, };
 
 /**
  * Reason for the refusal of a lobby request.
@@ -8608,6 +9041,11 @@ window_ms: number,
 backoff_ms: number, };
 
 /**
+ * Treatment of an agent by a restore.
+ */
+export type RestoreAction = { "kind": "create" } | { "kind": "skip" } | { "kind": "blocked", reason: string, };
+
+/**
  * Restores the files of a snapshot. The result is a new snapshot on top of the current state.
  */
 export type RestoreData = { name: string, 
@@ -8621,9 +9059,86 @@ snapshot: string,
 path?: string, };
 
 /**
+ * Result of confirming or discarding a restore.
+ */
+export type RestoreOutcome = { 
+/**
+ * Agents that were started, or removed.
+ */
+agents: Array<string>, 
+/**
+ * Sentences about what is left for the person to do.
+ */
+notes: Array<string>, };
+
+/**
+ * Changes that a restore would make.
+ */
+export type RestorePlan = { 
+/**
+ * Argument of `backup.restore`, which carries out exactly this plan.
+ */
+id: string, run: StoredRun, 
+/**
+ * Agents, in the order of their creation.
+ */
+agents: Array<PlannedRestore>, 
+/**
+ * Sentences about the secrets, schedules and settings.
+ */
+notes: Array<string>, 
+/**
+ * Number of bytes to restore.
+ */
+size: number, };
+
+/**
  * Takes back the dismissal of an open problem.
  */
 export type RestoreProblem = { rule: AlertRule, subject: Subject, };
+
+/**
+ * State of the restores on this computer.
+ */
+export type RestoreStatus = { 
+/**
+ * Running transfer, or the last one since the node started.
+ */
+transfer: RestoreTransfer | null, 
+/**
+ * Restore that waits for `backup.confirm` or `backup.discard`.
+ */
+pending: PendingRestore | null, };
+
+/**
+ * Progress of `backup.get`, `backup.put` or `backup.restore`.
+ */
+export type RestoreTransfer = { 
+/**
+ * Number that the command has returned.
+ */
+id: number, 
+/**
+ * Agent whose files are being read.
+ */
+agent: string | null, done_bytes: number, total_bytes: number, is_finished: boolean, 
+/**
+ * One sentence for each part that has failed. A finished transfer without any has succeeded.
+ */
+errors: Array<string>, };
+
+/**
+ * Destination of a folder, a file or a volume.
+ */
+export type RestoredPath = { 
+/**
+ * Path or name on the former computer.
+ */
+from: string, 
+/**
+ * Path or name on this computer. It equals `from` if that is free.
+ */
+to: string, };
 
 /**
  * Starts a stopped agent again, with its state.
@@ -9530,6 +10045,20 @@ value: string,
 audience?: Audience, };
 
 /**
+ * Tests a target, creates a repository there or continues an existing one, and starts the first
+ * backup.
+ */
+export type SetUpBackup = { target: BackupTarget, 
+/**
+ * Password of the repository. By default, Covey generates one for a new repository.
+ */
+password?: string, 
+/**
+ * Options that differ from the defaults, or from those before backups were turned off.
+ */
+options?: BackupOptionChanges, };
+
+/**
  * Writes a variable.
  */
 export type SetVariable = { variable: string, 
@@ -9786,6 +10315,33 @@ in_flight: number,
 tasks: number, };
 
 /**
+ * Field of the recovery sheet. Debug output omits the value.
+ */
+export type SheetField = { 
+/**
+ * Name of the field.
+ */
+label: string, 
+/**
+ * Text to type, which may have several lines.
+ */
+value: string, };
+
+/**
+ * Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
+ * is unconfirmed.
+ */
+export type SnapshotError = { "kind": "selector", text: string, } | { "kind": "no_snapshot", name: string, } | { "kind": "no_way_back", name: string, version: number, } | { "kind": "no_leftover", id: string, } | { "kind": "leftover", folder: string, reason: string, } | { "kind": "ambiguous_id", name: string, digits: string, } | { "kind": "no_file", path: string, 
+/**
+ * Latest snapshot with the path.
+ */
+latest: string | null, } | { "kind": "part_of_database", path: string, 
+/**
+ * Folder of the database; empty for the data folder itself.
+ */
+folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "no_edits", name: string, } | { "kind": "edits_clash", name: string, reason: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, };
+
+/**
  * Snapshot from which a waiting agent can start.
  */
 export type SnapshotOffer = { 
@@ -9922,6 +10478,19 @@ author: string, at: number,
  * Differences from the previous version; empty if that is no longer kept.
  */
 changes: Array<FieldChange>, state: SpecVersionState, };
+
+/**
+ * New key for an SFTP server.
+ */
+export type SshKeyPair = { 
+/**
+ * Value for the target's field `ssh_key`.
+ */
+private_key: string, 
+/**
+ * Line for the server's file `authorized_keys`.
+ */
+public_key: string, };
 
 /**
  * Changes to a stack's compose text. Anything that the draft leaves out keeps its stored value.
@@ -10064,6 +10633,11 @@ replace?: boolean,
 wait_for_quorum_ms?: number, };
 
 /**
+ * Starts a backup.
+ */
+export type StartBackup = Record<symbol, never>;
+
+/**
  * Starts the demo unless it is running. A demo that this command starts ends with this node.
  */
 export type StartDemo = Record<symbol, never>;
@@ -10145,6 +10719,15 @@ moves: Array<PlannedMove>,
  * Interval between migrations in milliseconds; default 500.
  */
 interval_ms?: number, };
+
+/**
+ * Carries out a plan. The agents stay stopped until `backup.confirm`.
+ */
+export type StartRestore = { 
+/**
+ * Id of the plan.
+ */
+plan: string, };
 
 /**
  * Starts a session with either `participants` or `capabilities`.
@@ -10455,6 +11038,44 @@ export type StopNode = {
  * `true` proceeds even if data would be lost or stranded; default `false`.
  */
 force?: boolean, };
+
+/**
+ * Backup of one agent or replica: its last good one, as of a run.
+ */
+export type StoredAgent = { name: string, 
+/**
+ * Id of the restic snapshot; `None` if the backup has no files of the agent.
+ */
+snapshot: string | null, 
+/**
+ * Time of the data.
+ */
+time: number, 
+/**
+ * Size of all files, in bytes.
+ */
+size: number, 
+/**
+ * `true` if the agent had been removed by the time of the run.
+ */
+is_removed: boolean, 
+/**
+ * Sentence that says why this backup is older than the run, partial or missing.
+ */
+warning: string | null, };
+
+/**
+ * Run of a backup, as the repository has it.
+ */
+export type StoredRun = { id: string, 
+/**
+ * Identity of the cluster that wrote the run. A restored cluster has a new one.
+ */
+writer: string, time: number, 
+/**
+ * `false` if the run was interrupted, or could not save everything.
+ */
+is_complete: boolean, };
 
 /**
  * Selection strategy. The Raft log encodes a strategy by its position in this list, so a
@@ -10918,6 +11539,11 @@ amount: Credits,
 key?: string, };
 
 /**
+ * Ends the nightly backups. The repository stays as it is.
+ */
+export type TurnOffBackup = Record<symbol, never>;
+
+/**
  * Rollback that undoes an update of images.
  */
 export type UndoView = { 
@@ -10948,7 +11574,7 @@ undoes_edits: boolean, };
 export type UnknownSettingView = { key: string, target: SettingTarget, value: string, };
 
 /**
- * Location to which an agent may write, and that no snapshot, export, rollback or move includes.
+ * Location to which an agent may write, and that no snapshot, rollback or move includes.
  */
 export type UnprotectedLocation = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string };
 
@@ -11408,11 +12034,7 @@ left_out: LeftOutPaths,
  * Folders and volumes of the agent that the snapshot does not include; empty if only a single
  * path was requested.
  */
-unprotected: Array<UnprotectedLocation>, 
-/**
- * Notes for the user about an exported stack's compose text and secret files.
- */
-notes: Array<string>, };
+unprotected: Array<UnprotectedLocation>, };
 
 /**
  * Write to a variable.
@@ -11503,8 +12125,17 @@ export type Commands = {
   "data.start": { args: StartWithData; reply: null };
   "data.mounts": { args: ListMounts; reply: Array<MountView> };
   "data.set_mount": { args: SetMountClass; reply: null };
-  "data.export": { args: ExportData; reply: WrittenSnapshot };
-  "data.import": { args: ImportData; reply: Array<ImportedData> };
+  "backup.open": { args: OpenBackup; reply: OpenedBackup };
+  "backup.agents": { args: ListBackupAgents; reply: Array<StoredAgent> };
+  "backup.files": { args: ListBackupFiles; reply: FileListing };
+  "backup.get": { args: GetBackupFiles; reply: number };
+  "backup.put": { args: PutBackupFiles; reply: number };
+  "backup.plan": { args: PlanRestore; reply: RestorePlan };
+  "backup.restore": { args: StartRestore; reply: number };
+  "backup.restore_status": { args: GetRestoreStatus; reply: RestoreStatus };
+  "backup.cancel_restore": { args: CancelRestore; reply: null };
+  "backup.confirm": { args: ConfirmRestore; reply: RestoreOutcome };
+  "backup.discard": { args: DiscardRestore; reply: RestoreOutcome };
   "leftover.list": { args: ListLeftovers; reply: Array<LeftoverView> };
   "leftover.get": { args: DownloadLeftover; reply: null };
   "leftover.remove": { args: RemoveLeftover; reply: null };
@@ -11681,6 +12312,16 @@ export type Commands = {
   "problem.restore": { args: RestoreProblem; reply: null };
   "problem.rules": { args: ListAlertRules; reply: Array<AlertRuleRow> };
   "problem.test": { args: TestAlertTargets; reply: Array<AlertTargetOutcome> };
+  "backup.status": { args: GetBackup; reply: BackupView };
+  "backup.setup": { args: SetUpBackup; reply: RecoverySheet };
+  "backup.edit": { args: EditBackup; reply: RecoverySheet | null };
+  "backup.sheet": { args: GetRecoverySheet; reply: RecoverySheet };
+  "backup.ssh_key": { args: GenerateBackupSshKey; reply: SshKeyPair };
+  "backup.off": { args: TurnOffBackup; reply: null };
+  "backup.now": { args: StartBackup; reply: null };
+  "backup.check": { args: CheckBackup; reply: null };
+  "backup.cancel": { args: CancelBackup; reply: null };
+  "backup.forget": { args: ForgetBackups; reply: number };
   "secret.set": { args: SetSecret; reply: null };
   "secret.share": { args: ShareSecret; reply: null };
   "secret.list": { args: ListSecrets; reply: Array<SecretView> };
@@ -11806,8 +12447,17 @@ export const COMMANDS = [
   {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
   {"description":"Show which folders and volumes have history, a second computer and a backup.","keywords":["bind","volume","protection"],"name":"data.mounts","role":"operator","tier":"read","title":"Show a stack's mounts"},
   {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"operator","tier":"t1","title":"Change the class of a mount"},
-  {"description":"Write the newest snapshot and the specification to a folder outside Covey.","keywords":["backup","disk","nightly"],"name":"data.export","role":"operator","tier":"t0","title":"Export an agent with its data"},
-  {"description":"Start the agents of an export with their data.","keywords":["backup","restore","disaster"],"name":"data.import","role":"operator","tier":"t0","title":"Import an export"},
+  {"description":"List the runs of this cluster's backup, or of the one on a recovery sheet.","keywords":["restic","restore","disaster"],"name":"backup.open","role":"admin","tier":"read","title":"Open a backup"},
+  {"description":"List each agent with the time of its data.","keywords":["restore","removed"],"name":"backup.agents","role":"admin","tier":"read","title":"List the agents in a backup"},
+  {"description":"List one folder of an agent's backup.","keywords":["browse","ls"],"name":"backup.files","role":"admin","tier":"read","title":"List the files in a backup"},
+  {"description":"Write files of a backup to a new folder of this computer.","keywords":["save","copy","file"],"name":"backup.get","role":"admin","tier":"t0","title":"Download from a backup"},
+  {"description":"Put one path or all data back into an agent; the present files stay in the history.","keywords":["restore","undelete","file"],"name":"backup.put","role":"admin","tier":"t1","title":"Put back files from a backup"},
+  {"description":"Show what a restore would create, and what that gets access to.","keywords":["preview","disaster"],"name":"backup.plan","role":"admin","tier":"read","title":"Plan a restore"},
+  {"description":"Create the agents of a plan, stopped, and overwrite nothing.","keywords":["disaster","recover","rehearsal"],"name":"backup.restore","role":"admin","tier":"t1","title":"Restore from a backup"},
+  {"description":"Show its progress, and what waits for your confirmation.","keywords":["backup","progress"],"name":"backup.restore_status","role":"admin","tier":"read","title":"Show the state of a restore"},
+  {"description":"Stop reading from the backup; a later restore continues.","keywords":["backup","stop"],"name":"backup.cancel_restore","role":"admin","tier":"t0","title":"Cancel a restore"},
+  {"description":"Start the agents that ran before, the schedules and the nightly backup.","keywords":["backup","confirm"],"name":"backup.confirm","role":"admin","tier":"t1","title":"Start what was restored"},
+  {"description":"Remove the agents and secrets of a restore that you haven't confirmed.","keywords":["backup","rehearsal","undo"],"name":"backup.discard","role":"admin","tier":"t1","title":"Discard a restore"},
   {"description":"List the files that agents and jobs wrote, and that no snapshot has.","keywords":["lost","excluded","results"],"name":"leftover.list","role":"operator","tier":"read","title":"List leftover files"},
   {"description":"Write the files that an agent or a job left to a folder of this computer.","keywords":["recover","lost","results"],"name":"leftover.get","role":"operator","tier":"t0","title":"Download leftover files"},
   {"description":"Delete the files that an agent or a job left.","keywords":["space","excluded"],"name":"leftover.remove","role":"operator","tier":"t1","title":"Delete leftover files"},
@@ -11984,6 +12634,16 @@ export const COMMANDS = [
   {"description":"Take back the dismissal of a problem.","keywords":["unmute"],"name":"problem.restore","role":"operator","tier":"t0","title":"Restore a problem"},
   {"description":"List the rules with their thresholds.","keywords":["alert","threshold","watch"],"name":"problem.rules","role":"observer","tier":"read","title":"Show the limits for problems"},
   {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm"],"name":"problem.test","role":"operator","tier":"t0","title":"Test the notifications"},
+  {"description":"Show what is backed up, what is left out, and the progress of a running backup.","keywords":["restic","age"],"name":"backup.status","role":"observer","tier":"read","title":"Show the backup"},
+  {"description":"Back up the cluster every night to a folder, SFTP, S3 or rclone.","keywords":["restic","cloud","usb","nas"],"name":"backup.setup","role":"admin","tier":"t0","title":"Set up a backup"},
+  {"description":"Change the time, the retention, the extra folders, the storage or the password of the backup.","keywords":["credentials","schedule"],"name":"backup.edit","role":"admin","tier":"t1","title":"Edit the backup"},
+  {"description":"Show the password and the credentials that open the backup.","keywords":["print","restic"],"name":"backup.sheet","role":"admin","tier":"read","title":"Show the recovery sheet"},
+  {"description":"Generate a key with which the backup logs in to an SFTP server.","keywords":["authorized_keys"],"name":"backup.ssh_key","role":"admin","tier":"read","title":"Generate an SSH key"},
+  {"description":"Stop the nightly backups, and keep the existing ones.","keywords":["disable","pause"],"name":"backup.off","role":"admin","tier":"t1","title":"Turn backups off"},
+  {"description":"Start a backup of all agents, settings and secrets.","keywords":["run","save"],"name":"backup.now","role":"admin","tier":"t0","title":"Back up now"},
+  {"description":"Read a part of the stored data, or all of it, to find damage.","keywords":["verify","test"],"name":"backup.check","role":"admin","tier":"t0","title":"Check the backup"},
+  {"description":"Stop the running backup or check.","keywords":["abort"],"name":"backup.cancel","role":"admin","tier":"t0","title":"Cancel the backup"},
+  {"description":"Delete all backups of an agent that was removed.","keywords":["prune","space"],"name":"backup.forget","role":"admin","tier":"t2","title":"Delete the backups of an agent"},
   {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
   {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"operator","tier":"t0","title":"Choose who reads a secret"},
   {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},

@@ -10,6 +10,11 @@ test("commands that wait get the longest timeout that the node permits", () => {
   expect(timeoutOf("task.list")).toBe(15_000);
 });
 
+test("commands that reach the storage of a backup get a long timeout", () => {
+  for (const command of ["backup.setup", "backup.open", "backup.plan", "backup.confirm"] as const)
+    expect(timeoutOf(command)).toBeGreaterThan(60_000);
+});
+
 test("join by invite and replay of an archive get a long timeout", () => {
   expect(timeoutOf("cluster.join")).toBeGreaterThan(60_000);
   expect(timeoutOf("archive.replay")).toBeGreaterThan(60_000);

@@ -141,11 +141,12 @@ function toggleViewQuery(): Record<string, string | null> | null {
 export const ACTIONS: readonly Action[] = [
   goTo("home", "Home", "g h", "overview status health problems map"),
   goTo("agents", "Agents", "g a", "programs services"),
-  goTo("jobs", "Jobs", "g j", "run map schedules backup workflows tasks strategy"),
+  goTo("jobs", "Jobs", "g j", "run map schedules workflows tasks strategy"),
   goTo("computers", "Computers", "g c", "nodes machines members cluster"),
   goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
   goTo("models", "Models", "g m", "ai llm chat ollama openai tokens mcp tools"),
   goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets calendar reserve"),
+  goTo("backup", "Backup", "g k", "restore recovery restic s3 sftp rclone cloud offsite"),
   goTo("load", "Load", "g l", "history night busy gpu temperature metrics cpu memory charts"),
   goTo(
     "activity",

@@ -8,6 +8,7 @@ export const PAGES = [
   "sessions",
   "models",
   "auctions",
+  "backup",
   "load",
   "activity",
   "settings",

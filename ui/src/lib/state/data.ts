@@ -82,24 +82,6 @@ export const putFolder = async (name: string, folder: string) =>
 const without = (places: UnprotectedLocation[]) =>
   places.length === 0 ? "" : `, without ${places.map(({ name }) => name).join(", ")}`;
 
-const withNotes = (text: string, notes: string[]) =>
-  notes.length === 0 ? text : `${text}. ${notes.join(" ")}`;
-
-export const exportData = async (name: string, folder: string) =>
-  reportResult(await tryCommand("data.export", { name, folder }), (saved) =>
-    withNotes(`Exported to ${saved.folder}${without(saved.unprotected)}`, saved.notes),
-  );
-
-export const importData = async (folder: string) =>
-  reportResult(await tryCommand("data.import", { folder }), (agents) => {
-    const secrets = [...new Set(agents.flatMap(({ missing_secrets }) => missing_secrets))];
-    const omitted = without(agents.flatMap(({ unprotected }) => unprotected));
-    const importedText = `Imported ${agents.map(({ name }) => name).join(", ")}${omitted}`;
-    const notes = agents.flatMap((agent) => agent.notes);
-    if (secrets.length > 0) notes.push(`Set the secrets ${secrets.join(", ")}.`);
-    return withNotes(importedText, notes);
-  });
-
 /** Polls leftovers; a role that may not list them gets none. Returns a function that stops polling. */
 export const followLeftovers = (filter: ListLeftovers, onList: (list: LeftoverView[]) => void) =>
   repeat(

@@ -13,6 +13,7 @@ export type Group =
   | "Cluster"
   | "Sessions"
   | "Auctions"
+  | "Backup"
   | "Load"
   | "Developer tools"
   | "View"
@@ -107,12 +108,37 @@ export const OFFERS: readonly Offer[] = [
       "data.send",
       "data.discard",
       "data.accept_loss",
-      "data.export",
       "leftover.get",
       "leftover.remove",
     ],
   },
-  { group: "Agents", page: "agents", query: { show: "import" }, commands: ["data.import"] },
+  {
+    group: "Backup",
+    page: "backup",
+    query: { do: "setup" },
+    commands: ["backup.setup", "backup.edit"],
+  },
+  { group: "Backup", page: "backup", query: { do: "sheet" }, commands: ["backup.sheet"] },
+  {
+    group: "Backup",
+    page: "backup",
+    query: { do: "browse" },
+    commands: ["backup.get", "backup.put", "backup.forget"],
+  },
+  {
+    group: "Backup",
+    page: "backup",
+    commands: [
+      "backup.now",
+      "backup.cancel",
+      "backup.check",
+      "backup.off",
+      "backup.restore",
+      "backup.cancel_restore",
+      "backup.confirm",
+      "backup.discard",
+    ],
+  },
   {
     group: "Models",
     page: "models",

@@ -28,7 +28,7 @@ use crate::{
     disk::{self, EntryLocation, FileId, FolderHandle, Stat, StatKind},
     file_proxy::Response,
     open_entry::OpenEntry,
-    path::TreePath,
+    path::{Bytes, TreePath},
     walk::{self, DiskEntry},
 };
 
@@ -66,8 +66,9 @@ pub(crate) fn perform(
         }
         OutsideRequest::CreateFolder(path) => {
             change::create_folders(root, &path)?;
-            Ok((Response::Done, None))
+            Ok((Response::Done, Some(descend(root, &path)?)))
         }
+        OutsideRequest::Draft(path, step) => step.perform(root, &path),
     }
 }
 
@@ -179,7 +180,40 @@ impl<'a> OpenPlace<'a> {
             PlaceOperation::Change(path, entry_change) => {
                 Ok((Response::Done, change::apply(self, &path, entry_change)?))
             }
+            PlaceOperation::Describe(path) => {
+                Ok((unless_vanished(self.describe(&path))?.unwrap_or(Response::Vanished), None))
+            }
+            PlaceOperation::List(path) => {
+                Ok((unless_vanished(self.list(&path))?.unwrap_or(Response::Vanished), None))
+            }
         }
+    }
+
+    fn describe(&self, path: &TreePath) -> io::Result<Response> {
+        let entry = self.entry(path)?;
+        let stat = entry.stat()?;
+        if stat.kind == StatKind::Link {
+            let target = Bytes(entry.read_link()?.into_os_string().into_encoded_bytes());
+            return Ok(Response::Described { stat, extended: Vec::new(), target: Some(target) });
+        }
+
+        let extended = disk::extended_attributes(&entry.pinned_path())?;
+        Ok(Response::Described { stat, extended, target: None })
+    }
+
+    fn list(&self, path: &TreePath) -> io::Result<Response> {
+        let entry = self.entry(path)?;
+        let folder = open_name(&*entry.parent, &entry.name, OFlags::DIRECTORY)?;
+
+        let mut paths = Vec::new();
+        for file in Dir::from_std_file(folder).entries()? {
+            paths.push(path.join(&file?.file_name()));
+        }
+
+        paths.sort_unstable();
+        // A file that is replaced meanwhile may be listed twice.
+        paths.dedup();
+        Ok(Response::Paths(paths))
     }
 
     /// Lists the place, beginning with itself.

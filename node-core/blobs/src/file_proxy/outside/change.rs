@@ -270,7 +270,7 @@ fn set_extended(
 
     for attribute in current {
         let (Bytes(name), _) = attribute;
-        if !is_privileged(name) && !desired.contains(attribute) {
+        if !Attributes::is_privileged(name) && !desired.contains(attribute) {
             let result = rustix::fs::fremovexattr(file, name.as_slice());
             ignore_unsupported(result.map_err(io::Error::from))?;
         }
@@ -278,7 +278,7 @@ fn set_extended(
 
     for attribute in desired {
         let (Bytes(name), Bytes(value)) = attribute;
-        if !is_privileged(name) && !current.contains(attribute) {
+        if !Attributes::is_privileged(name) && !current.contains(attribute) {
             let result = rustix::fs::fsetxattr(file, name.as_slice(), value, XattrFlags::empty());
             ignore_unsupported(result.map_err(io::Error::from))?;
         }
@@ -289,10 +289,6 @@ fn set_extended(
 
 fn has_capabilities(attributes: &[(Bytes, Bytes)]) -> bool {
     attributes.iter().any(|(name, _)| name.0 == Attributes::CAPABILITY)
-}
-
-fn is_privileged(attribute_name: &[u8]) -> bool {
-    attribute_name.starts_with(b"security.") || attribute_name.starts_with(b"trusted.")
 }
 
 /// Ignores the error for an attribute that the file system (such as exFAT) or the user namespace

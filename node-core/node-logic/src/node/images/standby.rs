@@ -89,6 +89,20 @@ impl Node {
             .collect()
     }
 
+    /// Returns the other present members from which a backup may take the images of an agent: those
+    /// that are trusted with its data.
+    #[must_use]
+    pub fn image_keepers(&self, agent: &Name) -> Vec<NodeId> {
+        let Some(instance) = self.spec(agent).and_then(|spec| spec.instances().next()) else {
+            return Vec::new();
+        };
+
+        let mut members: Vec<NodeId> = self.roster.iter().map(|(node, _)| node).collect();
+        members.retain(|node| *node != self.me && self.membership.is_present(*node));
+        members.retain(|node| self.may_read_data(&instance, *node));
+        members
+    }
+
     /// Returns the members from which this node may load images.
     ///
     /// Loading an image archive can overwrite any tag in the container engine, so the sender could

@@ -88,8 +88,9 @@ impl Node {
                 self.data.advance(&self.supervision, view, &mut self.out);
             }
             let has_caught_up_with_members = self.supervision.is_settled();
-            if has_caught_up_with_members {
+            if has_caught_up_with_members && self.secrets.take_outdated() {
                 self.secrets.distribute(&self.key, view, &mut self.out);
+                self.distribute_backup_access();
             }
 
             let context = migration_context!(self);

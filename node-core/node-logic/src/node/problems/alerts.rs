@@ -105,7 +105,7 @@ impl Node {
 
     /// Returns `false` while this node's view of the cluster is unreliable: it has not caught up
     /// yet, or it is the one that is disconnected. It would then wrongly report the others as lost.
-    pub(super) fn can_judge(&self) -> bool {
+    pub(in crate::node) fn can_judge(&self) -> bool {
         if !self.supervision.is_settled() {
             return false;
         }

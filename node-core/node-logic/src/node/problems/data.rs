@@ -60,7 +60,10 @@ impl Node {
             Some(DataRisk::NoSecondCopy { .. }) if wait.is_some() => {}
             // `covey-node` already reports all damaged snapshots on this node, even older ones.
             Some(DataRisk::Damaged { node }) if *node == self.me => {}
-            Some(risk) => problems.push(risk_problem(name, risk, status.confirmation, nodes)),
+            Some(risk) => {
+                let has_backup = self.agent_backup(name).is_some_and(|it| it.verified.is_some());
+                problems.push(risk_problem(name, risk, status.confirmation, has_backup, nodes));
+            }
             None => {}
         }
 
@@ -362,6 +365,7 @@ fn risk_problem(
     name: &Name,
     risk: &DataRisk,
     confirmation: Confirmation,
+    has_backup: bool,
     nodes: &[NodeView],
 ) -> ProblemView {
     match risk {
@@ -374,7 +378,9 @@ fn risk_problem(
         }
         DataRisk::NoSecondCopy { node, refusal } => {
             let computer = name_of(*node, nodes);
-            let text = if confirmation == Confirmation::Confirmed {
+            let text = if has_backup {
+                format!("Any changes to {name} since its last backup are only on {computer}")
+            } else if confirmation == Confirmation::Confirmed {
                 format!("The newest data of {name} is only on {computer}")
             } else {
                 format!("Changes to {name} are saved only on {computer}")

@@ -215,6 +215,13 @@ fn kind_ending(kind: ProblemKind, name: &str) -> String {
         ProblemKind::UpdatesPaused => "paused updates",
         ProblemKind::ReservationContested => "a contested reservation",
         ProblemKind::NotificationsFailing => "failing notifications",
+        ProblemKind::BackupFailed => "a failed backup",
+        ProblemKind::BackupPartial => "an incomplete backup",
+        ProblemKind::BackupOverdue => "an overdue backup",
+        ProblemKind::BackupDamaged => "a damaged backup",
+        ProblemKind::BackupExposed => "an exposed backup password",
+        ProblemKind::BackupStopped => "a stopped backup",
+        ProblemKind::RestorePending => "an unconfirmed restore",
     };
     format!("Covey no longer reports {fault} for {name}")
 }

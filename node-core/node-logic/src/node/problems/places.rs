@@ -48,11 +48,12 @@ impl Node {
         let places = UnprotectedLocation::list(&self.unprotected_places(spec, instance))?;
 
         let text = format!("{} has no snapshots of {places}", spec.name);
-        let notice =
-            ProblemView::new(ProblemKind::NoSnapshots, Subject::Agent(instance.clone()), text)
-                .detail(
-                    "Covey doesn't copy, export or roll back these files. Back them up yourself.",
-                );
+        let notice = ProblemView::new(
+            ProblemKind::NoSnapshots,
+            Subject::Agent(instance.clone()),
+            text,
+        )
+        .detail("Covey doesn't move or roll back these files. Check that a backup includes them.");
         Some(notice.remedy(Remedy::view_agent(instance)))
     }
 

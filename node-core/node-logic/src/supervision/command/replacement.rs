@@ -49,7 +49,15 @@ impl AgentOrder {
     /// Returns [`CommandError::NoAgent`] if the agent is unknown.
     pub(crate) fn update(spec: AgentSpec, gossip: &GossipState) -> Result<Self, CommandError> {
         let Intent { pin, run, .. } = resolve_target(&spec.name, gossip)?.intent;
-        Ok(Self { spec, pin, replace: true, run, first_data: None, restores_data: false })
+        Ok(Self {
+            spec,
+            pin,
+            replace: true,
+            run,
+            data_set: None,
+            has_first_data: false,
+            restores_data: false,
+        })
     }
 }
 

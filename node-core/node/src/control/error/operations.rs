@@ -6,6 +6,7 @@
 use super::{ApiError, ErrorCode};
 use crate::operations::{
     apply::PlanError,
+    backup::BackupError,
     data::{DataOperationError, SnapshotError},
     retire::RetireError,
 };
@@ -14,7 +15,6 @@ impl SnapshotError {
     /// Returns the sentence that tells the user what state the failure has left behind.
     pub(super) fn effect(&self) -> &'static str {
         match self {
-            Self::StaleExport { .. } => "The newest snapshot was exported.",
             Self::Unconfirmed { .. } => "The outcome is unknown.",
             // We can't promise that nothing changed: if another program interferes, the stack's
             // folders may be left partly written.
@@ -60,19 +60,7 @@ impl SnapshotError {
             Self::Unconfirmed { .. } => {
                 "Check the status and the snapshots of the agent before you try again."
             }
-            Self::StaleExport { .. } => {
-                "Fix the agent's problem that Home or `covey status` shows, and try again."
-            }
-            Self::UnfinishedUpdate { .. } => {
-                "Wait for the update, and start the agent if it is stopped."
-            }
             Self::Folder { .. } => "Check the folder, or choose another.",
-            Self::VanishedExport { .. } => {
-                "Mount the disk. For a new or emptied disk, create that folder and export again."
-            }
-            Self::ChangedExport { .. } => {
-                "Use an earlier export, or start the agent from these files as they are."
-            }
         }
     }
 }
@@ -95,6 +83,15 @@ impl From<DataOperationError> for ApiError {
             DataOperationError::Content(error) => error.into(),
             DataOperationError::Fetch(error) => error.into(),
             DataOperationError::Ask(error) => error.into(),
+        }
+    }
+}
+
+impl From<BackupError> for ApiError {
+    fn from(error: BackupError) -> Self {
+        match error {
+            BackupError::Ask(error) => error.into(),
+            error => ErrorCode::BackupRejected { reason: error.to_string() }.into(),
         }
     }
 }

@@ -346,6 +346,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::DataRejected { reason } => {
             Sentences { what: reason.effect(), why: sentence(reason), next: reason.remedy() }
         }
+        ErrorCode::BackupRejected { reason } => Sentences {
+            what: "The backup command failed.",
+            why: sentence(&reason.trim_end_matches('.')),
+            next: "The Backup page and `covey backup` show the current state.",
+        },
         ErrorCode::BadSpec { reason } => Sentences {
             what: "The agent was not started or changed.",
             why: format!("Covey refused these settings: {reason}."),

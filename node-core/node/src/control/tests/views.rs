@@ -73,6 +73,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         waiting: Vec::new(),
         moving_to: None,
         data: None,
+        backup: None,
         unprotected: Vec::new(),
         group: None,
         depends_on: Vec::new(),

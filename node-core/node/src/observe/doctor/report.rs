@@ -70,6 +70,8 @@ pub enum CheckKind {
     Settings,
     /// State of the discovery sources.
     Source,
+    /// Problems of the backup; listed only if there are any.
+    Backup,
 }
 
 impl CheckView {

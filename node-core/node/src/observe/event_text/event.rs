@@ -8,6 +8,7 @@ use covey_types::{
     Name, NodeId,
     account::Account,
     agent::{AgentPhase, ExitReason},
+    backup::BackupOutcome,
     certificate::Role,
     event::{
         AssistantOutcome, BarrierBreak, BarrierOutcome, BreakerTransition, DownCause, EventKind,
@@ -314,6 +315,19 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
         EventKind::SecretRemoved { name } => {
             sentence![origin, " removed ", secret(name)]
+        }
+        EventKind::BackupConfigured { repository } => {
+            sentence![origin, " saved the settings of the backup to ", repository.as_str()]
+        }
+        EventKind::BackupTurnedOff => sentence![origin, " turned backups off"],
+        EventKind::BackupEnded { outcome } => {
+            sentence!["The backup on ", origin, backup_ending(*outcome)]
+        }
+        EventKind::BackupChecked { outcome } => {
+            sentence!["The check of the backup on ", origin, backup_ending(*outcome)]
+        }
+        EventKind::BackupsForgotten { name } => {
+            sentence![origin, format!(" deleted the backups of {name}")]
         }
         EventKind::RateReset { operation, actor } => {
             let actor = actor
@@ -656,5 +670,16 @@ fn detail(text: &str) -> String {
         String::new()
     } else {
         format!(": {text}")
+    }
+}
+
+fn backup_ending(outcome: BackupOutcome) -> &'static str {
+    match outcome {
+        BackupOutcome::Complete => " succeeded",
+        BackupOutcome::Partial => " is incomplete",
+        BackupOutcome::Failed => " failed",
+        BackupOutcome::Interrupted => " was interrupted",
+        BackupOutcome::Cancelled => " was cancelled",
+        BackupOutcome::Damaged => " found damage",
     }
 }

@@ -103,19 +103,19 @@ async fn describe_computer(
 
     // Resolve symbolic links, so that two paths to the same folder compare as equal. This needs a
     // timeout, because it can hang on a dead network share.
-    let node_folder = node.parts.export_targets.parent().map(path_string);
+    let node_folder = path_string(&node.parts.data_dir);
     let resolving = spawn_blocking(move || {
         for other in others.iter_mut().filter(|other| other.source.starts_with('/')) {
             other.source = resolve_links(&other.source);
         }
-        (others, node_folder.as_deref().map(resolve_links))
+        (others, resolve_links(&node_folder))
     });
     let Ok(Ok((others, node_folder))) = timeout(PROBE_TIMEOUT, resolving).await else {
         return Err("a folder that another container mounts does not answer".to_owned());
     };
 
     computer.others = others;
-    computer.node_folder = node_folder;
+    computer.node_folder = Some(node_folder);
     Ok(survey)
 }
 

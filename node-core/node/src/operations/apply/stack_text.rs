@@ -19,5 +19,8 @@ pub(crate) use self::{
     draft::plan,
     error::StackTextError,
     file::{compare_file, read as read_file, save_file},
-    storage::{StoredStack, load, outside_changes, secrets_for_rollback, store, update_readers},
+    storage::{
+        StoredStack, load, outside_changes, secrets_for_rollback, store, update_readers,
+        write_parts,
+    },
 };

@@ -15,7 +15,7 @@ mod release_plan;
 
 pub use self::release_plan::ReleasePreview;
 pub(crate) use self::{
-    adopt::{adopt, grant},
+    adopt::{adopt, grant, with_sources},
     plan::{examine, plan_file},
     release::release,
     release_plan::ReleasePlan,

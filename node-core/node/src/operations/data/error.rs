@@ -68,7 +68,7 @@ pub enum SnapshotError {
     /// There is no loss to accept, because the agent is not waiting for an absent computer's data.
     #[error("the agent {name} is not waiting for a lost computer")]
     NotWaiting { name: Name },
-    /// This node is already replacing or exporting the data.
+    /// This node is already replacing the data.
     #[error("another command is working on the data of {name}")]
     InProgress { name: Name },
     /// The replacement failed, and the agent keeps its current files.
@@ -77,21 +77,9 @@ pub enum SnapshotError {
     /// The replacement was requested, but its outcome is unknown. It may still take effect.
     #[error("the new files of {name} are not confirmed: {reason}")]
     Unconfirmed { name: Name, reason: String },
-    /// The newest snapshot was exported, but the agent may have later changes.
-    #[error("it may be missing the latest changes of {name}: {reason}")]
-    StaleExport { name: Name, reason: String },
-    /// The newest snapshot has changes that a failed update would undo.
-    #[error("the files of {name} were changed by an unfinished update")]
-    UnfinishedUpdate { name: Name },
     /// The folder of this computer is not suitable.
     #[error("the folder {folder} cannot be used: {reason}")]
     Folder { folder: String, reason: String },
-    /// This node has exported to the folder before, but those exports have disappeared.
-    #[error("the earlier exports are gone, so the disk for {folder} is probably not mounted")]
-    VanishedExport { folder: String },
-    /// The files of an export are not those that were exported.
-    #[error("the files in {folder} are damaged, or were changed after the export")]
-    ChangedExport { folder: String },
 }
 
 /// Returns the clause that points to the latest snapshot with a missing path, if there is one.

@@ -148,7 +148,6 @@ pub(crate) async fn download(
         folder: folder.display().to_string(),
         left_out: LeftOutPaths { paths, total: skipped_paths.len() as u64 },
         unprotected,
-        notes: Vec::new(),
     })
 }
 

@@ -67,7 +67,7 @@ fn path_in_mount(project: &Project, text: &str) -> Option<String> {
 }
 
 /// Parses a path relative to the root of a snapshot; `None` for the root.
-fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, SnapshotError> {
+pub(crate) fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, SnapshotError> {
     let text = text.unwrap_or_default();
 
     let mut relative_path = PathBuf::new();
@@ -89,7 +89,7 @@ fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, SnapshotEr
 }
 
 /// Returns a path in a snapshot as a text, with `\xNN` for each byte that is not UTF-8.
-pub(super) fn escape(path: &Path) -> String {
+pub(crate) fn escape(path: &Path) -> String {
     let mut text = String::new();
     for chunk in path.as_os_str().as_encoded_bytes().utf8_chunks() {
         // A literal `\x` gets its backslash escaped, so that it is not read back as an escape.

@@ -1,24 +1,21 @@
-//! Reports how well each mount of a stack is protected: by a snapshot, a second copy, an export.
+//! Reports how well each mount of a stack is protected: by a snapshot, a second copy, a backup.
 //!
 //! A mount's *class* says whether its files should be in snapshots, but not whether they really
-//! are. So this report is built from the snapshots that exist and from the records of past exports.
+//! are. So this report is built from the snapshots that exist and from the records of past backups.
 
 use std::{collections::BTreeMap, path::Path};
 
 use covey_blobs::{ContentError, ContentStore};
-use covey_node_logic::node::NodeState;
+use covey_node_logic::records::VerifiedBackup;
 use covey_types::{
-    ContentId, Name, NodeId, Wall,
+    ContentId, Name, Wall,
     agent::{MountClass, MountReason, Project},
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{DataOperationError, files::fetch_pages, history::History};
-use crate::{
-    NodeHandle,
-    work::last_exports::{LastExport, LastExportQuery},
-};
+use crate::NodeHandle;
 
 /// Mount of a stack, with its protection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -30,7 +27,7 @@ pub struct MountView {
     pub reason: String,
     /// Classes that the user can choose, including the current one.
     pub choices: Vec<MountClass>,
-    /// Path in snapshots and exports; `None` unless the class is data.
+    /// Path in snapshots; `None` unless the class is data.
     pub data_path: Option<String>,
     /// Size in the newest snapshot, in bytes; `None` without a snapshot, and for a mount that lies
     /// within another mount.
@@ -39,8 +36,7 @@ pub struct MountView {
     pub snapshot: Option<Wall>,
     /// `true` if two reachable computers have that snapshot, or a snapshot from shortly before.
     pub has_second_copy: bool,
-    /// Time of the mount's newest exported snapshot, as far as the reachable computers know. The
-    /// export may have been deleted since.
+    /// Time of the data in the latest verified backup, if that includes the mount.
     pub backup: Option<Wall>,
 }
 
@@ -52,8 +48,7 @@ struct Copies {
     /// Bytes of each volume and mount in that snapshot, by its path there.
     sizes: BTreeMap<String, u64>,
     has_second_copy: bool,
-    /// Last export of this data by each reachable member.
-    exports: Vec<LastExport>,
+    backup: Option<VerifiedBackup>,
 }
 
 /// Describes the mounts of the stack `name`, followed by any volumes that are in its snapshot but
@@ -104,13 +99,18 @@ pub(super) fn sizes(
 }
 
 impl Copies {
-    /// Looks into the newest snapshot of a stack, and asks the live members for their exports.
+    /// Looks into the newest snapshot of a stack, and at its latest backup.
     async fn find(node: &NodeHandle, name: &Name) -> Result<Self, DataOperationError> {
+        let agent = name.clone();
+        let backup = node
+            .read(move |node| node.agent_backup(&agent)?.verified.clone())
+            .await?;
+
         let history = History::tips(node, name).await?;
         // Data that a removed agent has left behind does not count as a copy.
         let newest = match history.select(History::NEWEST) {
             Ok(newest) if !newest.view.standing.is_undecided() => newest,
-            _ => return Ok(Self::default()),
+            _ => return Ok(Self { backup, ..Self::default() }),
         };
 
         let content = &node.parts.content;
@@ -121,24 +121,7 @@ impl Copies {
         let agent = name.clone();
         let has_second_copy = node.read(move |node| node.has_second_copy(&agent)).await?;
 
-        let views = node.view_now().await?;
-        let members: Vec<NodeId> = views
-            .nodes
-            .iter()
-            .filter(|member| member.state == NodeState::Alive)
-            .map(|member| member.id)
-            .collect();
-        let query = LastExportQuery { agent: name.clone() };
-        let responses = node.parts.rpc.query_all(&members, &query).await;
-
-        // The export of an earlier agent of the same name does not protect this data.
-        let exports = responses
-            .into_iter()
-            .filter_map(|(_, response)| response.flatten())
-            .filter(|export| export.set == newest.snapshot.version.set)
-            .collect();
-
-        Ok(Self { taken: Some(newest.snapshot.taken), sizes, has_second_copy, exports })
+        Ok(Self { taken: Some(newest.snapshot.taken), sizes, has_second_copy, backup })
     }
 
     fn view(&self, project: &Project, source: &str) -> MountView {
@@ -148,12 +131,7 @@ impl Copies {
         let root_path = project.data_path(root).unwrap_or_default();
         let root_bytes = self.sizes.get(&root_path).copied();
         let is_in_snapshot = root_bytes.is_some();
-        let backup = self
-            .exports
-            .iter()
-            .filter(|export| export.paths.contains(&root_path))
-            .map(|export| export.taken)
-            .max();
+        let backup = self.backup.as_ref().filter(|backup| backup.mounts.contains(source));
 
         // Offer no choice for a nested mount, or for a volume that was created for this stack and
         // so had no files to examine.
@@ -174,7 +152,7 @@ impl Copies {
             bytes: if is_root { root_bytes } else { None },
             snapshot: if is_in_snapshot { self.taken } else { None },
             has_second_copy: is_in_snapshot && self.has_second_copy,
-            backup,
+            backup: backup.map(|backup| backup.taken),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Takes a fresh snapshot for an operation that must see the latest changes, such as an export.
+//! Takes a fresh snapshot for an operation that must see the latest changes, such as a backup.
 
 use std::time::Duration;
 

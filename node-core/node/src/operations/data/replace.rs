@@ -8,7 +8,6 @@
 //! store; the store's `guard` keeps new trees from being evicted during the operation.
 
 use std::{
-    collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -43,16 +42,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// operation's result so that `DataOperations::run` does not report the failure a second time.
 type ReplacementResult = Result<(), SnapshotError>;
 
-/// Agent to start, with the stored files of each of its replicas.
-#[derive(Debug)]
-pub(super) struct NewAgent {
-    pub(super) spec: AgentSpec,
-    /// Preferred computer, if any.
-    pub(super) pin: Option<NodeId>,
-    /// Tree with the files of each replica, by the replica's name.
-    pub(super) folders: BTreeMap<Name, ContentId>,
-}
-
 /// Replaces the files of an agent by a copy of a folder, and returns the new snapshot.
 pub(crate) async fn put(
     node: &NodeHandle,
@@ -61,7 +50,7 @@ pub(crate) async fn put(
     folder: &str,
 ) -> Result<SnapshotView, DataOperationError> {
     let work = put_folder(node.clone(), name.clone(), local_folder(folder)?);
-    let outcome = running.run(node, [name.clone()], work).await?;
+    let outcome = running.run(node, [name.clone()], Box::pin(work)).await?;
     deliver(node, name.clone(), outcome).await?;
 
     Ok(History::tips(node, &name).await?.select(History::NEWEST)?.view)
@@ -144,7 +133,7 @@ pub(crate) async fn restore(
 ) -> Result<SnapshotView, DataOperationError> {
     let path = snapshot_path(node, &name, path.as_deref()).await?;
     let work = restore_snapshot(node.clone(), name.clone(), snapshot, path);
-    let (source, outcome) = running.run(node, [name.clone()], work).await?;
+    let (source, outcome) = running.run(node, [name.clone()], Box::pin(work)).await?;
     deliver(node, name, outcome).await?;
     Ok(source)
 }
@@ -216,7 +205,7 @@ pub(crate) async fn roll_back(
 
 /// Builds a request to replace all of an agent's files with the tree `content`. Only this node is
 /// listed as a source of the tree; the caller may add others.
-pub(super) fn whole_tree(
+pub(crate) fn whole_tree(
     node: &NodeHandle,
     content: ContentId,
     cause: SnapshotCause,
@@ -234,7 +223,7 @@ pub(super) fn whole_tree(
 }
 
 /// Submits a replacement to the cluster, and waits for its outcome.
-pub(super) async fn replace(
+pub(crate) async fn replace(
     node: &NodeHandle,
     name: Name,
     replacement: Replacement,
@@ -275,7 +264,7 @@ async fn await_outcome(
 
 /// Passes an outcome to the client that has waited for it. The client shows a failure itself, so
 /// the problem that the cluster has opened for it is dismissed.
-pub(super) async fn deliver(
+pub(crate) async fn deliver(
     node: &NodeHandle,
     name: Name,
     outcome: ReplacementResult,
@@ -318,22 +307,33 @@ async fn start_from_folder(
     let content = store_folder(&node, &spec.name, folder, exclude_patterns(&spec))
         .await?
         .content;
-    let folders = spec.instances().map(|name| (name, content)).collect();
-    start_agents(&node, vec![NewAgent { spec, pin, folders }]).await
+    node.parts.content.sync_program(&spec).await?;
+
+    let set = DataSetId(random_id()?);
+    for name in spec.instances().collect::<Vec<_>>() {
+        begin_data_set(&node, &name, set, content).await?;
+    }
+    Ok(node
+        .execute(Command::StartAgentWithData { spec: Box::new(spec), pin, set })
+        .await?)
 }
 
 /// Checks that an agent with data can be created, before its files are read.
-pub(super) async fn prepare_start(
-    node: &NodeHandle,
-    spec: &AgentSpec,
-) -> Result<(), DataOperationError> {
+async fn prepare_start(node: &NodeHandle, spec: &AgentSpec) -> Result<(), DataOperationError> {
     spec.check()?;
     let name = spec.name.clone();
     if spec.data.is_none() {
         return Err(SnapshotError::NoDataFolder { name }.into());
     }
+    check_names(node, spec).await
+}
 
-    let names: Vec<Name> = [name].into_iter().chain(spec.instances()).collect();
+/// Checks that the names of a new agent and of its replicas are free.
+pub(crate) async fn check_names(
+    node: &NodeHandle,
+    spec: &AgentSpec,
+) -> Result<(), DataOperationError> {
+    let names: Vec<Name> = [spec.name.clone()].into_iter().chain(spec.instances()).collect();
     let taken = node
         .read(move |node| names.into_iter().find(|name| node.spec(name).is_some()))
         .await?;
@@ -343,33 +343,8 @@ pub(super) async fn prepare_start(
     }
 }
 
-/// Records the files of all agents as snapshots, and then starts each agent. Tries every start, and
-/// returns the first error. If an agent is not started, its files remain as the data of a removed
-/// agent.
-pub(super) async fn start_agents(
-    node: &NodeHandle,
-    agents: Vec<NewAgent>,
-) -> Result<(), DataOperationError> {
-    let mut commands = Vec::new();
-    for NewAgent { spec, pin, folders } in agents {
-        node.parts.content.sync_program(&spec).await?;
-        let set = DataSetId(random_id()?);
-        for (name, content) in folders {
-            begin_data_set(node, &name, set, content).await?;
-        }
-        commands.push(Command::StartAgentWithData { spec: Box::new(spec), pin, set });
-    }
-
-    let mut result = Ok(());
-    for command in commands {
-        let started = node.execute(command).await;
-        result = result.and(started);
-    }
-    Ok(result?)
-}
-
 /// Records a stored tree as the first snapshot of a data set, and waits until the node knows it.
-async fn begin_data_set(
+pub(crate) async fn begin_data_set(
     node: &NodeHandle,
     name: &Name,
     set: DataSetId,
@@ -379,10 +354,17 @@ async fn begin_data_set(
     host.begin_data_set(name, set, content)
         .await
         .map_err(DataOperationError::Record)?;
+    await_catalog(node, name).await
+}
 
+/// Waits until the node knows the snapshots that its runner has of an agent.
+pub(crate) async fn await_catalog(
+    node: &NodeHandle,
+    name: &Name,
+) -> Result<(), DataOperationError> {
     // The runner reports the new snapshot to the event loop through one queue, and the start
     // command goes through another. Wait for the report, or the command could arrive before it.
-    let revision = host.catalog(name).revision;
+    let revision = node.parts.host.catalog(name).revision;
     loop {
         let agent = name.clone();
         if node.read(move |node| node.catalog_revision(&agent)).await? >= revision {
@@ -392,7 +374,7 @@ async fn begin_data_set(
 }
 
 /// Returns the specification of an agent, or of a replica, with a data folder.
-pub(super) async fn data_spec(
+pub(crate) async fn data_spec(
     node: &NodeHandle,
     name: &Name,
 ) -> Result<AgentSpec, DataOperationError> {
@@ -410,7 +392,7 @@ pub(super) async fn data_spec(
 
 /// Stores a folder of this computer as data of an agent. The caller must hold an eviction guard of
 /// the store.
-pub(super) async fn store_folder(
+async fn store_folder(
     node: &NodeHandle,
     name: &Name,
     folder: PathBuf,
@@ -439,7 +421,7 @@ pub(super) async fn store_folder(
 }
 
 /// Returns a random number other than zero.
-fn random_id() -> Result<u64, DataOperationError> {
+pub(crate) fn random_id() -> Result<u64, DataOperationError> {
     let bytes = entropy::bytes()
         .map_err(io::Error::other)
         .map_err(DataOperationError::Record)?;

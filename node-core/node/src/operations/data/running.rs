@@ -1,6 +1,6 @@
 //! Operations on data that outlive their requests.
 //!
-//! A restore or an export must not stop halfway because its client has disconnected, so each runs
+//! A restore or an upload must not stop halfway because its client has disconnected, so each runs
 //! in a task of its own. If nobody waits for the result any more, a failure is reported to the
 //! cluster as a problem of the agent.
 

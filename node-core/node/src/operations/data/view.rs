@@ -3,7 +3,7 @@
 //! These types are the responses of the commands about data, which the panel and the command line
 //! display. Long lists are cut off, and come with their `total` length.
 
-use covey_types::{Name, NodeId, Wall, agent::UnprotectedLocation, secret::SecretName};
+use covey_types::{Name, NodeId, Wall, agent::UnprotectedLocation};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -184,8 +184,6 @@ pub struct WrittenSnapshot {
     /// Folders and volumes of the agent that the snapshot does not include; empty if only a single
     /// path was requested.
     pub unprotected: Vec<UnprotectedLocation>,
-    /// Notes for the user about an exported stack's compose text and secret files.
-    pub notes: Vec<String>,
 }
 
 /// Paths that a download lacks.
@@ -195,18 +193,4 @@ pub struct LeftOutPaths {
     pub paths: Vec<String>,
     /// Number of all paths.
     pub total: u64,
-}
-
-/// Agent that starts from an export.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct ImportedData {
-    pub name: Name,
-    /// Time of the exported snapshot.
-    pub taken: Wall,
-    /// Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
-    pub missing_secrets: Vec<SecretName>,
-    /// Folders and volumes of the agent whose files the export does not have.
-    pub unprotected: Vec<UnprotectedLocation>,
-    /// Notes for the user about a stack's folders and compose text.
-    pub notes: Vec<String>,
 }

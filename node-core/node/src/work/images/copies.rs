@@ -127,9 +127,8 @@ impl NodeImages {
             return false;
         }
 
-        let request = ImageCopyRequest { agent: agent.clone(), image: image.clone() };
         for peer in self.requests.read(Node::image_sources).await.unwrap_or_default() {
-            match Box::pin(self.copy_from(store, peer, &request)).await {
+            match Box::pin(self.copy_from(store, peer, agent, image)).await {
                 Ok(()) => {
                     tracing::info!(%peer, image = image.name, "copied an image from a member");
                     return true;
@@ -147,16 +146,28 @@ impl NodeImages {
         &self,
         store: &ImageStore,
         peer: NodeId,
-        request: &ImageCopyRequest,
+        agent: &Name,
+        image: &PinnedImage,
     ) -> io::Result<()> {
-        let mut tunnel = tunnel::open(&self.net, peer, request).await?;
-        let has_image = tunnel::read::<bool>(&mut tunnel).await?;
-        if !has_image {
-            return Err(io::ErrorKind::NotFound.into());
-        }
-
-        store.load(&request.image, tunnel).await.map_err(io::Error::other)
+        let archive = open_copy(&self.net, peer, agent, image).await?;
+        store.load(image, archive).await.map_err(io::Error::other)
     }
+}
+
+/// Asks a member for an image of `agent`, and returns the stream of its archive.
+pub(crate) async fn open_copy(
+    net: &Net,
+    peer: NodeId,
+    agent: &Name,
+    image: &PinnedImage,
+) -> io::Result<Tunnel> {
+    let request = ImageCopyRequest { agent: agent.clone(), image: image.clone() };
+    let mut tunnel = tunnel::open(net, peer, &request).await?;
+    let has_image = tunnel::read::<bool>(&mut tunnel).await?;
+    if !has_image {
+        return Err(io::ErrorKind::NotFound.into());
+    }
+    Ok(tunnel)
 }
 
 /// Fails if the engine's disk is almost full, because running containers need the remaining space.

@@ -13,7 +13,7 @@ use zbus::{Connection, Proxy, proxy::SignalStream, zvariant::OwnedFd};
 use super::transition;
 use crate::{
     base::{Base, requests::DriverRequest},
-    work::jobs::Jobs,
+    work::power::Workload,
 };
 
 /// Delay that logind grants unless `InhibitDelayMaxSec` is set.
@@ -30,25 +30,25 @@ const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 struct Logind {
     manager: Proxy<'static>,
     base: Base,
-    jobs: Jobs,
+    workload: Workload,
 }
 
 /// Follows logind until the task is aborted, which releases all locks.
 ///
 /// Without logind, a node notices a sleep only after it has resumed, and a shutdown by the
 /// termination signal.
-pub(super) async fn follow(base: Base, jobs: Jobs) {
+pub(super) async fn follow(base: Base, workload: Workload) {
     let run = async {
         let bus = Connection::system().await?;
         let name = "org.freedesktop.login1";
         let path = "/org/freedesktop/login1";
         let manager = Proxy::new(&bus, name, path, "org.freedesktop.login1.Manager").await?;
-        let logind = Logind { manager, base, jobs };
+        let logind = Logind { manager, base, workload };
 
         tokio::select! {
             result = logind.follow_sleep() => result,
             result = logind.follow_shutdown() => result,
-            result = logind.follow_jobs() => result,
+            result = logind.follow_workload() => result,
         }
     };
 
@@ -97,8 +97,8 @@ impl Logind {
         pending().await
     }
 
-    /// Prevents the idle sleep of the computer while it runs a job.
-    async fn follow_jobs(&self) -> zbus::Result<()> {
+    /// Prevents the idle sleep of the computer while it runs a job or a backup.
+    async fn follow_workload(&self) -> zbus::Result<()> {
         let mut checks = interval(JOB_CHECK_INTERVAL);
         checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
 
@@ -107,10 +107,10 @@ impl Logind {
         let mut lock: Option<Option<OwnedFd>> = None;
         loop {
             checks.tick().await;
-            if !self.jobs.is_any_running() {
+            if !self.workload.is_any_running() {
                 lock = None;
             } else if lock.is_none() {
-                lock = Some(self.inhibit("idle", "block", "Runs a job").await);
+                lock = Some(self.inhibit("idle", "block", "Runs a job or a backup").await);
             }
         }
     }

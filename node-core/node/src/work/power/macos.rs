@@ -10,7 +10,7 @@ use naptime::{EventHandler, Naptime, SleepQueryResponse};
 use tokio::sync::{mpsc, oneshot};
 
 use super::transition;
-use crate::{base::Base, work::jobs::Jobs};
+use crate::{base::Base, work::power::Workload};
 
 /// Timeout for moving agents to other nodes. Of the 30 s, it leaves a margin for a busy computer.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(20);
@@ -34,7 +34,7 @@ pub(crate) fn has_battery() -> bool {
 }
 
 /// Follows the notifications until the task is aborted.
-pub(super) async fn follow(base: Base, jobs: Jobs) {
+pub(super) async fn follow(base: Base, workload: Workload) {
     // The system's thread waits while the queue is full.
     let (sender, mut events) = mpsc::channel(1);
     let (_following, aborted) = oneshot::channel::<()>();
@@ -54,7 +54,7 @@ pub(super) async fn follow(base: Base, jobs: Jobs) {
     while let Some(event) = events.recv().await {
         match event {
             PowerEvent::Idle(reply) => {
-                let response = if jobs.is_any_running() {
+                let response = if workload.is_any_running() {
                     SleepQueryResponse::Deny
                 } else {
                     SleepQueryResponse::Allow

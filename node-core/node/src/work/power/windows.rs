@@ -20,7 +20,7 @@ use windows_window::Window;
 use super::transition;
 use crate::{
     base::{Base, requests::DriverRequest},
-    work::jobs::Jobs,
+    work::power::Workload,
 };
 
 /// Timeout of a hand-over before a sleep, for which the system waits two seconds.
@@ -58,8 +58,8 @@ pub(crate) fn has_battery() -> bool {
 }
 
 /// Follows the announcements and the jobs until the task is aborted.
-pub(super) async fn follow(base: Base, jobs: Jobs) {
-    tokio::join!(follow_announcements(&base), follow_jobs(&jobs));
+pub(super) async fn follow(base: Base, workload: Workload) {
+    tokio::join!(follow_announcements(&base), follow_workload(&workload));
 }
 
 /// Hands the agents over before each sleep, and stops the node at a log-off or shutdown.
@@ -83,10 +83,10 @@ async fn follow_announcements(base: &Base) {
         .await;
 }
 
-/// Prevents the idle sleep of the computer while it runs a job.
-async fn follow_jobs(jobs: &Jobs) {
+/// Prevents the idle sleep of the computer while it runs a job or a backup.
+async fn follow_workload(workload: &Workload) {
     loop {
-        while !jobs.is_any_running() {
+        while !workload.is_any_running() {
             sleep(JOB_CHECK_INTERVAL).await;
         }
 
@@ -100,7 +100,7 @@ async fn follow_jobs(jobs: &Jobs) {
             Err(error) => tracing::warn!(%error, "computer may sleep during a job"),
         }));
 
-        while jobs.is_any_running() {
+        while workload.is_any_running() {
             sleep(JOB_CHECK_INTERVAL).await;
         }
     }

@@ -162,7 +162,30 @@ impl Project {
         }
 
         let (root, rest) = self.data_root_of(source);
-        Some(format!("{}/{}{rest}", Self::MOUNTS_FOLDER, mount_key(root)))
+        Some(format!("{}/{}{rest}", Self::MOUNTS_FOLDER, Self::mount_key(root)))
+    }
+
+    /// Returns the name of a bind mount in the data folder, such as `db-1f0c9a2e`. People find their
+    /// files in a backup by the first part, and the hash tells equal names apart.
+    #[must_use]
+    pub fn mount_key(source: &str) -> String {
+        const MAX_NAME_LEN: usize = 48;
+
+        let file_name = source.rsplit('/').next().unwrap_or_default().trim_start_matches('.');
+        let name: String = file_name
+            .chars()
+            .map(|c| {
+                if c.is_ascii_alphanumeric() || "._-".contains(c) {
+                    c
+                } else {
+                    '_'
+                }
+            })
+            .take(MAX_NAME_LEN)
+            .collect();
+        let hash: String = blake3::hash(source.as_bytes()).to_hex().chars().take(8).collect();
+
+        format!("{name}-{hash}")
     }
 
     /// Returns the data mounts, except those that lie inside another one.
@@ -262,26 +285,4 @@ pub fn path_within<'a>(path: &'a str, parent: &str) -> Option<&'a str> {
     } else {
         None
     }
-}
-
-/// Returns the name of a bind mount in the data folder, such as `db-1f0c9a2e`. People find their
-/// files in an export by the first part, and the hash tells equal names apart.
-fn mount_key(source: &str) -> String {
-    const MAX_NAME_LEN: usize = 48;
-
-    let file_name = source.rsplit('/').next().unwrap_or_default().trim_start_matches('.');
-    let name: String = file_name
-        .chars()
-        .map(|c| {
-            if c.is_ascii_alphanumeric() || "._-".contains(c) {
-                c
-            } else {
-                '_'
-            }
-        })
-        .take(MAX_NAME_LEN)
-        .collect();
-    let hash: String = blake3::hash(source.as_bytes()).to_hex().chars().take(8).collect();
-
-    format!("{name}-{hash}")
 }

@@ -180,7 +180,7 @@ impl Project {
 
         let (root, _) = self.data_root_of(source);
         if class == MountClass::Data && self.is_secret_file(source) {
-            "a secret file; snapshots and exports hold it unencrypted".to_owned()
+            "a secret file; snapshots hold it unencrypted".to_owned()
         } else if root != source {
             format!("part of {root}")
         } else if record.reason == MountReason::Unexamined && class == MountClass::Data {

@@ -28,7 +28,7 @@ const QUIET_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Agent with a data folder.
 #[derive(Debug)]
-pub(super) struct DataAgent<'a> {
+pub(crate) struct DataAgent<'a> {
     name: String,
     /// Node that receives the commands and queries.
     node: &'a Node,
@@ -50,7 +50,7 @@ pub(super) struct CopiedSnapshot {
 
 impl<'a> DataAgent<'a> {
     /// Starts `script` in its data folder, on the first node.
-    pub(super) async fn start(
+    pub(crate) async fn start(
         site: &Site,
         nodes: &'a [Node],
         name: &str,
@@ -73,12 +73,12 @@ impl<'a> DataAgent<'a> {
     }
 
     /// Stops the agent.
-    pub(super) async fn stop(&self) -> Result<(), BenchError> {
+    pub(crate) async fn stop(&self) -> Result<(), BenchError> {
         self.node.covey(&["stop", &self.name]).await.map(drop)
     }
 
     /// Moves a file or folder into the data folder.
-    pub(super) fn receive(&self, path: &Path) -> Result<(), BenchError> {
+    pub(crate) fn receive(&self, path: &Path) -> Result<(), BenchError> {
         let target = self.folder().join(path.file_name().unwrap_or_default());
         fs::rename(path, target).map_err(BenchError::io("move files"))
     }
@@ -138,16 +138,36 @@ impl<'a> DataAgent<'a> {
     ) -> Result<CopiedSnapshot, BenchError> {
         until(format!("{} has another snapshot", self.name), COPY_TIMEOUT, async || {
             sleep(interval).await;
-            let agents = self.node.ask("agent.list", &json!({})).await;
-            let agents = agents.map_err(|error| error.to_string())?;
-            let rows = agents.as_array().map(Vec::as_slice).unwrap_or_default();
-            let row = rows
-                .iter()
-                .find(|row| row.get("id").is_some_and(|id| *id == *self.name));
-            let copy = row.and_then(|row| CopiedSnapshot::from_json(row.get("data")?));
-            copy.filter(&is_wanted).ok_or_else(|| agents.to_string())
+            let data = self.data().await?;
+            CopiedSnapshot::from_json(&data)
+                .filter(&is_wanted)
+                .ok_or_else(|| data.to_string())
         })
         .await
+    }
+
+    /// Waits until the agent has a snapshot with at least `size` bytes, on any node.
+    pub(crate) async fn await_local_snapshot(&self, size: u64) -> Result<(), BenchError> {
+        until(format!("{} has a snapshot", self.name), COPY_TIMEOUT, async || {
+            sleep(CHECK_INTERVAL).await;
+            let data = self.data().await?;
+            let is_whole = data.get("size").and_then(Value::as_u64) >= Some(size);
+            is_whole.then_some(()).ok_or_else(|| data.to_string())
+        })
+        .await
+    }
+
+    /// Returns the `data` field of the agent's row.
+    async fn data(&self) -> Result<Value, String> {
+        let agents = self.node.ask("agent.list", &json!({})).await;
+        let agents = agents.map_err(|error| error.to_string())?;
+        let rows = agents.as_array().map(Vec::as_slice).unwrap_or_default();
+        let row = rows
+            .iter()
+            .find(|row| row.get("id").is_some_and(|id| *id == *self.name));
+        row.and_then(|row| row.get("data"))
+            .cloned()
+            .ok_or_else(|| agents.to_string())
     }
 
     async fn await_notes(

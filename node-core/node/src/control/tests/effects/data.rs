@@ -24,8 +24,7 @@ pub(super) async fn data(person: &Person<'_>) {
 
     let listing = person.run("folder.list", json!({ "folder": path("first") })).await;
     assert_eq!(listing["entries"][0]["name"], "letters");
-    let refusal =
-        expect_backup_error(person, "folder.list", json!({ "folder": path("none") })).await;
+    let refusal = expect_data_error(person, "folder.list", json!({ "folder": path("none") })).await;
     assert!(matches!(refusal, SnapshotError::Folder { .. }), "{refusal}");
 
     person
@@ -51,11 +50,11 @@ pub(super) async fn data(person: &Person<'_>) {
     assert_eq!(fs::read_to_string(path("one/letters/ann")).unwrap(), "Dear Ann");
     assert!(!path("one/diary").exists());
     assert!(person.run("data.edits", notes.clone()).await.is_null());
-    let refusal = expect_backup_error(person, "data.send", notes.clone()).await;
+    let refusal = expect_data_error(person, "data.send", notes.clone()).await;
     assert!(matches!(refusal, SnapshotError::NoEdits { .. }), "{refusal}");
-    let refusal = expect_backup_error(person, "data.accept_loss", notes).await;
+    let refusal = expect_data_error(person, "data.accept_loss", notes).await;
     assert!(matches!(refusal, SnapshotError::NotWaiting { .. }), "{refusal}");
-    let refusal = expect_backup_error(
+    let refusal = expect_data_error(
         person,
         "data.discard",
         json!({ "name": "notes.1", "id": first_snapshot }),
@@ -64,8 +63,8 @@ pub(super) async fn data(person: &Person<'_>) {
     assert!(matches!(refusal, SnapshotError::NotDiscardable { .. }), "{refusal}");
 
     leftovers(person, scratch.path()).await;
-    export_and_import(person, scratch.path()).await;
-    person.run("agent.remove", json!({ "name": "notes" })).await;
+    empty_folder(person, scratch.path()).await;
+    discard_after_removal(person).await;
 }
 
 async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
@@ -92,20 +91,22 @@ async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
     assert_eq!(person.run("leftover.list", json!({})).await, json!([]));
 }
 
-async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
-    let folder = scratch.join("export");
-    let export = async |name| {
-        person
-            .run("data.export", json!({ "name": name, "folder": folder }))
-            .await
-    };
-    let import = json!({ "folder": folder });
-    for name in ["notes.1", "notes.1", "notes.2"] {
-        assert_eq!(export(name).await["unprotected"][0]["name"], "cache/**");
-    }
-    let refusal = person.expect_error("data.import", import.clone()).await;
-    assert!(matches!(refusal, ErrorCode::AgentExists { .. }), "{refusal:?}");
+async fn empty_folder(person: &Person<'_>, scratch: &std::path::Path) {
+    let [empty, copy] = ["empty", "copy"].map(|name| scratch.join(name));
+    fs::create_dir(&empty).unwrap();
+    person
+        .run("data.put", json!({ "name": "notes.1", "folder": empty }))
+        .await;
 
+    let written = person
+        .run("data.get", json!({ "name": "notes.1", "folder": copy }))
+        .await;
+
+    assert_eq!(written["unprotected"][0]["name"], "cache/**");
+    assert_eq!(fs::read_dir(copy).unwrap().count(), 0);
+}
+
+async fn discard_after_removal(person: &Person<'_>) {
     person.run("agent.remove", json!({ "name": "notes" })).await;
     let history = ("data.history", json!({ "name": "notes.2" }));
     let history_reply = person
@@ -118,56 +119,6 @@ async fn export_and_import(person: &Person<'_>, scratch: &std::path::Path) {
         )
         .await;
     person.await_value(history, "/snapshots", json!([])).await;
-
-    import_is_refused_in_part(person, &folder).await;
-    fs::write(folder.join("notes.1/latest/files/diary"), "Mondax").unwrap();
-    let refusal = expect_backup_error(person, "data.import", import.clone()).await;
-    assert!(matches!(refusal, SnapshotError::ChangedExport { .. }), "{refusal}");
-    // Simulates an export that was interrupted between its two renames.
-    fs::rename(folder.join("notes.1/latest"), folder.join("notes.1/partial")).unwrap();
-    person.run("data.import", import).await;
-    assert_eq!(file_names(person, "notes.1").await, ["diary", "letters"]);
-    assert_eq!(file_names(person, "notes.2").await, ["letters"]);
-
-    export("notes.1").await;
-    let latest = fs::read_to_string(folder.join("notes.1/latest/files/diary"));
-    assert_eq!(latest.unwrap(), "Monday");
-    let mut entries = fs::read_dir(folder.join("notes.1"))
-        .unwrap()
-        .map(|entry| entry.unwrap().file_name());
-    assert!(entries.any(|name| name.to_string_lossy().starts_with("earlier-agent")));
-
-    drop(entries);
-    fs::rename(&folder, scratch.join("unmounted")).unwrap();
-    let request = json!({ "name": "notes.1", "folder": folder });
-    let refusal = expect_backup_error(person, "data.export", request).await;
-    assert!(matches!(refusal, SnapshotError::VanishedExport { .. }), "{refusal}");
-    assert!(!folder.exists());
-    fs::create_dir_all(folder.join("notes.1")).unwrap();
-    export("notes.1").await;
-
-    let empty = scratch.join("empty");
-    fs::create_dir(&empty).unwrap();
-    person
-        .run("data.put", json!({ "name": "notes.2", "folder": empty }))
-        .await;
-    export("notes.2").await;
-    assert_eq!(fs::read_dir(folder.join("notes.2/latest/files")).unwrap().count(), 0);
-}
-
-async fn import_is_refused_in_part(person: &Person<'_>, folder: &std::path::Path) {
-    let import = async |folder: &std::path::Path| {
-        expect_backup_error(person, "data.import", json!({ "folder": folder })).await
-    };
-    let refusal = import(&folder.join("notes.1")).await;
-    assert!(refusal.to_string().contains("replica notes.2"), "{refusal}");
-
-    let path = folder.join("notes.1/latest/agent.json");
-    let spec = fs::read_to_string(&path).unwrap();
-    fs::write(&path, spec.replace("sleep", "sheep")).unwrap();
-    let refusal = import(folder).await;
-    assert!(matches!(refusal, SnapshotError::ChangedExport { .. }), "{refusal}");
-    fs::write(path, spec).unwrap();
 }
 
 async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
@@ -180,11 +131,7 @@ async fn file_names(person: &Person<'_>, agent: &str) -> Vec<Value> {
         .collect()
 }
 
-async fn expect_backup_error(
-    person: &Person<'_>,
-    command: &str,
-    arguments: Value,
-) -> SnapshotError {
+async fn expect_data_error(person: &Person<'_>, command: &str, arguments: Value) -> SnapshotError {
     let refusal = person.expect_error(command, arguments).await;
     let ErrorCode::DataRejected { reason } = refusal else {
         panic!("{refusal:?}")

@@ -18,7 +18,7 @@ pub(crate) enum StackTextError {
     /// Use a computer that may read the secrets of the stack, or apply its file again.
     #[error(
         "this computer does not have the compose text of {0}. Only computers that may read all its \
-         secrets get the text, and exports do not include it"
+         secrets get the text"
     )]
     Unreadable(Name),
     /// Reload the text, and repeat the change.

@@ -125,7 +125,7 @@ pub(crate) async fn store(
 }
 
 /// Stores `text` as secrets under a new random revision, and returns their names in order.
-async fn write_parts(
+pub(crate) async fn write_parts(
     node: &NodeHandle,
     spec: &AgentSpec,
     mut text: &str,

@@ -83,6 +83,26 @@ impl ComposeEngine {
         Ok(())
     }
 
+    /// Creates a plain network as `docker network create` does, unless it exists.
+    ///
+    /// # Errors
+    ///
+    /// The engine refuses the network.
+    pub async fn create_network(&self, name: &str) -> io::Result<()> {
+        let networks: Vec<serde_json::Value> =
+            self.0.get("/networks").await.map_err(io::Error::other)?;
+        if networks
+            .iter()
+            .any(|network| network.get("Name").is_some_and(|it| it == name))
+        {
+            return Ok(());
+        }
+
+        let request = json!({ "Name": name });
+        let result = self.0.call(Method::POST, "/networks/create", Some(&request)).await;
+        result.map(drop).map_err(io::Error::other)
+    }
+
     /// Deletes a volume with its files, if it exists.
     ///
     /// # Errors

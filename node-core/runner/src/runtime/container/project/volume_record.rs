@@ -14,8 +14,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::runtime::{container::bind_mounts::has_files, lifecycle::ProgramStartError};
 
-/// Name of the record in the data folder.
-const FILE_NAME: &str = ".covey-volumes";
 /// Maximum size of the record in bytes. The file cannot be trusted, because a standalone container
 /// mounts the data folder and can overwrite it.
 const MAX_SIZE: u64 = 1 << 20;
@@ -48,7 +46,7 @@ impl VolumeRecord {
         granted: &[String],
         project: &Project,
     ) -> Result<(), ProgramStartError> {
-        let file = folder.join(FILE_NAME);
+        let file = folder.join(Project::VOLUME_RECORD);
         let former = Self::read(&file)?;
         let has_volumes = former.volumes().chain(self.volumes()).next().is_some();
         if former == *self || !has_volumes {

@@ -1,0 +1,228 @@
+//! Opens a backup for reading, and lists what it has. Nothing here writes to the repository.
+
+pub(crate) mod files;
+pub(super) mod runs;
+
+use std::{
+    path::Path,
+    sync::{Arc, Weak, atomic::AtomicBool},
+    time::Duration,
+};
+
+use covey_restic::{
+    Reader, Repository, Snapshot,
+    storage::{self, Patience},
+};
+use covey_types::{
+    backup::target::{BackupTarget, RecoveryCode},
+    secret::SecretValue,
+};
+use serde::de::DeserializeOwned;
+use tokio::{sync::Mutex, time::sleep};
+
+use self::runs::RunContents;
+use super::{
+    BackupError, blocking, layout, manifest, open_own, own_access, own_storage,
+    restore::{
+        random_id, refused,
+        view::{OpenedBackup, StoredRun},
+    },
+};
+use crate::NodeHandle;
+
+/// Time for which the index of a repository stays in memory while a person browses.
+const INDEX_TIME: Duration = Duration::from_mins(5);
+
+/// Repository with the snapshots that it had when it was opened.
+pub(crate) struct ReadableBackup {
+    pub(crate) view: OpenedBackup,
+    /// `None` for the backup of this cluster.
+    pub(super) access: Option<RecoveryCode>,
+    repository: Repository,
+    snapshots: Vec<Snapshot>,
+    /// Number of snapshot files that cannot be read.
+    damaged: usize,
+    reader: Mutex<Weak<Reader>>,
+}
+
+/// Combines what a person has entered; `None` stands for the backup of this cluster.
+pub(crate) async fn access_from(
+    recovery: Option<SecretValue>,
+    target: Option<BackupTarget>,
+    password: Option<SecretValue>,
+) -> Result<Option<RecoveryCode>, BackupError> {
+    let code = recovery.map(|text| text.reveal().parse::<RecoveryCode>());
+    let code = code.transpose().map_err(refused)?;
+    let target = target.or(code.as_ref().map(|code| code.target.clone()));
+    let password = password.or(code.map(|code| code.password));
+
+    match (target, password) {
+        (None, None) => Ok(None),
+        (Some(target), Some(password)) => {
+            let target = blocking(move || storage::complete(&target)).await?;
+            Ok(Some(RecoveryCode { target, password }))
+        }
+        _ => Err(refused("give the recovery sheet, or both the repository and its password")),
+    }
+}
+
+impl ReadableBackup {
+    /// Opens the repository of `access`, or the backup of this cluster.
+    pub(crate) async fn open(
+        node: &NodeHandle,
+        access: Option<RecoveryCode>,
+    ) -> Result<Self, BackupError> {
+        let (code, repository) = match access.clone() {
+            Some(code) => blocking(move || open_with(code)).await?,
+            None => (own_access(node).await?, open_own(node).await?),
+        };
+        let location = code.target.repository.to_string();
+        let access = access.and(Some(code));
+
+        let listed = repository.clone();
+        let list = blocking(move || listed.snapshots()).await?;
+        let config = node.read(covey_node_logic::Node::backup_config).await?;
+        let own_writer = config
+            .filter(|_| access.is_none())
+            .map(|config| config.writer.clone());
+
+        let view = OpenedBackup {
+            backup: random_id()?,
+            location,
+            runs: runs::list(&list.snapshots, own_writer.as_deref()),
+        };
+        let damaged = list.damaged.len();
+        Ok(Self {
+            view,
+            access,
+            repository,
+            snapshots: list.snapshots,
+            damaged,
+            reader: Mutex::default(),
+        })
+    }
+
+    /// Returns a reader for a person who waits, which gives up soon if the target does not answer.
+    pub(super) async fn reader(&self, node: &NodeHandle) -> Result<Reader, BackupError> {
+        let mut cached = self.reader.lock().await;
+        if let Some(reader) = cached.upgrade() {
+            return Ok(Reader::clone(&reader));
+        }
+
+        let repository = self.repository.clone();
+        let reader = blocking(move || repository.reader()).await?;
+        let kept = Arc::new(reader.clone());
+        *cached = Arc::downgrade(&kept);
+        node.parts.tasks.spawn(async move {
+            sleep(INDEX_TIME).await;
+            drop(kept);
+        });
+        Ok(reader)
+    }
+
+    /// Returns a reader for a long transfer, which outlasts a short outage of the network.
+    pub(super) async fn patient_reader(
+        &self,
+        node: &NodeHandle,
+        cancelled: Arc<AtomicBool>,
+    ) -> Result<Reader, BackupError> {
+        let storage = match self.access.clone() {
+            Some(code) => {
+                blocking(move || storage::open(&code.target, Patience::Background, cancelled))
+                    .await?
+            }
+            None => own_storage(node, Patience::Background, cancelled).await?,
+        };
+
+        let key = self.repository.key();
+        blocking(move || Repository::open_with_key(storage, &key)?.reader()).await
+    }
+
+    /// Returns the state of the cluster as of the run whose id begins with `run`, or the newest.
+    pub(crate) async fn contents(
+        &self,
+        node: &NodeHandle,
+        run: Option<&str>,
+    ) -> Result<RunContents, BackupError> {
+        let run = self.find_run(run)?;
+        let history = runs::history(&self.snapshots, &run);
+        let reader = self.reader(node).await?;
+
+        let mut notes = Vec::new();
+        if self.damaged > 0 {
+            notes.push("Some backups are damaged and not listed, so check the dates.".to_owned());
+        }
+        if self.view.runs.iter().any(|other| other.writer != run.writer) {
+            notes.push(
+                "This storage also has backups of another cluster, or from before a restore. If \
+                 you miss an agent, choose one of those backups."
+                    .to_owned(),
+            );
+        }
+
+        // A damaged snapshot of the cluster must not keep the agents from being restored.
+        let mut cluster = None;
+        let mut errors = Vec::new();
+        if let Some(snapshot) = history.iter().find(|snapshot| snapshot.labels.agent.is_none()) {
+            match read_manifest(&reader, snapshot).await {
+                Ok(manifest) => cluster = Some((snapshot.clone(), manifest)),
+                Err(error) => errors.push(format!(
+                    "The schedules, the settings and the agents without files can't be read: \
+                     {error}. Restore an earlier backup afterwards to add them."
+                )),
+            }
+        } else {
+            errors.push("This backup was interrupted, so it has only some agents, and no schedules or settings.".to_owned());
+        }
+
+        Ok(RunContents { run, history, cluster, notes, errors })
+    }
+
+    fn find_run(&self, id: Option<&str>) -> Result<StoredRun, BackupError> {
+        let mut runs = self
+            .view
+            .runs
+            .iter()
+            .filter(|run| id.is_none_or(|id| run.id.starts_with(id)));
+        match (runs.next(), id) {
+            (None, None) => {
+                Err(refused(format!("{} has no backup by Covey yet", self.view.location)))
+            }
+            (Some(run), _) if id.is_none() || runs.next().is_none() => Ok(run.clone()),
+            _ => {
+                Err(refused("this isn't the id of one backup; choose an id from `covey backup ls`"))
+            }
+        }
+    }
+
+    /// Returns the snapshot of an agent.
+    fn snapshot(&self, id: &str) -> Result<Snapshot, BackupError> {
+        let found = self
+            .snapshots
+            .iter()
+            .find(|it| it.id == id && it.labels.agent.is_some());
+        found
+            .cloned()
+            .ok_or_else(|| refused("the backup has no such snapshot; open it again"))
+    }
+}
+
+/// Opens a repository. Returns `code` too, with any login that the storage has renewed.
+fn open_with(mut code: RecoveryCode) -> Result<(RecoveryCode, Repository), BackupError> {
+    let storage = storage::open(&code.target, Patience::Interactive, Arc::default())?;
+    let any_id = None;
+    let repository = Repository::open(Arc::clone(&storage), code.password.reveal(), any_id)?;
+
+    code.target = storage.renewed_target().unwrap_or(code.target);
+    Ok((code, repository))
+}
+
+/// Reads the manifest of an agent's snapshot, or of the cluster's.
+pub(super) async fn read_manifest<T: DeserializeOwned>(
+    reader: &Reader,
+    snapshot: &Snapshot,
+) -> Result<T, BackupError> {
+    let (reader, snapshot) = (reader.clone(), snapshot.clone());
+    let bytes = blocking(move || reader.read(&snapshot, Path::new(layout::MANIFEST))).await?;
+    manifest::decode(&bytes).map_err(refused)
+}

@@ -1,0 +1,267 @@
+//! Restic's lock files.
+//!
+//! A holder renews its lock by writing a new file and removing the previous one. A file that stays
+//! for a whole lease, on the monotonic clock of a waiting program, is stale. Safety rests on no
+//! clock: the waiting program removes the stale file before it proceeds, and a holder looks for its
+//! own file before it publishes or deletes anything.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        mpsc::{RecvTimeoutError, SyncSender, sync_channel},
+    },
+    thread::{self, JoinHandle},
+    time::{Duration, Instant},
+};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use rustic_core::{Id, jiff::Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Progress,
+    error::{RepositoryError, Result},
+    files::{Fetched, Files, hash},
+    storage::FileKind,
+};
+
+const RENEWALS_PER_LEASE: u32 = 6;
+const POLLS_PER_LEASE: u32 = 180;
+/// Restic renews its locks every five minutes, and regards them as stale after thirty.
+const RESTIC_LEASES: u32 = 10;
+
+/// Identity and lease of the locks of one program.
+#[derive(Clone, Debug)]
+pub(crate) struct LockPolicy {
+    pub owner: Option<Id>,
+    pub lease: Duration,
+}
+
+impl Default for LockPolicy {
+    fn default() -> Self {
+        Self { owner: None, lease: Duration::from_secs(180) }
+    }
+}
+
+/// Kind of lock. Only an exclusive lock permits deleting intact data.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LockMode {
+    Shared,
+    Exclusive,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct LockFile {
+    time: String,
+    exclusive: bool,
+    hostname: String,
+    pid: u32,
+    /// `None` in a lock of restic.
+    covey_owner: Option<Id>,
+}
+
+/// The lock files of one holder, which are removed when it is dropped.
+struct Holder {
+    files: Files,
+    content: LockFile,
+    current: Option<Id>,
+    /// Files of this holder that may exist besides the current one.
+    leftovers: Vec<Id>,
+}
+
+impl Holder {
+    fn confirm(&self) -> Result<()> {
+        let current = self.current.ok_or(RepositoryError::LockLost)?;
+        match self.files.fetch(FileKind::Lock, current)? {
+            Fetched::Missing => Err(RepositoryError::LockLost),
+            _ => Ok(()),
+        }
+    }
+
+    /// Writes a lock file. It counts as a leftover, because a failed write may have taken effect.
+    fn write(&mut self) -> Result<Id> {
+        self.content.time = Timestamp::now().to_string();
+        let bytes = self.files.cipher.encode(&self.content)?;
+        self.leftovers.push(hash(&bytes));
+        self.files.write(FileKind::Lock, &bytes)
+    }
+
+    /// Makes `id` the current file, and removes all others.
+    fn keep_only(&mut self, id: Option<Id>) {
+        self.leftovers.extend(self.current);
+        self.current = id;
+        self.leftovers
+            .retain(|file| Some(*file) != id && self.files.remove(FileKind::Lock, *file).is_err());
+    }
+
+    fn renew(&mut self) -> Result<()> {
+        self.confirm()?;
+        let next = self.write()?;
+
+        // If the previous file still exists now, a program that removes it will see the next one.
+        let confirmed = self.confirm();
+        self.keep_only(if confirmed.is_ok() { Some(next) } else { self.current });
+        confirmed
+    }
+
+    /// Returns the conflicting locks of other programs, and removes earlier locks of this owner.
+    fn conflicts(&self) -> Result<BTreeMap<Id, LockFile>> {
+        let mut conflicts = BTreeMap::new();
+        for id in self.files.list(FileKind::Lock)?.into_keys() {
+            if Some(id) == self.current {
+                continue;
+            }
+            let lock = match self.files.fetch_json(FileKind::Lock, id)? {
+                Fetched::Intact(lock) => lock,
+                // A lock that has vanished may have been renewed, so it conflicts until the next look.
+                Fetched::Altered(_) | Fetched::Missing => LockFile {
+                    exclusive: true,
+                    hostname: "another program".to_owned(),
+                    covey_owner: Some(Id::default()),
+                    ..LockFile::default()
+                },
+            };
+
+            if lock.covey_owner == self.content.covey_owner {
+                self.files.remove(FileKind::Lock, id)?;
+            } else if lock.exclusive || self.content.exclusive {
+                conflicts.insert(id, lock);
+            }
+        }
+        Ok(conflicts)
+    }
+
+    /// Takes the lock, or returns the locks that prevent it.
+    fn try_acquire(&mut self) -> Result<BTreeMap<Id, LockFile>> {
+        let conflicts = self.conflicts()?;
+        if !conflicts.is_empty() {
+            return Ok(conflicts);
+        }
+
+        let id = self.write()?;
+        self.keep_only(Some(id));
+        let conflicts = self.conflicts()?;
+        if !conflicts.is_empty() {
+            self.keep_only(None);
+        }
+        Ok(conflicts)
+    }
+
+    fn acquire(&mut self, lease: Duration, progress: &Progress) -> Result<()> {
+        let started = Instant::now();
+        let mut first_seen = BTreeMap::new();
+        loop {
+            progress.ensure_active()?;
+            let conflicts = self.try_acquire()?;
+            if conflicts.is_empty() {
+                return Ok(());
+            }
+
+            let is_patient = first_seen.is_empty() || started.elapsed() < lease;
+            for (id, lock) in conflicts {
+                if !is_patient && !first_seen.contains_key(&id) {
+                    return Err(RepositoryError::Locked { holder: lock.hostname });
+                }
+                let leases = if lock.covey_owner.is_some() { 1 } else { RESTIC_LEASES };
+                if first_seen.entry(id).or_insert_with(Instant::now).elapsed() > lease * leases {
+                    tracing::info!(holder = lock.hostname, "removing a stale lock of the backup");
+                    self.files.remove(FileKind::Lock, id)?;
+                }
+            }
+
+            // The random factor separates two programs that step back for each other.
+            thread::sleep(lease / POLLS_PER_LEASE * (1 + Id::random().as_u32() % 4));
+        }
+    }
+}
+
+impl Drop for Holder {
+    fn drop(&mut self) {
+        self.keep_only(None);
+    }
+}
+
+/// A lock that is renewed until it is dropped.
+pub(crate) struct Lock {
+    files: Files,
+    progress: Progress,
+    holder: Arc<Mutex<Holder>>,
+    stop: SyncSender<()>,
+    renewal: Option<JoinHandle<()>>,
+}
+
+impl Lock {
+    /// Takes a lock. Waits until conflicting locks are released, prove stale, or prove to be in use.
+    pub(crate) fn acquire(
+        files: &Files,
+        policy: &LockPolicy,
+        host: &str,
+        mode: LockMode,
+        progress: &Progress,
+    ) -> Result<Self> {
+        let LockPolicy { owner, lease } = *policy;
+        let content = LockFile {
+            exclusive: mode == LockMode::Exclusive,
+            // `restic unlock` sends SIGHUP to the process of a lock that has its own host name.
+            hostname: format!("Covey on {host}"),
+            pid: std::process::id(),
+            covey_owner: Some(owner.unwrap_or_else(Id::random)),
+            ..LockFile::default()
+        };
+        let mut holder =
+            Holder { files: files.clone(), content, current: None, leftovers: Vec::new() };
+        holder.acquire(lease, progress)?;
+
+        let holder = Arc::new(Mutex::new(holder));
+        let renewed = Arc::clone(&holder);
+        let (stop, stopped) = sync_channel(1);
+        let renewal = thread::Builder::new().name("backup-lock".to_owned()).spawn(move || {
+            while stopped.recv_timeout(lease / RENEWALS_PER_LEASE) == Err(RecvTimeoutError::Timeout)
+            {
+                if let Err(error) = renewed.lock().renew() {
+                    tracing::debug!(%error, "cannot renew the lock of the backup");
+                }
+            }
+        });
+        Ok(Self {
+            files: files.clone(),
+            progress: progress.clone(),
+            holder,
+            stop,
+            renewal: Some(renewal.map_err(RepositoryError::internal)?),
+        })
+    }
+
+    /// Writes a file and reads it back, if the lock is still held.
+    pub(crate) fn write(&self, kind: FileKind, id: Id, bytes: &Bytes) -> Result<()> {
+        self.progress.ensure_active()?;
+        self.confirm()?;
+        self.files.write_as(kind, id, bytes)?;
+        self.progress.add_uploaded(bytes.len() as u64);
+        Ok(())
+    }
+
+    /// Removes a file, if the lock is still held.
+    pub(crate) fn remove(&self, kind: FileKind, id: Id) -> Result<()> {
+        self.progress.ensure_active()?;
+        self.confirm()?;
+        self.files.remove(kind, id)
+    }
+
+    /// Confirms that the lock has been held without a gap until now.
+    pub(crate) fn confirm(&self) -> Result<()> {
+        self.holder.lock().confirm()
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        let _ = self.stop.send(());
+        if let Some(renewal) = self.renewal.take() {
+            let _ = renewal.join();
+        }
+    }
+}

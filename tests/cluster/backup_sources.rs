@@ -1,0 +1,150 @@
+//! Backups of files that are on another computer than the admin that runs the backup.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+use covey_cluster::{
+    Cluster, EngineKind, Household, Image, Node,
+    api::{DataHistory, Role},
+    await_ok, await_state, pair_as,
+};
+
+const PASSWORD: &str = "correct horse battery staple";
+
+const COMPOSE_FILE: &str = "
+services:
+  web:
+    image: REGISTRY/web:1
+    stop_grace_period: 1s
+    volumes: ['./data:/state', '../usb/photos:/photos']
+x-covey:
+  mounts: { ../usb/photos: stays_here }
+";
+
+#[test]
+fn admin_without_room_backs_up_the_data_and_the_live_mount_of_a_member() {
+    back_up_member(100);
+}
+
+#[test]
+fn twenty_thousand_files_of_a_member_are_backed_up() {
+    back_up_member(20_000);
+}
+
+#[test]
+fn damaged_chunks_come_from_another_member() {
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let admin = &cluster.nodes[0];
+    let scratch = tempfile::tempdir().unwrap();
+    let folder = scratch.path();
+    shell(folder, "mkdir data; head -c 3000000 /dev/urandom >data/rows");
+    let data = folder.join("data").display().to_string();
+    admin.cli_ok(&["start", "db", "--keep-data", "--data-from", &data, "--", "sleep", "900"]);
+    await_state(
+        "both nodes have the data",
+        || admin.cli_as::<DataHistory>(&["data", "ls", "db"]),
+        |history| {
+            history
+                .snapshots
+                .first()
+                .is_some_and(|newest| newest.nodes.len() == 2)
+        },
+    );
+
+    shell(&admin.data(), "find content -type f -size +15k -exec truncate -s 9 {} +");
+    set_up(admin, folder, "repository", &[]);
+
+    shell(
+        folder,
+        "restic --no-cache -r repository dump --tag db latest /data/rows | cmp - data/rows",
+    );
+}
+
+/// Backs up a stack with `count` small files in each mount. Its node has no root, and is no admin.
+fn back_up_member(count: u32) {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    let mut admin = Node::new(&home.lan, 2, "laptop", "");
+    admin.start();
+    pair_as(Role::Operator, &desk.node, &admin);
+    admin.configure(&["content.quota=1", "--here"]);
+
+    // The mount point has an empty folder of the same name, as Docker leaves one.
+    let folder = &home.path("");
+    shell(folder, "mkdir -p album/data disk/photos usb/photos; mount --bind disk usb");
+    for mount in ["album/data", "usb/photos"] {
+        fill(&home.path(mount), count);
+    }
+    home.registry.publish("web:1", Image::Busybox);
+    let file = home.write("album/compose.yaml", COMPOSE_FILE);
+    desk.node.cli_ok(&["apply", "--yes", &file]);
+    admin.await_running_on("album", &desk.node);
+
+    // The repository lies within the mount, under another path.
+    let choice = format!("album:{}", home.path("usb/photos").display());
+    set_up(&admin, folder, "disk/photos/repository", &["--include", &choice]);
+
+    shell(folder, "restic --no-cache -r disk/photos/repository restore latest --tag album -t new");
+    assert_same_files(&home.path("album/data"), &only_entry(&home.path("new/data/mounts")));
+    let photos = only_entry(&home.path("new/live"));
+    assert_same_files(&home.path("usb/photos"), &photos);
+    assert!(!photos.join("repository").exists());
+    assert_eq!(shell(folder, "find new -type d ! -newermt 2000-01-01"), "");
+
+    shell(folder, "umount --lazy usb");
+    let output = admin.cli(&["backup", "now"]);
+    assert_eq!(output.code, Some(1), "{output:?}");
+    await_ok("the backup names the disk", || {
+        let status = admin.cli_ok(&["backup"]).to_string();
+        if status.contains("/usb is not mounted") {
+            Ok(())
+        } else {
+            Err(status)
+        }
+    });
+}
+
+/// Fills a folder with files that only the user of a container may read.
+fn fill(folder: &Path, count: u32) {
+    let script = format!(
+        "mkdir small; head -c {count}0000 /dev/urandom | split -b 10000 -a 4 - small/
+        head -c 5000000 /dev/urandom >large; ln -s /etc/shadow link
+        chown -hR 999:998 .; chmod -R go= ."
+    );
+    shell(folder, &script);
+}
+
+/// Sets up a backup, and waits for its first run.
+fn set_up(admin: &Node, folder: &Path, repository: &str, options: &[&str]) {
+    let [repository, password] =
+        [repository, "password"].map(|name| folder.join(name).display().to_string());
+    fs::write(&password, PASSWORD).unwrap();
+    admin.cli_ok(
+        &[&["backup", "setup", &repository, "--password-file", &password], options].concat(),
+    );
+}
+
+fn assert_same_files(original: &Path, copy: &Path) {
+    let script = "find . -name repository -prune -o -printf '%p %U:%G %m %l\\n' \
+                  -type f -printf '%p %T@\\n' | sort; cat large small/* | cksum";
+    assert_eq!(shell(original, script), shell(copy, script));
+}
+
+fn only_entry(folder: &Path) -> PathBuf {
+    fs::read_dir(folder).unwrap().next().unwrap().unwrap().path()
+}
+
+fn shell(folder: &Path, script: &str) -> String {
+    let output = Command::new("sh")
+        .args(["-ec", script])
+        .current_dir(folder)
+        .env("RESTIC_PASSWORD", PASSWORD)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{script}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}

@@ -1,0 +1,130 @@
+<!-- @component Files of one agent in a backup, to download or to put back. -->
+<script lang="ts">
+  import Button from "$design/Button.svelte";
+  import Confirm from "$design/Confirm.svelte";
+  import Modal from "$design/Modal.svelte";
+  import FileTable from "$features/data/FileTable.svelte";
+  import FolderDialog from "$features/data/FolderDialog.svelte";
+  import { shortSnapshot } from "$lib/format/data";
+  import { formatDateMinute } from "$lib/format/time";
+  import type { StoredAgent } from "$lib/ipc/bindings";
+  import { backup as store } from "$lib/state/backup.svelte";
+  import { now } from "$lib/state/clock.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { tryCommand } from "$lib/state/commands";
+  import { Place } from "$lib/state/place";
+
+  import Notes from "./Notes.svelte";
+
+  type Props = {
+    /** Id of the opened backup. */
+    backup: string;
+    agent: StoredAgent;
+    snapshot: string;
+    onback: () => void;
+    onclose: () => void;
+  };
+  const { backup, agent, snapshot, onback, onclose }: Props = $props();
+
+  /** Path that the user is about to download; empty for all files. */
+  let downloadPath = $state<string>();
+  let fault = $state<string | null>(null);
+
+  const name = $derived(agent.name);
+  const when = $derived(formatDateMinute(agent.time));
+  const computer = $derived(cluster.self?.name ?? "this computer");
+  const keepsData = $derived(Boolean(cluster.agent(name)?.data));
+
+  const describe = (path: string) =>
+    path === "" ? `the files of ${name}` : path.slice(path.lastIndexOf("/") + 1);
+
+  async function download(path: string, folder: string): Promise<string | null> {
+    const place = new Place();
+    const texts = {
+      running: `Downloading ${describe(path)}`,
+      done: `Saved ${describe(path)} in ${folder} on ${computer}`,
+    };
+
+    const error = store.track(
+      await tryCommand("backup.get", { backup, snapshot, path, folder }),
+      texts,
+    );
+    if (error === null && place.isDialogOpen()) onclose();
+    return error;
+  }
+
+  async function putBack(path: string) {
+    const place = new Place();
+    const texts = {
+      running: `Restoring ${describe(path)}`,
+      done: `Restored ${describe(path)} as of ${when}`,
+    };
+
+    fault = store.track(await tryCommand("backup.put", { backup, snapshot, path }), texts);
+    place.finishDialog(fault, onclose);
+  }
+</script>
+
+<Modal title="{name} on {when}" wide {onclose}>
+  <p class="quiet">
+    Your files are in <code>data/</code>. Folders without snapshots, if you chose any, are in
+    <code>live/</code>.
+  </p>
+  <FileTable
+    {name}
+    now={now()}
+    read={(path) => tryCommand("backup.files", { backup, snapshot, path })}
+  >
+    {#snippet actions(path)}
+      {#if keepsData && path.startsWith("data/")}
+        <Confirm
+          action="Restore {describe(path)}"
+          sentence="Stops {name}, puts back {describe(
+            path,
+          )} as of {when}, and starts it again if it ran. The current files stay in its snapshots."
+          onconfirm={() => putBack(path)}>Restore…</Confirm
+        >
+      {/if}
+      <Button small aria-label="Download {path}" onclick={() => (downloadPath = path)}
+        >Download…</Button
+      >
+    {/snippet}
+  </FileTable>
+  {#snippet footer()}
+    {#if fault !== null}<div role="alert"><Notes tone="bad" notes={[fault]} /></div>{/if}
+    <Button small onclick={onback}>Back</Button>
+    <Button small onclick={() => (downloadPath = "")}>Download all…</Button>
+    {#if keepsData}
+      <Confirm
+        action="Restore all data"
+        sentence="Stops {name}, replaces its data with the backup of {when}, and starts it again if it ran. The current files stay in its snapshots. Folders without snapshots aren't changed."
+        onconfirm={() => putBack("")}>Restore all…</Confirm
+      >
+    {/if}
+  {/snippet}
+</Modal>
+
+{#if downloadPath !== undefined}
+  {@const path = downloadPath}
+  <FolderDialog
+    title="Download"
+    sentence="Saves {describe(
+      path,
+    )} as of {when} in a new or empty folder. Nothing else is changed."
+    action="Download"
+    {computer}
+    first="~/Downloads/{path === '' ? name : describe(path)}-{shortSnapshot(snapshot)}"
+    onsubmit={(folder) => download(path, folder)}
+    onclose={() => (downloadPath = undefined)}
+  />
+{/if}
+
+<style>
+  p {
+    margin-bottom: var(--space-2);
+  }
+
+  div {
+    flex-basis: 100%;
+  }
+</style>
