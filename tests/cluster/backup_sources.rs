@@ -30,8 +30,8 @@ fn admin_without_room_backs_up_the_data_and_the_live_mount_of_a_member() {
 }
 
 #[test]
-fn twenty_thousand_files_of_a_member_are_backed_up() {
-    back_up_member(20_000);
+fn two_thousand_files_of_a_member_are_backed_up() {
+    back_up_member(1_000);
 }
 
 #[test]

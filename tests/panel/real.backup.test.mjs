@@ -66,7 +66,7 @@ test("recovery sheet brings a service back on a new computer, and later one file
       "-c",
       'rm "$COVEY_DATA/todo.txt"',
     );
-    await press(page.getByRole("row", { name: "todo.txt" }), "Restore…");
+    await press(page, "Restore data/todo.txt…");
     await press(page, "Restore todo.txt");
     await page.getByText("Restored todo.txt as of").waitFor();
     await expect.poll(() => readTodo(node)).toBe("milk");

@@ -38,7 +38,7 @@ test("backup is checked, turned off, rehearsed, and turned on again", async (t) 
     await page.getByText("Delete its backups…").waitFor();
     await expectAccessible(page);
 
-    await press(page, "Restore…");
+    await press(page, "Restore notes…");
     await page.getByText("Gets access to").waitFor();
     await expectAccessible(page);
     await press(page, "Restore");

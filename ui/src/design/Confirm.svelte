@@ -9,6 +9,8 @@
   type Props = {
     action: string;
     sentence: string;
+    /** Name of the button for screen readers, if its text is not enough. */
+    label?: string;
     /** Label of the cancel button. */
     keep?: string;
     look?: "plain" | "primary";
@@ -21,6 +23,7 @@
   const {
     action,
     sentence,
+    label,
     keep = "Cancel",
     look = "plain",
     reason,
@@ -32,7 +35,15 @@
 
 <Popover label={action}>
   {#snippet trigger({ open, opened })}
-    <Button small {look} {reason} aria-haspopup="dialog" aria-expanded={opened} onclick={open}>
+    <Button
+      small
+      {look}
+      {reason}
+      aria-label={label}
+      aria-haspopup="dialog"
+      aria-expanded={opened}
+      onclick={open}
+    >
       {@render children()}
     </Button>
   {/snippet}

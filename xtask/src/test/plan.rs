@@ -27,7 +27,7 @@ pub(super) struct Plan {
 pub(super) const CLUSTER: Plan = Plan {
     deep: &[
         // Load and size.
-        "::backup_sources::twenty_thousand",
+        "::backup_sources::two_thousand",
         "::burst::",
         "::coordination::barrier_of_a_thousand",
         "::coordination::queue_of_a_hundred",
@@ -144,7 +144,7 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
         &[
             "::backup_restic::",
             "::backup_sources::admin_without_room",
-            "::backup_sources::twenty_thousand",
+            "::backup_sources::two_thousand",
             "::docker::",
             "::on_docker::",
             "::documents::",

@@ -42,7 +42,7 @@
   const listing = $derived(tryCommand("backup.agents", { backup, run }));
 
   function labelOf({ time, is_complete, writer }: StoredRun): string {
-    const origin = writer === runs[0]?.writer ? "" : ", from another installation";
+    const origin = writer === runs[0]?.writer ? "" : ", from an earlier or other installation";
     return `${formatDateMinute(time)}${is_complete ? "" : ", incomplete"}${origin}`;
   }
 
@@ -70,7 +70,9 @@
         <Button small onclick={() => (step = { kind: "files", agent, snapshot })}>Files…</Button>
       {/if}
       {#if cluster.agent(name) === undefined}
-        <Button small onclick={() => (step = { kind: "plan", name })}>Restore…</Button>
+        <Button small aria-label="Restore {name}…" onclick={() => (step = { kind: "plan", name })}
+          >Restore…</Button
+        >
         {#if isOwn && snapshot !== null}
           <Danger
             action="Delete the backups of {name}"

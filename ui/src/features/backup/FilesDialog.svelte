@@ -29,6 +29,7 @@
   /** Path that the user is about to download; empty for all files. */
   let downloadPath = $state<string>();
   let fault = $state<string | null>(null);
+  let hasLiveFolder = $state(false);
 
   const name = $derived(agent.name);
   const when = $derived(formatDateMinute(agent.time));
@@ -37,6 +38,13 @@
 
   const describe = (path: string) =>
     path === "" ? `the files of ${name}` : path.slice(path.lastIndexOf("/") + 1);
+
+  async function read(path: string) {
+    const result = await tryCommand("backup.files", { backup, snapshot, path });
+    if (result.ok && path === "")
+      hasLiveFolder = result.value.entries.some((file) => file.name === "live");
+    return result;
+  }
 
   async function download(path: string, folder: string): Promise<string | null> {
     const place = new Place();
@@ -67,17 +75,14 @@
 
 <Modal title="{name} on {when}" wide {onclose}>
   <p class="quiet">
-    Your files are in <code>data/</code>. Folders without snapshots, if you chose any, are in
-    <code>live/</code>.
+    Your files are in <code>data/</code>.
+    {#if hasLiveFolder}Folders without snapshots are in <code>live/</code>.{/if}
   </p>
-  <FileTable
-    {name}
-    now={now()}
-    read={(path) => tryCommand("backup.files", { backup, snapshot, path })}
-  >
+  <FileTable {name} now={now()} {read}>
     {#snippet actions(path)}
       {#if keepsData && path.startsWith("data/")}
         <Confirm
+          label="Restore {path}…"
           action="Restore {describe(path)}"
           sentence="Stops {name}, puts back {describe(
             path,

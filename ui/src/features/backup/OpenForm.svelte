@@ -7,6 +7,7 @@
   import PathField from "$features/files/PathField.svelte";
   import FormDialog from "$features/jobs/FormDialog.svelte";
   import type { OpenBackup, OpenedBackup } from "$lib/ipc/bindings";
+  import { backup } from "$lib/state/backup.svelte";
   import { tryCommand } from "$lib/state/commands";
   import { Place } from "$lib/state/place";
 
@@ -23,6 +24,7 @@
   let way = $state<"paste" | "paper">("paste");
   let recovery = $state("");
   let movedTo = $state("");
+  let showsFolder = $state(false);
   let address = $state("");
   let password = $state("");
   const credentials = $state({ ...NO_CREDENTIALS });
@@ -41,8 +43,12 @@
 
     const place = new Place();
     const result = await tryCommand("backup.open", buildRequest());
-    if (!result.ok) return result.text;
+    if (!result.ok) {
+      if (result.text.includes("no backup at")) showsFolder = true;
+      return result.text;
+    }
 
+    backup.hasMoved = way === "paste" && movedTo.trim() !== "";
     if (place.isDialogOpen()) onopen(result.value);
     return null;
   }
@@ -76,11 +82,11 @@
           bind:value={recovery}></textarea>
       {/snippet}
     </Field>
-    <Folded label="The backup is in another folder now">
+    <Folded label="The backup is in another folder now" bind:open={showsFolder}>
       <PathField
         label="Folder with the backup"
         kind="folder"
-        hint="A USB disk often has another path on a new computer."
+        hint="A USB disk often has another path on a new computer. Choose the folder that contains config, data and keys."
         bind:value={movedTo}
       />
     </Folded>
@@ -89,7 +95,7 @@
     <PathField
       label="Repository"
       kind="folder"
-      hint="As on the sheet. If it's a folder that has another path now, choose it."
+      hint="As on the sheet. If it's a folder that has another path now, choose it, and print a new sheet after the restore."
       bind:value={address}
     />
     <TextField label="Password" code bind:value={password} />

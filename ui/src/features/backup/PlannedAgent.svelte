@@ -44,6 +44,9 @@
     <Notes tone="bad" notes={[agent.action.reason]} />
   {:else if agent.action.kind === "create"}
     <Notes tone="warn" notes={agent.notes} />
+    {#if agent.size > 0}
+      {@render list("Gets back", ["its saved files, including any data and volumes"])}
+    {/if}
     {@render list("Files go to", places)}
     {@render list("Gets access to", agent.access.map(accessText))}
   {/if}

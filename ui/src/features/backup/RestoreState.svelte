@@ -55,7 +55,9 @@
     {/if}
   {/if}
 
-  {#if pending}
+  {#if backup.isEnding}
+    <p class="quiet" role="status">This can take a moment…</p>
+  {:else if pending}
     {@const rest = pending.is_whole_cluster
       ? ", and turns on schedules, settings and the nightly backup"
       : ""}

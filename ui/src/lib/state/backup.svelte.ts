@@ -16,6 +16,9 @@ import { repeat } from "./repeat";
 /** Texts for a transfer from a backup: while it runs, and after its success. */
 export type TransferTexts = { running: string; done?: string };
 
+const NEW_SHEET_NOTE =
+  "The backup is in another folder now. Click Recovery sheet, and print a new one.";
+
 class Backup {
   /** Undefined until loaded. */
   status = $state.raw<Result<BackupView>>();
@@ -27,6 +30,10 @@ class Backup {
   closedTransfer = $state<number>();
   /** Steps that a confirmed or discarded restore has left to the user. */
   notes = $state.raw<readonly string[]>([]);
+  /** True while a restore is being confirmed or discarded. */
+  isEnding = $state(false);
+  /** True if the last sheet was opened with another folder than its own. */
+  hasMoved = false;
 
   readonly view = $derived(this.status?.ok ? this.status.value : undefined);
   /** True in the own window of an admin. A paired device never has the rights of an admin. */
@@ -65,18 +72,27 @@ class Backup {
   }
 
   async confirm(): Promise<void> {
+    const continuesBackup =
+      this.restore?.pending?.is_whole_cluster === true && this.view?.repository === null;
+
+    this.isEnding = true;
     const result = await tryCommand("backup.confirm", {}, "Starting what was restored");
     this.#report(result, "Restore confirmed");
+    if (result.ok && continuesBackup && this.hasMoved) this.notes = [...this.notes, NEW_SHEET_NOTE];
   }
 
   async discard(): Promise<void> {
+    this.isEnding = true;
     const result = await tryCommand("backup.discard", {}, "Removing what was restored");
     this.#report(result, "Restore discarded");
   }
 
   #report(result: Result<RestoreOutcome>, text: string): void {
+    this.isEnding = false;
     if (!result.ok) return notifyError(result);
 
+    // Otherwise the buttons would come back until the next poll.
+    if (this.restore) this.restore = { ...this.restore, pending: null };
     this.notes = result.value.notes;
     notify("ok", text);
   }

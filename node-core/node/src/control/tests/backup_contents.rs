@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::{Control, Site, eventually, join, lone_node, wait_for_quorum};
+use crate::operations::apply::contents::schedules;
 
 #[tokio::test]
 async fn setup_comes_back_only_with_the_confirmation_and_overwrites_nothing() {
@@ -36,8 +37,14 @@ async fn setup_comes_back_only_with_the_confirmation_and_overwrites_nothing() {
     assert_eq!(mode["found"]["value"], "fast");
 
     assert_eq!(get(&new, "schedule.list").await[0]["runs"], json!([]));
-    run(&new, "schedule.run", json!({ "name": "report" })).await;
-    await_value(&new, "schedule.list", "/0/runs/0/state", json!("done")).await;
+
+    // A node within a test process cannot run jobs, so the schedule's files are read directly.
+    let schedule = schedules(&new.node).await.unwrap().remove(0);
+    assert_eq!(schedule.on.as_deref(), Some("heron"));
+    let files = schedule.job.unwrap().send.unwrap();
+    let folder = site.0.path().join("received");
+    new.node.parts.content.store().restore(files, &folder).unwrap();
+    assert_eq!(fs::read_to_string(folder.join("note")).unwrap(), "text");
 }
 
 #[tokio::test]

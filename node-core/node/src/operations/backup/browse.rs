@@ -10,7 +10,7 @@ use std::{
 };
 
 use covey_restic::{
-    Reader, Repository, Snapshot,
+    Reader, Repository, RepositoryError, Snapshot,
     storage::{self, Patience},
 };
 use covey_types::{
@@ -211,7 +211,16 @@ impl ReadableBackup {
 fn open_with(mut code: RecoveryCode) -> Result<(RecoveryCode, Repository), BackupError> {
     let storage = storage::open(&code.target, Patience::Interactive, Arc::default())?;
     let any_id = None;
-    let repository = Repository::open(Arc::clone(&storage), code.password.reveal(), any_id)?;
+    let repository = match Repository::open(Arc::clone(&storage), code.password.reveal(), any_id) {
+        Err(RepositoryError::NoRepository) => {
+            return Err(refused(format!(
+                "there is no backup at {}. Check that the storage is connected. If the backup has \
+                 moved, choose the folder that contains `config`, `data` and `keys`",
+                code.target.repository
+            )));
+        }
+        result => result?,
+    };
 
     code.target = storage.renewed_target().unwrap_or(code.target);
     Ok((code, repository))

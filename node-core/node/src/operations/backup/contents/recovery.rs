@@ -89,7 +89,9 @@ fn describe_schedule(schedule: &ImportedSchedule) -> String {
     }
     access.extend(job.secrets.iter().map(|secret| format!("the secret {secret}")));
 
-    let command = job.command.join(" ").replace(char::is_control, " ");
+    let command = shlex::try_join(job.command.iter().map(String::as_str))
+        .unwrap_or_else(|_| job.command.join(" "))
+        .replace(char::is_control, " ");
     format!("The schedule {name} ({cron}) runs `{command}`. Gets access to: {}.", access.join(", "))
 }
 
