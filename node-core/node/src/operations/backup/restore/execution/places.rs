@@ -7,7 +7,7 @@ use std::{
 };
 
 use covey_runner::{ComposeEngine, PathKind};
-use covey_types::agent::{AgentSpec, Project, Runtime, path_within};
+use covey_types::agent::{Project, Runtime, path_within};
 
 use super::RestoreExecution;
 use crate::{
