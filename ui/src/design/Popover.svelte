@@ -11,7 +11,8 @@
   };
   const { label, trigger, body }: Props = $props();
 
-  let anchor: HTMLElement;
+  /** `null` once the action has removed the button, which can precede the `toggle` event. */
+  let anchor: HTMLElement | null;
   let sheet = $state<HTMLElement>();
   let opened = $state(false);
   let left = $state(0);
@@ -32,7 +33,7 @@
   }
 
   function place() {
-    if (sheet === undefined) return;
+    if (sheet === undefined || anchor === null) return;
     const anchorRect = anchor.getBoundingClientRect();
     const { width, height } = sheet.getBoundingClientRect();
     left = Math.max(GAP, Math.min(anchorRect.right - width, innerWidth - width - GAP));
@@ -49,7 +50,7 @@
     const hasFocusInside = sheet?.contains(document.activeElement) === true;
     opened = false;
     if (hasFocusInside || document.activeElement === document.body)
-      anchor.querySelector("button")?.focus();
+      anchor?.querySelector("button")?.focus();
   }
 </script>
 
