@@ -40,6 +40,7 @@ pub(crate) enum DriverRequest {
     /// Wakes the event loop because the views have a new subscriber.
     Watched,
     /// Tells the other members that this node is going away, then stops.
+    #[cfg_attr(target_os = "macos", expect(dead_code, reason = "no shutdown handler on macOS"))]
     Stop { reason: String },
     /// Like [`Self::Stop`], but leaves stacks running.
     Detach { reason: String, kind: covey_node_logic::supervision::DetachReason },
