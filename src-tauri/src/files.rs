@@ -3,7 +3,11 @@
 //! A web page never learns the paths of files. The app therefore shows the dialogs and receives the
 //! drops, and passes the paths to the panel.
 
-use std::path::PathBuf;
+use std::{
+    fs::OpenOptions,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+};
 
 use rfd::AsyncFileDialog;
 use serde::Deserialize;
@@ -61,10 +65,19 @@ pub(crate) async fn save(
     };
 
     let path = file.path().display().to_string();
-    match file.write(content).await {
+    match write_private(file.path(), content) {
         Ok(()) => Ok(Some(path)),
         Err(error) => Err(format!("{path} was not saved: {error}")),
     }
+}
+
+/// Writes a file. On Unix, only this user can read a new one, because it may be a recovery sheet.
+fn write_private(path: &Path, content: &[u8]) -> io::Result<()> {
+    let mut options = OpenOptions::new();
+    options.write(true).create(true).truncate(true);
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.open(path)?.write_all(content)
 }
 
 /// Passes dropped files and folders to the page.
