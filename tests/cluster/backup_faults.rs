@@ -11,7 +11,7 @@ use covey_cluster::{
     Lan, Node,
     api::{
         BackupOutcome, BackupStep, BackupView, CheckBackup, GetBackup, NodeState, ProblemKind,
-        Role, StartBackup,
+        RaftRole, Role, StartBackup,
     },
     eventually, pair, pair_as, until,
 };
@@ -152,6 +152,74 @@ mod variants {
 
         disk.shell("rm usb/covey/snapshots/*");
         assert_eq!(check(&node), BackupOutcome::Damaged);
+    }
+
+    #[test]
+    fn backup_is_set_up_and_complete_without_a_majority() {
+        let Some(lan) = Lan::new(2) else { return };
+        let disk = Disk::new();
+        let [mut kitchen, mut attic] = [(1, "kitchen"), (2, "attic")]
+            .map(|(host, name)| Node::new(&lan, host, name, "programs = \"own\""));
+        kitchen.start();
+        attic.start();
+        pair_as(Role::Admin, &attic, &kitchen);
+        attic.await_raft_group("it is a learner", |group| group.role == RaftRole::Learner);
+        start_notes(&attic);
+
+        kitchen.unplug();
+        attic.await_member(&kitchen, NodeState::Down);
+        attic.await_reachable_voters(0);
+
+        disk.set_up(&attic);
+        disk.expect_intact();
+    }
+
+    #[test]
+    fn repeated_change_of_the_password_removes_the_old_one() {
+        let Some(lan) = Lan::new(1) else { return };
+        let disk = Disk::new();
+        let mut node = Node::new(&lan, 1, "kitchen", "");
+        node.start();
+        disk.set_up(&node);
+
+        // An interrupted change leaves both passwords.
+        disk.shell("echo other >new; restic key add --new-password-file new");
+        node.ask("backup.edit", &json!({ "password": "other" })).unwrap();
+
+        assert!(await_backup(&node, |_| true).is_healthy);
+        disk.shell("! restic --no-lock snapshots");
+    }
+
+    #[test]
+    fn restore_from_the_folder_of_another_admin_outlasts_a_cut_cable() {
+        let Some(lan) = Lan::new(2) else { return };
+        let disk = Disk::new();
+        let [mut kitchen, mut attic] = [(1, "kitchen"), (2, "attic")]
+            .map(|(host, name)| Node::new(&lan, host, name, "programs = \"own\""));
+        kitchen.start();
+        attic.start();
+        start_notes(&kitchen);
+        write_notes(&kitchen, 48);
+        disk.set_up(&kitchen);
+        pair_as(Role::Admin, &attic, &kitchen);
+        attic.await_cli(&["backup", "ls"]);
+        lan.limit(kitchen.host(), 40);
+
+        let copy = disk.path().join("copy");
+        std::thread::scope(|scope| {
+            scope.spawn(|| attic.cli_ok(&["backup", "get", "notes", copy.to_str().unwrap()]));
+            until("the download is under way", || {
+                let status = attic.ask("backup.restore_status", &json!({})).unwrap();
+                status["transfer"]["done_bytes"].as_u64() > Some(0)
+            });
+
+            kitchen.unplug();
+            until("the node retries", || attic.log().contains("unreachable; retrying"));
+            kitchen.plug();
+        });
+
+        let photos = kitchen.data().join("data/notes/files/photos");
+        disk.shell(&format!("cmp {} $(find copy -name photos)", photos.display()));
     }
 
     #[test]

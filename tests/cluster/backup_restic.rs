@@ -68,8 +68,12 @@ fn restic_and_compose_run_a_stack_that_a_node_without_root_has_backed_up() {
     let owners = run_in(&desk, web.trim(), &format!("stat -c %u:%g:%a:%s {FILES}"));
     assert_eq!(owners, "999:998:600:5\n".repeat(4));
     assert_eq!(run_in(&desk, web.trim(), "echo $API_TOKEN; cat /conf"), "s3cret-token\ntitle");
-    desk.engine
-        .compose(&file.replace(".yaml", ".replace.yaml"), &["config"]);
+
+    // The replacement takes over from the trial, under the original name.
+    let replacement = file.replace(".yaml", ".replace.yaml");
+    desk.engine.compose(&file, &["down", "--timeout", "0"]);
+    desk.engine.compose(&replacement, &["up", "-d"]);
+    assert_eq!(run_in(&desk, "front", &format!("cat {FILES}")), "text\n".repeat(4));
 }
 
 fn adopt_wiki(home: &Household, desk: &Computer) {

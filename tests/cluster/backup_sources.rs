@@ -63,6 +63,74 @@ fn damaged_chunks_come_from_another_member() {
     );
 }
 
+mod variants {
+    use covey_cluster::{api::NodeState, until};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn image_of_a_member_reaches_an_admin_that_runs_only_its_own_programs() {
+        let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+            return;
+        };
+        let mut admin = Node::new(&home.lan, 2, "laptop", "programs = \"own\"");
+        admin.start();
+        pair_as(Role::Operator, &desk.node, &admin);
+
+        home.registry.publish("base:1", Image::Busybox);
+        let base = format!("{}/base:1", home.registry.address());
+        desk.engine.run(&["create", "--name", "base", &base]);
+        desk.engine.commit("base", "homemade", "BUILT=here");
+        let text = "services: { tool: { image: 'homemade:1', restart: always } }";
+        let file = home.write("tool/compose.yaml", text);
+        desk.engine.compose(&file, &["up", "-d"]);
+        desk.node.cli_ok(&["apply", "--yes", &file]);
+        admin.await_running_on("tool", &desk.node);
+        until("the image is pinned", || {
+            let spec = admin.ask("agent.spec", &json!({ "name": "tool" }));
+            spec.unwrap().to_string().contains("image_id")
+        });
+        desk.node.cli_ok(&["start", "single", "--image", "homemade:1"]);
+        admin.await_running_on("single", &desk.node);
+
+        let folder = &home.path("");
+        set_up(&admin, folder, "repository", &[]);
+
+        shell(folder, "restic --no-cache -r repository restore latest --tag tool -t new");
+        shell(folder, "tar -tf new/images/*.tar manifest.json");
+        shell(folder, "restic --no-cache -r repository restore latest --tag single -t single");
+        shell(folder, "tar -tf single/images/*.tar manifest.json");
+    }
+
+    #[test]
+    fn old_copy_does_not_become_the_latest_backup() {
+        let Some(cluster) = Cluster::new(2, 0) else { return };
+        let (admin, host) = (&cluster.nodes[0], &cluster.nodes[1]);
+        let program = r#"echo row >"$COVEY_DATA/rows"; exec sleep 900"#;
+        let host_id = host.id().to_string();
+        let start = ["start", "db", "--on", &host_id, "--keep-data", "--takeover-after", "1h"];
+        admin.cli_ok(&[start.as_slice(), &["--", "sh", "-c", program]].concat());
+        admin.await_running_on("db", host);
+        await_state(
+            "both nodes have the data",
+            || admin.cli_as::<DataHistory>(&["data", "ls", "db"]),
+            |history| history.snapshots.iter().any(|snapshot| snapshot.nodes.len() == 2),
+        );
+        let scratch = tempfile::tempdir().unwrap();
+        set_up(admin, scratch.path(), "repository", &[]);
+        let list = "restic --no-cache --no-lock -r repository snapshots --json --tag db";
+        let before = shell(scratch.path(), list);
+
+        host.unplug();
+        admin.await_member(host, NodeState::Down);
+        let output = admin.cli(&["backup", "now"]);
+
+        assert_eq!(output.code, Some(1), "{output:?}");
+        assert_eq!(shell(scratch.path(), list), before);
+    }
+}
+
 /// Backs up a stack with `count` small files in each mount. Its node has no root, and is no admin.
 fn back_up_member(count: u32) {
     let Some((home, desk)) = Household::new(EngineKind::Docker) else {

@@ -21,6 +21,7 @@ const TARGET = {
 const SHEET = {
   cluster: "Household",
   created: Date.now(),
+  repository: TARGET.repository,
   password: "abcd-efgh-ijkm-npqr-stuv-wxyz",
   fields: [
     { label: "Repository", value: TARGET.repository },

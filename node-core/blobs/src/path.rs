@@ -36,6 +36,8 @@ pub(crate) struct PathCheck {
     /// Folders that lead to the previous path, the outermost first.
     folders: Vec<TreePath>,
     previous: TreePath,
+    /// `true` if the paths are not meant for the disk of this computer.
+    is_in_transit: bool,
 }
 
 /// Returns `true` if two relative paths are named like one database and its journals.
@@ -143,6 +145,16 @@ impl TreePath {
         self.names().all(is_valid_name)
     }
 
+    /// Fails with advice if [`Self::to_path`] would alter a name.
+    pub(crate) fn check_expressible(&self) -> Result<(), String> {
+        if cfg!(unix) || self.names().all(is_expressible_on_windows) {
+            return Ok(());
+        }
+
+        let path = String::from_utf8_lossy(self.as_bytes()).replace(char::from(SEPARATOR), "/");
+        Err(format!("{path}: Windows can't handle this name; rename it"))
+    }
+
     /// Returns the error that rejects this path.
     pub(crate) fn to_error(&self) -> ContentError {
         ContentError::Path { path: self.to_path().display().to_string() }
@@ -162,6 +174,11 @@ impl TreePath {
 }
 
 impl PathCheck {
+    /// Returns a validator that also admits names which only the disks of other systems can store.
+    pub(crate) fn in_transit() -> Self {
+        Self { is_in_transit: true, ..Self::default() }
+    }
+
     /// Checks the next path of a tree.
     pub(crate) fn admit(&mut self, path: &TreePath, is_folder: bool) -> Result<(), ContentError> {
         self.leave_folders(path);
@@ -173,7 +190,12 @@ impl PathCheck {
         };
         let is_relative = path.as_bytes().first() != Some(&SEPARATOR);
         let is_in_order = *path > self.previous;
-        if !is_valid_name(name) || !is_inside || !is_relative || !is_in_order {
+        let is_valid = if self.is_in_transit {
+            is_plain_name(name)
+        } else {
+            is_valid_name(name)
+        };
+        if !is_valid || !is_inside || !is_relative || !is_in_order {
             return Err(path.to_error());
         }
 
@@ -211,9 +233,19 @@ impl PathCheck {
 }
 
 fn is_valid_name(name: &[u8]) -> bool {
+    is_plain_name(name) && (cfg!(unix) || is_valid_on_windows(name))
+}
+
+fn is_plain_name(name: &[u8]) -> bool {
     !matches!(name, b"" | b"." | b"..")
         && !name.contains(&b'/')
-        && (cfg!(unix) || is_valid_on_windows(name))
+        && (cfg!(unix) || is_expressible_on_windows(name))
+}
+
+/// Returns `true` if a `Path` on Windows keeps this name as one component, and not as a drive.
+fn is_expressible_on_windows(name: &[u8]) -> bool {
+    let is_drive = matches!(name, [letter, b':', ..] if letter.is_ascii_alphabetic());
+    !is_drive && !name.contains(&b'\\') && str::from_utf8(name).is_ok()
 }
 
 /// Returns `false` for a name that Windows refuses, alters, or takes for a device (Microsoft,
@@ -280,6 +312,16 @@ pub(crate) fn system_name(bytes: &[u8]) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn windows_passes_on_names_that_it_cannot_store() {
+        for name in ["nul", "Who?.mkv", "12:00", "Jr.", "\"a\""] {
+            assert!(is_expressible_on_windows(name.as_bytes()), "{name}");
+        }
+        for name in [b"a\\b", b"c:d", b"ab\xe4"] {
+            assert!(!is_expressible_on_windows(name), "{name:?}");
+        }
+    }
 
     #[test]
     fn windows_refuses_devices_and_names_that_it_would_alter() {

@@ -39,7 +39,7 @@ pub enum StreamKind {
     Folder,
     /// Symbolic link.
     Link { target: PathBuf },
-    /// Regular file. Each hard link is a file of its own.
+    /// Regular file. Each hard link has the content, so that it can be restored alone.
     File(StreamFile),
 }
 
@@ -49,6 +49,8 @@ pub struct StreamFile {
     pub size: u64,
     /// Bytes that change whenever the content does.
     pub fingerprint: Vec<u8>,
+    /// Bytes that only the hard links of this file share; `None` if it has a single path.
+    pub link_id: Option<Vec<u8>>,
     pub open: FileOpener,
 }
 

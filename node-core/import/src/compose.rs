@@ -42,6 +42,7 @@ use crate::{
 pub use load::DEFAULT_FILES;
 pub(crate) use load::load;
 pub(crate) use merge::normalize;
+pub(crate) use options::plain_options;
 pub use ports::{is_http_port, parse_binding};
 use service::{ProjectParts, ServiceReader};
 

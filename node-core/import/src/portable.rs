@@ -4,6 +4,8 @@
 //! the original files may refer to absolute paths. So the files are merged into one. Images,
 //! variables and mounts come from the specification, because they may have changed since the text.
 
+mod generated;
+
 use std::collections::BTreeMap;
 
 use covey_types::{
@@ -43,7 +45,8 @@ pub enum CopyPurpose {
 /// Stack whose files were copied to one folder.
 #[derive(Debug)]
 pub struct PortableStack<'a> {
-    pub sources: &'a StackSources,
+    /// Compose text; without it, all settings come from the specification.
+    pub sources: Option<&'a StackSources>,
     pub project: &'a Project,
     pub secrets: BTreeMap<&'a SecretName, &'a SecretValue>,
     /// Relative paths of the copied mounts, by their source.
@@ -51,15 +54,18 @@ pub struct PortableStack<'a> {
 }
 
 impl PortableStack<'_> {
-    /// Returns the text of the compose file, which contains the secrets; `None` if the stack's own
-    /// text is invalid.
+    /// Returns the text of the compose file, which contains the secrets.
     #[must_use]
-    pub fn compose_file(&self, purpose: CopyPurpose) -> Option<String> {
-        let root = self.sources.merged_text()?;
+    pub fn compose_file(&self, purpose: CopyPurpose) -> String {
+        let root = self
+            .sources
+            .and_then(StackSources::merged_text)
+            .unwrap_or_else(|| generated::text(self.project));
+        let written_services = root.get("services").unwrap_or(&Yaml::Null);
 
         let mut services = Map::new();
         for (name, service) in &self.project.services {
-            let written = root.get("services")?.get(name).unwrap_or(&Yaml::Null);
+            let written = written_services.get(name).unwrap_or(&Yaml::Null);
             let mut fields = self.service(service, written, purpose);
             if purpose == CopyPurpose::Rehearsal {
                 self.isolate(name, service, &mut fields);
@@ -73,7 +79,7 @@ impl PortableStack<'_> {
         if purpose == CopyPurpose::Replacement {
             write_entry(&mut lines, "volumes:", 1, &self.outside_volumes());
         }
-        Some(lines.join("\n") + "\n")
+        lines.join("\n") + "\n"
     }
 
     fn service(

@@ -17,6 +17,8 @@ pub struct MountEntry {
     pub kind: String,
     /// Device, or address of a network share.
     pub source: String,
+    /// Number of the device, such as `8:1`.
+    pub device: String,
     /// Folder of the file system that appears at `point`; `/` unless this is a bind mount or a
     /// subvolume.
     pub root: String,
@@ -137,7 +139,8 @@ impl MountEntry {
     fn parse(line: &str) -> Option<Self> {
         let (mount, file_system) = line.split_once(" - ")?;
 
-        let mut mount_fields = mount.split(' ').skip(3);
+        let mut mount_fields = mount.split(' ').skip(2);
+        let device = mount_fields.next()?.to_owned();
         let root = unescape(mount_fields.next()?);
         let point = PathBuf::from(unescape(mount_fields.next()?));
 
@@ -145,7 +148,7 @@ impl MountEntry {
         let kind = unescape(file_system_fields.next()?);
         let source = unescape(file_system_fields.next()?);
 
-        Some(Self { point, kind, source, root })
+        Some(Self { point, kind, source, device, root })
     }
 
     /// Returns `true` for a file system on other computers that is neither NFS nor SMB.

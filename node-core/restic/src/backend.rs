@@ -125,7 +125,7 @@ impl Backend {
         outcome
     }
 
-    /// Reads a part of a pack; `None` if the pack is missing or too short.
+    /// Reads a part of a pack; `None` if the pack is missing, too short, or unreadable there.
     pub(crate) fn read_pack(&self, id: Id, offset: u32, length: u32) -> Result<Option<Bytes>> {
         let view = self.view.lock();
         if let Some((_, bytes)) = view.memory.get(&id) {

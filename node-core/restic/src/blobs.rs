@@ -13,10 +13,10 @@ use rustic_core::{
 };
 
 use crate::{
-    Repository,
+    Repository, SnapshotList,
     backend::Backend,
     error::{RepositoryError, Result},
-    files::{Fetched, describe, hash},
+    files::{Fetched, Files, describe, hash},
     lock::Lock,
     storage::{FileKind, Storage, StorageError},
 };
@@ -41,10 +41,14 @@ pub(crate) struct Location {
 pub(crate) struct Findings {
     /// Packs that had no index, a wrong size, or a blob that could not be read.
     pub suspects: BTreeSet<Id>,
-    /// Packs without an index and without a readable header. They are hidden from `rustic_core`.
+    /// Packs that had no index, but a readable header.
+    pub adopted: BTreeSet<Id>,
+    /// Packs outside the index that cannot be read in full. They are hidden from `rustic_core`.
     pub strays: BTreeSet<Id>,
     /// Names of the files that are altered or missing.
     pub damaged_files: BTreeSet<String>,
+    /// Index files that may be intact, but cannot be read. The headers of the packs replace them.
+    pub unreadable_index: BTreeSet<Id>,
 }
 
 /// The blobs of a repository.
@@ -57,10 +61,25 @@ pub(crate) struct Blobs {
 
 impl Blobs {
     /// Returns a view without packs and index files.
-    pub(crate) fn empty(repository: &Repository, lock: Weak<Lock>) -> Result<Self> {
+    fn empty(repository: &Repository, lock: Weak<Lock>) -> Result<Self> {
         let backend = Arc::new(Backend::new(Arc::clone(&repository.files.storage), lock));
         let rustic = repository.open_rustic(&backend)?;
         Ok(Self { backend, rustic, findings: Mutex::default(), indexed: Mutex::default() })
+    }
+
+    /// Returns a view that has only one pack.
+    pub(crate) fn of_pack(
+        repository: &Repository,
+        lock: Weak<Lock>,
+        pack: &IndexPack,
+    ) -> Result<Self> {
+        let blobs = Self::empty(repository, lock)?;
+        let index = IndexFile { packs: vec![pack.clone()], ..IndexFile::default() };
+        blobs
+            .backend
+            .insert(FileType::Index, repository.files.cipher.encode(&index)?);
+        blobs.backend.view.lock().packs.insert(*pack.id, pack.pack_size());
+        Ok(blobs)
     }
 
     /// Reads the index and repairs it in memory, and writes nothing.
@@ -74,15 +93,19 @@ impl Blobs {
         let packs = files.list(FileKind::Pack)?;
 
         for id in index_files.into_keys() {
-            match files.fetch(FileKind::Index, id) {
-                Ok(Fetched::Intact(bytes)) => {
+            match repository.if_readable(|| fetch_index(files, id))? {
+                Some(Fetched::Intact(bytes)) => {
                     blobs.backend.insert(FileType::Index, bytes);
                 }
-                Ok(Fetched::Altered(_)) => blobs.report_damage(FileKind::Index, id),
-                Ok(Fetched::Missing) => continue,
-                // A bad sector must not prevent a restore. The packs' headers replace the file.
-                Err(RepositoryError::Storage(StorageError::Other(_))) if is_reader => {}
-                Err(error) => return Err(error),
+                Some(Fetched::Altered(_)) => blobs.report_damage(FileKind::Index, id),
+                Some(Fetched::Missing) => continue,
+                None => {
+                    blobs.findings.lock().unreadable_index.insert(id);
+                    // A commit would remove a file that counts as stored.
+                    if !is_reader {
+                        continue;
+                    }
+                }
             }
             blobs.backend.stored_index.lock().insert(id);
         }
@@ -143,7 +166,8 @@ impl Blobs {
         let packs = &self.backend.view.lock().packs;
         let (adopted, unusable): (BTreeSet<_>, _) =
             unlisted.into_iter().partition(|id| packs.contains_key(id));
-        findings.suspects.extend(adopted);
+        findings.suspects.extend(&adopted);
+        findings.adopted = adopted;
         findings.strays = &unusable | &strays;
         Ok(())
     }
@@ -165,6 +189,14 @@ impl Blobs {
 
     pub(crate) fn report_damage(&self, kind: FileKind, id: Id) {
         self.findings.lock().damaged_files.insert(describe(kind, id));
+    }
+
+    /// Returns the paths of the snapshot and index files whose content is unknown.
+    pub(crate) fn unreadable_files(&self, list: &SnapshotList) -> Vec<String> {
+        let mut paths: Vec<_> = list.damaged.iter().map(|id| format!("snapshots/{id}")).collect();
+        let index = self.findings.lock().unreadable_index.clone();
+        paths.extend(index.into_iter().map(|id| format!("index/{}", id.to_hex().as_str())));
+        paths
     }
 
     /// Visits the entry of each indexed pack once.
@@ -235,5 +267,43 @@ impl Blobs {
         }
         self.findings.lock().suspects.insert(location.pack);
         Ok(None)
+    }
+
+    /// Reads a blob from any pack that has it. The loaded index names only one, which may be the
+    /// damaged pack whose data a backup has stored again.
+    pub(crate) fn read_any_copy(
+        &self,
+        repository: &Repository,
+        key: BlobKey,
+    ) -> Result<Option<Bytes>> {
+        let Some(first) = self.locate(key)? else {
+            return Ok(None);
+        };
+        if let Some(content) = self.read(key)? {
+            return Ok(Some(content));
+        }
+
+        let mut others = Vec::new();
+        self.for_each_pack(|pack| {
+            if *pack.id != first.pack && pack.blobs.iter().any(|blob| (blob.tpe, *blob.id) == key) {
+                others.push(pack);
+            }
+        })?;
+        for pack in others {
+            if let Some(content) = Self::of_pack(repository, Weak::new(), &pack)?.read(key)? {
+                return Ok(Some(content));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Reads an index file, and fails as [`Files::fetch_json`] does if it cannot be decoded.
+fn fetch_index(files: &Files, id: Id) -> Result<Fetched<Bytes>> {
+    match files.fetch(FileKind::Index, id)? {
+        Fetched::Intact(bytes) if files.cipher.decode::<IndexFile>(&bytes).is_none() => {
+            Err(RepositoryError::OtherRepository)
+        }
+        fetched => Ok(fetched),
     }
 }

@@ -34,7 +34,8 @@ struct CachedRange {
 pub(crate) struct ReadCache(Mutex<VecDeque<CachedRange>>);
 
 impl ReadCache {
-    /// Reads a part of a pack of `size` bytes; `None` if the pack is missing or too short.
+    /// Reads a part of a pack of `size` bytes; `None` if the pack is missing, too short, or
+    /// unreadable there.
     pub(crate) fn read(
         &self,
         storage: &dyn Storage,
@@ -57,7 +58,7 @@ impl ReadCache {
         let start = offset - offset % ALIGNMENT;
         let span = end.next_multiple_of(ALIGNMENT.into()).min(size.into()) - u64::from(start);
         let Some(bytes) = read_exactly(storage, pack, start, span)? else {
-            // A truncated pack may still have the wanted part.
+            // A damaged pack may still have the wanted part.
             return read_exactly(storage, pack, offset, length.into());
         };
 
@@ -77,7 +78,8 @@ impl ReadCache {
     }
 }
 
-fn read_exactly(
+/// Reads a part of a pack without its neighbours; `None` as for [`ReadCache::read`].
+pub(crate) fn read_exactly(
     storage: &dyn Storage,
     pack: Id,
     offset: u32,
@@ -85,6 +87,11 @@ fn read_exactly(
 ) -> Result<Option<Bytes>> {
     match storage.read_range(FileKind::Pack, &pack.to_hex(), offset.into(), length) {
         Err(StorageError::NotFound(_) | StorageError::Truncated(_)) => Ok(None),
+        Err(StorageError::Other(_)) => {
+            // A dead disk must not pass for a bad sector.
+            storage.read(FileKind::Config, "config")?;
+            Ok(None)
+        }
         result => Ok(Some(result?)),
     }
 }

@@ -1,8 +1,11 @@
 //! Checking and healing a repository.
 
+use rustic_core::{Id, repofile::SnapshotFile};
+
 use crate::{
     Progress, Repository, Snapshot,
     error::Result,
+    files::Fetched,
     lock::LockMode,
     session::Session,
     storage::FileKind,
@@ -21,6 +24,9 @@ pub struct CheckPart {
 pub struct CheckReport {
     /// Files that this check found altered or missing.
     pub damaged_files: Vec<String>,
+    /// Paths for [`crate::RepositoryError::Unreadable`]. Only a person deletes these files, because
+    /// they may be another program's, or become readable again.
+    pub unreadable_files: Vec<String>,
     /// Snapshots that cannot be restored in full, through this or earlier damage.
     pub affected: Vec<Snapshot>,
     pub read_bytes: u64,
@@ -29,7 +35,9 @@ pub struct CheckReport {
 impl CheckReport {
     /// Returns `true` if the check found nothing wrong.
     pub fn is_sound(&self) -> bool {
-        self.damaged_files.is_empty() && self.affected.is_empty()
+        self.damaged_files.is_empty()
+            && self.unreadable_files.is_empty()
+            && self.affected.is_empty()
     }
 }
 
@@ -75,11 +83,31 @@ impl Repository {
         }
         session.commit()?;
 
-        // Nothing can be read from such a file, and it makes `restic restore latest` fail.
-        for id in session.snapshots.damaged_ids() {
-            session.lock.remove(FileKind::Snapshot, id)?;
+        let mut list = session.snapshots.clone();
+        for name in &session.snapshots.damaged {
+            let id: Id = name.parse()?;
+            if self.is_snapshot_destroyed(id)? {
+                session.lock.remove(FileKind::Snapshot, id)?;
+                session.blobs.report_damage(FileKind::Snapshot, id);
+                list.damaged.retain(|other| other != name);
+            }
         }
+
+        report.unreadable_files = session.blobs.unreadable_files(&list);
         report.damaged_files = session.damaged_files();
         Ok(report)
+    }
+
+    /// Returns `true` if a snapshot file is still altered, on a target that otherwise works. No
+    /// program can use such a file, and it would stop pruning and `restic restore latest` for ever.
+    fn is_snapshot_destroyed(&self, id: Id) -> Result<bool> {
+        let fetched = self.if_readable(|| self.files.fetch(FileKind::Snapshot, id))?;
+        let Some(Fetched::Altered(bytes)) = fetched else {
+            return Ok(false);
+        };
+        self.ensure_present()?;
+
+        // The damage may have hit only the name.
+        Ok(self.files.cipher.decode::<SnapshotFile>(&bytes).is_none())
     }
 }

@@ -41,6 +41,9 @@ pub struct Content {
     pub size: u64,
     /// Any bytes that change whenever the content does: a hash, or the inode and its change time.
     pub fingerprint: Vec<u8>,
+    /// Bytes that only the hard links of this file share within the snapshot; `None` if it has a
+    /// single path. Links also need equal fingerprints.
+    pub link_id: Option<Vec<u8>>,
     /// `true` if the file may change during the backup.
     ///
     /// A live file that has grown is stored up to `size`, and a deleted one (`NotFound`) is left
@@ -57,6 +60,7 @@ impl Content {
         Self {
             size: bytes.len() as u64,
             fingerprint: Sha256::digest(&bytes).to_vec(),
+            link_id: None,
             live: false,
             open: Box::new(|| Ok(Box::new(Cursor::new(bytes)))),
         }
@@ -96,6 +100,8 @@ pub struct Entry {
     pub path: PathBuf,
     pub kind: EntryKind,
     pub metadata: Metadata,
+    /// Bytes that only the hard links of this file share; `None` if it has a single path.
+    pub link_id: Option<Vec<u8>>,
     pub(crate) blobs: Vec<DataId>,
     pub(crate) subtree: Option<TreeId>,
 }

@@ -52,14 +52,26 @@ pub enum RepositoryError {
     NotFound { path: PathBuf },
     /// Missing or altered data.
     #[error(
-        "{what} is damaged or missing in the backup. Run `covey backup check` to see which \
-         backups are affected, and choose a different one"
+        "{what} is damaged or missing in the backup. Choose a different backup. To see which are \
+         affected, click \"Check…\" on the Backup page, or run `covey backup check`"
     )]
     Damaged { what: String },
-    /// Missing or altered `config` or key file, without which nothing can be opened.
+    /// Paths of files whose content is unknown, and which thus prevent pruning.
     #[error(
-        "the backup can't be opened, because its {0} file is damaged or missing. Put that file \
-         back from a copy, or set up a new backup in another folder"
+        "Covey can't read {} in the backup's storage. New backups continue, but no old ones are \
+         deleted. Check the disk and the permissions there, update Covey, and click \"Check…\" on \
+         the Backup page, or run `covey backup check`. If that doesn't help, set up a new backup \
+         elsewhere, or delete what can't be read and check again. Deleting a file in `snapshots` \
+         or `data` gives up earlier backups, which may be another program's",
+        name_some(.0)
+    )]
+    Unreadable(Vec<String>),
+    /// Missing, altered or unreadable `config` or key file, without which nothing can be opened.
+    #[error(
+        "the backup can't be opened, because its {0} file is damaged or missing. Check the disk. \
+         If this cluster made the backup, click \"Check…\" on the Backup page, or run `covey backup \
+         check`, to repair the file. Otherwise put it back from a copy, or set up a new backup in \
+         another folder"
     )]
     DamagedSetup(&'static str),
     /// Target that returns other bytes than it was given, or different bytes each time.
@@ -79,8 +91,27 @@ impl RepositoryError {
         matches!(self, Self::Storage(StorageError::Full))
     }
 
+    /// Returns `true` if a failed read may be due to the file alone: a bad sector, another owner,
+    /// or an unknown format.
+    pub(crate) fn may_concern_one_file(&self) -> bool {
+        matches!(
+            self,
+            Self::Storage(StorageError::Other(_) | StorageError::Denied) | Self::OtherRepository
+        )
+    }
+
     pub(crate) fn internal(error: impl fmt::Display) -> Self {
         Self::Internal(error.to_string())
+    }
+}
+
+/// Names only a few files, so that the advice after them is not cut off.
+fn name_some(paths: &[String]) -> String {
+    match paths.split_at_checked(3) {
+        Some((named, rest)) if !rest.is_empty() => {
+            format!("{} and {} more", named.join(", "), rest.len())
+        }
+        _ => paths.join(", "),
     }
 }
 

@@ -136,7 +136,7 @@ impl Files {
             Fetched::Missing => return Ok(Fetched::Missing),
         };
 
-        // An intact file that cannot be decoded is not ours to repair: the disk was swapped.
+        // An intact file that cannot be decoded is not ours to repair: the disk may be swapped.
         let value = self.cipher.decode(&bytes).ok_or(RepositoryError::OtherRepository)?;
         Ok(Fetched::Intact(value))
     }
@@ -144,12 +144,18 @@ impl Files {
     /// Writes a file under its hash, and reads it back.
     pub(crate) fn write(&self, kind: FileKind, bytes: &Bytes) -> Result<Id> {
         let id = hash(bytes);
-        self.write_as(kind, id, bytes)?;
+        self.write_as(kind, id, bytes, || self.remove(kind, id))?;
         Ok(id)
     }
 
-    /// Writes a file whose hash is known, and reads it back.
-    pub(crate) fn write_as(&self, kind: FileKind, id: Id, bytes: &Bytes) -> Result<()> {
+    /// Writes a file whose hash is known, reads it back, and calls `remove` if it differs.
+    pub(crate) fn write_as(
+        &self,
+        kind: FileKind,
+        id: Id,
+        bytes: &Bytes,
+        remove: impl FnOnce() -> Result<()>,
+    ) -> Result<()> {
         let written = self.storage.write(kind, &id.to_hex(), bytes.clone());
         if written == Err(StorageError::Full) {
             self.ran_full.store(true, Ordering::Relaxed);
@@ -157,7 +163,7 @@ impl Files {
         written?;
 
         if self.storage.read(kind, &id.to_hex())? != bytes {
-            self.remove(kind, id)?;
+            remove()?;
             return Err(RepositoryError::Unreliable);
         }
         Ok(())

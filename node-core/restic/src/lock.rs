@@ -17,17 +17,18 @@ use std::{
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use rustic_core::{Id, jiff::Timestamp};
+use rustic_core::{Id, jiff::Timestamp, repofile::ConfigFile};
 use serde::{Deserialize, Serialize};
 
 use crate::{
     Progress,
     error::{RepositoryError, Result},
     files::{Fetched, Files, hash},
-    storage::FileKind,
+    storage::{FileKind, StorageError},
 };
 
 const RENEWALS_PER_LEASE: u32 = 6;
+const REMOVAL_ATTEMPTS: u32 = 5;
 const POLLS_PER_LEASE: u32 = 180;
 /// Restic renews its locks every five minutes, and regards them as stale after thirty.
 const RESTIC_LEASES: u32 = 10;
@@ -107,6 +108,21 @@ impl Holder {
         confirmed
     }
 
+    /// Reads the lock of another program; `None` if it cannot be read or decoded.
+    fn fetch_other(&self, id: Id) -> Result<Option<Fetched<LockFile>>> {
+        match self.files.fetch_json(FileKind::Lock, id) {
+            Err(error) if error.may_concern_one_file() => {}
+            result => return result.map(Some),
+        }
+
+        // The locks on a dead or swapped disk are not ours to remove.
+        let config = self.files.storage.read(FileKind::Config, "config")?;
+        if self.files.cipher.decode::<ConfigFile>(&config).is_none() {
+            return Err(RepositoryError::OtherRepository);
+        }
+        Ok(None)
+    }
+
     /// Returns the conflicting locks of other programs, and removes earlier locks of this owner.
     fn conflicts(&self) -> Result<BTreeMap<Id, LockFile>> {
         let mut conflicts = BTreeMap::new();
@@ -114,13 +130,19 @@ impl Holder {
             if Some(id) == self.current {
                 continue;
             }
-            let lock = match self.files.fetch_json(FileKind::Lock, id)? {
-                Fetched::Intact(lock) => lock,
+            let lock = match self.fetch_other(id)? {
+                Some(Fetched::Intact(lock)) => lock,
                 // A lock that has vanished may have been renewed, so it conflicts until the next look.
-                Fetched::Altered(_) | Fetched::Missing => LockFile {
+                Some(Fetched::Altered(_) | Fetched::Missing) => LockFile {
                     exclusive: true,
                     hostname: "another program".to_owned(),
                     covey_owner: Some(Id::default()),
+                    ..LockFile::default()
+                },
+                // A lock that cannot be read may be restic's, so it gets the longer lease.
+                None => LockFile {
+                    exclusive: true,
+                    hostname: "another program".to_owned(),
                     ..LockFile::default()
                 },
             };
@@ -239,16 +261,27 @@ impl Lock {
     pub(crate) fn write(&self, kind: FileKind, id: Id, bytes: &Bytes) -> Result<()> {
         self.progress.ensure_active()?;
         self.confirm()?;
-        self.files.write_as(kind, id, bytes)?;
+        self.files.write_as(kind, id, bytes, || self.remove(kind, id))?;
         self.progress.add_uploaded(bytes.len() as u64);
         Ok(())
     }
 
     /// Removes a file, if the lock is still held.
     pub(crate) fn remove(&self, kind: FileKind, id: Id) -> Result<()> {
-        self.progress.ensure_active()?;
-        self.confirm()?;
-        self.files.remove(kind, id)
+        let mut attempts = 1;
+        loop {
+            self.progress.ensure_active()?;
+            // This read waits for the end of an outage, during which the lock may have expired.
+            self.confirm()?;
+            match self.files.remove(kind, id) {
+                Err(RepositoryError::Storage(StorageError::Unreachable(_)))
+                    if attempts < REMOVAL_ATTEMPTS =>
+                {
+                    attempts += 1;
+                }
+                result => return result,
+            }
+        }
     }
 
     /// Confirms that the lock has been held without a gap until now.

@@ -1,6 +1,6 @@
 //! Conversion between entries and the nodes of restic's trees.
 
-use std::{path::Path, time::SystemTime};
+use std::{borrow::Cow, ffi::OsStr, path::Path, time::SystemTime};
 
 use rustic_core::{
     jiff::Timestamp,
@@ -48,7 +48,13 @@ pub(crate) fn from_source(entry: &SourceEntry) -> Result<Node> {
         SourceKind::Symlink { target } => (NodeType::from_link(target), GO_SYMLINK),
         SourceKind::File(content) => {
             meta.size = content.size;
-            meta.inode = inode(&content.fingerprint);
+            meta.inode = number(&content.fingerprint);
+            // Restic links the files whose inode and device are equal. Equal content may give equal
+            // inodes, so each group of links gets a device of its own.
+            if let Some(id) = &content.link_id {
+                meta.device_id = number(id);
+                meta.links = 2;
+            }
             (NodeType::File, 0)
         }
     };
@@ -63,15 +69,34 @@ pub(crate) fn from_source(entry: &SourceEntry) -> Result<Node> {
     Ok(node)
 }
 
-/// Returns the inode number that carries a fingerprint. It is never 0, which matches any number.
-fn inode(fingerprint: &[u8]) -> u64 {
-    let digest: [u8; 32] = Sha256::digest(fingerprint).into();
+/// Returns a number that stands for `bytes`. It is never 0, which as an inode matches any other.
+fn number(bytes: &[u8]) -> u64 {
+    let digest: [u8; 32] = Sha256::digest(bytes).into();
     u64::from_le_bytes(digest.first_chunk().copied().unwrap_or_default()).max(1)
+}
+
+/// Returns the name of a node, which `rustic_core` does not unescape on Windows.
+pub(crate) fn name(node: &Node) -> Cow<'_, OsStr> {
+    // JSON has the same escapes for quotes, tabs and line ends.
+    if cfg!(windows)
+        && let Ok(name) = serde_json::from_str::<String>(&format!("\"{}\"", node.name))
+    {
+        return Cow::Owned(name.into());
+    }
+    node.name()
+}
+
+/// Identifies a group of hard links. The content counts, because a live file may have changed
+/// between the readings of two of its paths.
+fn link_id(node: &Node) -> Vec<u8> {
+    let identity = json!([node.meta.device_id, node.meta.inode, node.content]);
+    Sha256::digest(identity.to_string()).to_vec()
 }
 
 /// Returns the entry for a node in the directory `parent`.
 pub(crate) fn to_entry(parent: &Path, node: Node) -> Result<Entry> {
-    let name = node.name().into_owned();
+    let link_id = (node.is_file() && node.meta.links > 1).then(|| link_id(&node));
+    let name = name(&node).into_owned();
     let path = parent.join(&name);
 
     // A name such as `..` or `/etc` would lead a restore out of its folder.
@@ -103,6 +128,7 @@ pub(crate) fn to_entry(parent: &Path, node: Node) -> Result<Entry> {
         path,
         kind,
         metadata,
+        link_id,
         blobs: node.content.unwrap_or_default(),
         subtree: node.subtree,
     })

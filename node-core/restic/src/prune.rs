@@ -92,12 +92,13 @@ impl Repository {
             }
             session => session?,
         };
+        ensure_readable(&session.blobs, &session.snapshots)?;
         let bytes_before = session.blobs.backend.pack_bytes();
         ignore_full(session.heal())?;
 
         // A snapshot that the listing or a read has missed would lose its data.
         let list = &session.snapshots;
-        let known = list.snapshots.len() + list.foreign_trees.len() + list.damaged.len();
+        let known = list.snapshots.len() + list.foreign_trees.len();
         if self.files.list(FileKind::Snapshot)?.len() != known {
             return Err(RepositoryError::Unreliable);
         }
@@ -129,14 +130,24 @@ impl Repository {
     /// their number. This is safe without a lock, because no data depends on a snapshot file.
     fn make_room_for_lock(&self, select: Selection<'_>, progress: &Progress) -> Result<usize> {
         self.files.storage.remove_leftovers()?;
-        let list = self.snapshots_strictly()?;
+        let list = self.snapshots()?;
         let blobs = Blobs::load(self, Weak::new())?;
+        ensure_readable(&blobs, &list)?;
         let expired = choose(&list, select, &mut Survey::new(&blobs, progress))?;
         for snapshot in &expired {
             self.files.storage.remove(FileKind::Snapshot, &snapshot.id)?;
         }
         Ok(expired.len())
     }
+}
+
+/// Fails if the content of a file is unknown, because any data may belong to it.
+fn ensure_readable(blobs: &Blobs, list: &SnapshotList) -> Result<()> {
+    let paths = blobs.unreadable_files(list);
+    if !paths.is_empty() {
+        return Err(RepositoryError::Unreadable(paths));
+    }
+    Ok(())
 }
 
 fn ids_of_agent(snapshots: &[Snapshot], writer: &str, agent: &str) -> BTreeSet<String> {
@@ -177,7 +188,7 @@ fn choose<'a>(
 /// Returns the packs that no snapshot refers to but that are kept: those of an unfinished backup,
 /// and those that may belong to a directory that cannot be read.
 fn reserved_packs(session: &Session, survey: &Survey<'_>) -> Result<BTreeSet<Id>> {
-    let is_unsure = survey.has_lost_tree() || !session.snapshots.damaged.is_empty();
+    let is_unsure = survey.has_lost_tree();
     let mut packs = Vec::new();
     session.blobs.for_each_pack(|pack| {
         let is_used = pack.blobs.iter().any(|blob| survey.uses((blob.tpe, *blob.id)));

@@ -59,12 +59,13 @@ impl Reader {
             path: PathBuf::new(),
             kind: EntryKind::Directory,
             metadata: Metadata { mode: 0o755, ..Metadata::default() },
+            link_id: None,
             blobs: Vec::new(),
             subtree: Some(snapshot.tree),
         };
         for name in path {
             let mut nodes = self.tree(&entry)?.nodes.into_iter();
-            let found = nodes.find(|node| node.name() == name);
+            let found = nodes.find(|node| node::name(node) == name);
             let found = found.ok_or_else(|| RepositoryError::NotFound { path: path.to_owned() })?;
             entry = node::to_entry(&entry.path, found)?;
         }
@@ -126,7 +127,7 @@ impl Reader {
         let nodes = self.tree(directory)?.nodes;
 
         // A link and a directory of the same name would lead a restore out of its folder.
-        if !nodes.is_sorted_by(|left, right| left.name() < right.name()) {
+        if !nodes.is_sorted_by(|left, right| node::name(left) < node::name(right)) {
             return Err(damaged(&directory.path));
         }
         nodes
@@ -147,7 +148,9 @@ impl Reader {
         if stored != *blobs.backend.stored_index.lock() {
             *blobs = Blobs::load(&self.repository, Weak::new())?;
         }
-        blobs.read(key)?.ok_or_else(|| damaged(path))
+        blobs
+            .read_any_copy(&self.repository, key)?
+            .ok_or_else(|| damaged(path))
     }
 }
 

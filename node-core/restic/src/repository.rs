@@ -14,7 +14,7 @@ use crate::{
     error::{RepositoryError, Result},
     files::{Cipher, Fetched, Files, describe, hash},
     lock::LockPolicy,
-    storage::{FileKind, Storage},
+    storage::{FileKind, Storage, StorageError},
 };
 
 /// Size of a pack. A backup holds about seven in memory, and a lost connection repeats one.
@@ -93,10 +93,32 @@ impl Repository {
         password: &str,
         pinned_id: Option<&str>,
     ) -> Result<Self> {
-        let config = read_config(&*storage)?;
+        let config = match read_config(&*storage) {
+            Err(RepositoryError::Storage(StorageError::Other(_)))
+                if storage.list(FileKind::Config).is_ok_and(|files| !files.is_empty()) =>
+            {
+                return Err(RepositoryError::DamagedSetup("config"));
+            }
+            config => config?,
+        };
+        let mut read_failure = None;
         let mut failure = RepositoryError::DamagedSetup("key");
 
-        for file in read_key_files(&*storage)? {
+        for listed in storage.list(FileKind::Key)? {
+            // An unreadable key may be that of another password.
+            let file = match storage.read(FileKind::Key, &listed.name) {
+                Ok(file) if hash(&file).to_hex().as_str() == listed.name => file,
+                Ok(_) => continue,
+                Err(StorageError::Other(_)) => {
+                    read_failure = Some(RepositoryError::DamagedSetup("key"));
+                    continue;
+                }
+                Err(StorageError::Denied) => {
+                    read_failure.get_or_insert(RepositoryError::Storage(StorageError::Denied));
+                    continue;
+                }
+                Err(error) => return Err(error.into()),
+            };
             let Some(master) = unlock(&file, password) else {
                 failure = RepositoryError::WrongPassword;
                 continue;
@@ -110,7 +132,7 @@ impl Repository {
             }
             return Ok(repository);
         }
-        Err(failure)
+        Err(read_failure.unwrap_or(failure))
     }
 
     /// Opens the repository that `key` belongs to, and writes nothing.
@@ -217,6 +239,24 @@ impl Repository {
         }
         self.files.write(FileKind::Key, &file)?;
         Ok(Some(describe(FileKind::Key, id)))
+    }
+
+    /// Runs `read` for one file; `None` if it fails twice although the repository is in place.
+    pub(crate) fn if_readable<T>(&self, read: impl Fn() -> Result<T>) -> Result<Option<T>> {
+        for _attempt in 0..2 {
+            match read() {
+                Err(error) if error.may_concern_one_file() => {}
+                result => return result.map(Some),
+            }
+            // A dead or swapped disk must not pass for a set of unreadable files.
+            self.ensure_present()?;
+        }
+        Ok(None)
+    }
+
+    /// Fails unless the target works, and still holds this repository.
+    pub(crate) fn ensure_present(&self) -> Result<()> {
+        Self::open_with_key(Arc::clone(&self.files.storage), &self.key).map(drop)
     }
 
     /// Opens the repository in `rustic_core`, with settings that bound its memory.

@@ -1,6 +1,10 @@
 //! Work under a lock: applying the changes of `rustic_core` to the target, and healing.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    io::{Cursor, Write as _},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use rustic_core::{
@@ -11,11 +15,12 @@ use rustic_core::{
 use crate::{
     Progress, Repository, SnapshotList,
     blobs::Blobs,
+    cache::read_exactly,
     error::{RepositoryError, Result},
     files::{Fetched, hash},
     lock::{Lock, LockMode},
     repack::{self, Roots},
-    storage::FileKind,
+    storage::{FileKind, StorageError},
 };
 
 /// A locked repository with its index.
@@ -45,12 +50,9 @@ impl Session {
         let damaged_key = repository.repair_key()?;
 
         // A snapshot is written after its index, so this order shows no new snapshot as damaged.
-        let snapshots = repository.snapshots_strictly()?;
+        let snapshots = repository.snapshots()?;
         let blobs = Blobs::load(repository, Arc::downgrade(&lock))?;
         blobs.findings.lock().damaged_files.extend(damaged_key);
-        for id in snapshots.damaged_ids() {
-            blobs.report_damage(FileKind::Snapshot, id);
-        }
 
         Ok(Self {
             repository: repository.clone(),
@@ -134,16 +136,20 @@ impl Session {
     /// index, and the next backup that contains them stores them again.
     pub(crate) fn verify_pack(&self, id: Id) -> Result<Option<u64>> {
         self.progress.ensure_active()?;
-        let size = match self.repository.files.fetch(FileKind::Pack, id)? {
-            Fetched::Intact(bytes) => Some(bytes.len() as u64),
-            Fetched::Altered(remains) => {
+        let size = match self.fetch_pack(id)? {
+            Some(Fetched::Intact(bytes)) => Some(bytes.len() as u64),
+            Some(Fetched::Altered(remains)) => {
                 self.blobs.report_damage(FileKind::Pack, id);
-                self.salvage(id, remains)?;
+                self.salvage(id, Some(remains))?;
                 self.drop_pack(id)?;
                 self.blobs.backend.view.lock().discarded.insert(id);
                 None
             }
-            Fetched::Missing => {
+            None => {
+                self.set_aside(id)?;
+                None
+            }
+            Some(Fetched::Missing) => {
                 self.blobs.report_damage(FileKind::Pack, id);
                 self.drop_pack(id)?;
                 None
@@ -151,6 +157,45 @@ impl Session {
         };
         self.blobs.findings.lock().suspects.remove(&id);
         Ok(size)
+    }
+
+    /// Reads a pack; `None` if it lies on a bad sector.
+    pub(crate) fn fetch_pack(&self, id: Id) -> Result<Option<Fetched<Bytes>>> {
+        let files = &self.repository.files;
+        match files.fetch(FileKind::Pack, id) {
+            Err(RepositoryError::Storage(StorageError::Other(_))) => {
+                self.repository.if_readable(|| files.fetch(FileKind::Pack, id))
+            }
+            // A pack that is only denied stays in the index, because its owner still reads it.
+            result => result.map(Some),
+        }
+    }
+
+    /// Takes an unreadable pack out of the index, but keeps its file, because the error may pass.
+    /// Each later session tries to adopt it.
+    fn set_aside(&self, id: Id) -> Result<()> {
+        let was_indexed = !self.blobs.findings.lock().adopted.contains(&id);
+        if was_indexed {
+            self.blobs.report_damage(FileKind::Pack, id);
+            self.salvage(id, None)?;
+        }
+        self.blobs.findings.lock().strays.insert(id);
+        self.drop_pack(id)
+    }
+
+    /// Reads a pack blob by blob, with zeros in place of what cannot be read.
+    fn read_remains(&self, pack: &IndexPack) -> Result<Bytes> {
+        let storage = &*self.repository.files.storage;
+        let mut remains = Cursor::new(vec![0_u8; pack.pack_size() as usize]);
+        for place in pack.blobs.iter().map(|blob| &blob.location) {
+            self.progress.ensure_active()?;
+            if let Some(bytes) = read_exactly(storage, *pack.id, place.offset, place.length.into())?
+            {
+                remains.set_position(place.offset.into());
+                remains.write_all(&bytes).map_err(RepositoryError::internal)?;
+            }
+        }
+        Ok(remains.into_inner().into())
     }
 
     fn drop_pack(&self, id: Id) -> Result<()> {
@@ -162,7 +207,8 @@ impl Session {
     }
 
     /// Copies the intact blobs of a damaged pack, by pruning a view that has only this pack.
-    fn salvage(&self, id: Id, remains: Bytes) -> Result<()> {
+    /// Without `remains`, they are read one by one.
+    fn salvage(&self, id: Id, remains: Option<Bytes>) -> Result<()> {
         let mut index = IndexFile::default();
         self.blobs
             .for_each_pack(|pack| index.packs.extend((*pack.id == id).then_some(pack)))?;
@@ -171,15 +217,14 @@ impl Session {
         };
 
         let cipher = &self.repository.files.cipher;
-        let single = Blobs::empty(&self.repository, Arc::downgrade(&self.lock))?;
-        single.backend.insert(FileType::Index, cipher.encode(&index)?);
+        let remains = remains.map_or_else(|| self.read_remains(pack), Ok)?;
+        let single = Blobs::of_pack(&self.repository, Arc::downgrade(&self.lock), pack)?;
         single
             .backend
             .view
             .lock()
             .memory
             .insert(id, (FileType::Pack, remains));
-        single.backend.view.lock().packs.insert(id, pack.pack_size());
 
         let mut roots = Roots::default();
         for blob in &pack.blobs {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use rayon::iter::{IntoParallelIterator as _, ParallelIterator as _};
 use rustic_core::{
     Id, StringList, TreeId,
@@ -10,13 +9,7 @@ use rustic_core::{
     repofile::SnapshotFile,
 };
 
-use crate::{
-    Repository,
-    backend::in_pool,
-    error::{RepositoryError, Result},
-    files::Fetched,
-    storage::{FileKind, StorageError},
-};
+use crate::{Repository, backend::in_pool, error::Result, files::Fetched, storage::FileKind};
 
 /// Origin and meaning of a snapshot. They are stored as tags, which `restic copy` preserves.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -135,61 +128,45 @@ impl Snapshot {
 pub struct SnapshotList {
     /// Snapshots of all Covey clusters, oldest run first.
     pub snapshots: Vec<Snapshot>,
-    /// Ids of the snapshot files that cannot be read.
+    /// Ids of the snapshot files that are altered, unreadable, or in an unknown format.
     pub damaged: Vec<String>,
     /// Roots of the snapshots of other programs.
     pub(crate) foreign_trees: Vec<TreeId>,
 }
 
-impl SnapshotList {
-    pub(crate) fn damaged_ids(&self) -> impl Iterator<Item = Id> {
-        self.damaged.iter().filter_map(|id| id.parse().ok())
-    }
-}
-
 impl Repository {
     /// Lists the snapshots, and writes nothing. A file that cannot be read counts as damaged, so
-    /// that one bad sector does not prevent the restore of all other snapshots.
+    /// that one bad sector prevents neither backups nor the restore of other snapshots.
     ///
     /// # Errors
     ///
     /// Returns an error if the target fails.
     pub fn snapshots(&self) -> Result<SnapshotList> {
-        self.list_snapshots(|id| match self.files.fetch_json(FileKind::Snapshot, id) {
-            Err(RepositoryError::Storage(StorageError::Other(_))) => {
-                Ok(Fetched::Altered(Bytes::new()))
-            }
-            result => result,
-        })
-    }
-
-    /// Lists the snapshots for work that deletes files. Any read error fails it, because the file
-    /// may be intact.
-    pub(crate) fn snapshots_strictly(&self) -> Result<SnapshotList> {
-        self.list_snapshots(|id| self.files.fetch_json(FileKind::Snapshot, id))
-    }
-
-    fn list_snapshots(
-        &self,
-        fetch: impl Fn(Id) -> Result<Fetched<SnapshotFile>> + Sync,
-    ) -> Result<SnapshotList> {
         let listed = self.files.list(FileKind::Snapshot)?;
-        let fetched: Vec<(Id, Fetched<SnapshotFile>)> =
-            in_pool(|| listed.into_par_iter().map(|(id, _)| Ok((id, fetch(id)?))).collect())?;
+        let fetched: Vec<(Id, Option<Fetched<SnapshotFile>>)> = in_pool(|| {
+            listed
+                .into_par_iter()
+                .map(|(id, _)| Ok((id, self.fetch_snapshot(id)?)))
+                .collect()
+        })?;
 
         let mut list = SnapshotList::default();
         for (id, file) in fetched {
             match file {
-                Fetched::Intact(file) => match Labels::read_from(&file) {
+                Some(Fetched::Intact(file)) => match Labels::read_from(&file) {
                     Some(labels) => list.snapshots.push(Snapshot::new(id, labels, file)),
                     None => list.foreign_trees.push(file.tree),
                 },
-                Fetched::Altered(_) => list.damaged.push(id.to_hex().to_string()),
-                Fetched::Missing => {}
+                Some(Fetched::Altered(_)) | None => list.damaged.push(id.to_hex().to_string()),
+                Some(Fetched::Missing) => {}
             }
         }
         list.snapshots
             .sort_by_key(|snapshot| (snapshot.labels.sequence, snapshot.labels.time_ms));
         Ok(list)
+    }
+
+    fn fetch_snapshot(&self, id: Id) -> Result<Option<Fetched<SnapshotFile>>> {
+        self.if_readable(|| self.files.fetch_json(FileKind::Snapshot, id))
     }
 }

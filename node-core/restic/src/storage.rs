@@ -20,9 +20,10 @@ use std::{
 use bytes::Bytes;
 use covey_types::backup::target::{BackupTarget, RepositoryAddress};
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 
-pub use self::{error::StorageError, sftp::generate_ssh_key};
-use self::{folder::Folder, rclone::Rclone, retry::Retrier, s3::Bucket, sftp::Sftp};
+pub use self::{error::StorageError, retry::Retrier, sftp::generate_ssh_key};
+use self::{folder::Folder, rclone::Rclone, s3::Bucket, sftp::Sftp};
 
 type Result<T, E = StorageError> = std::result::Result<T, E>;
 
@@ -72,7 +73,8 @@ pub trait Storage: fmt::Debug + Send + Sync {
     /// Writes a file atomically and durably.
     fn write(&self, kind: FileKind, name: &str, content: Bytes) -> Result<()>;
 
-    /// Removes a file, if it exists. A lock can be removed even after cancellation.
+    /// Removes a file, if it exists. A lock can be removed even after cancellation. The removal of
+    /// a pack or an index file is not retried, because the caller must confirm its lock first.
     fn remove(&self, kind: FileKind, name: &str) -> Result<()>;
 
     /// Removes the temporary files that interrupted writes have left.
@@ -107,6 +109,21 @@ pub fn open(
     patience: Patience,
     cancelled: Arc<AtomicBool>,
 ) -> Result<Arc<dyn Storage>> {
+    open_renewing(&watch::Sender::new(target.clone()), patience, cancelled)
+}
+
+/// Opens the target in `latest` as [`open`] does, and replaces it there whenever the storage has
+/// renewed its credentials.
+///
+/// # Errors
+///
+/// Returns an error if the credentials are incomplete or do not fit the address.
+pub fn open_renewing(
+    latest: &watch::Sender<BackupTarget>,
+    patience: Patience,
+    cancelled: Arc<AtomicBool>,
+) -> Result<Arc<dyn Storage>> {
+    let target = &BackupTarget::clone(&latest.borrow());
     target.validate()?;
 
     let retrier = Retrier::new(patience, cancelled)?;
@@ -119,7 +136,7 @@ pub fn open(
             layout::over(Bucket::new(address, target)?, target, retrier)
         }
         RepositoryAddress::Rclone(address) => {
-            layout::over(Rclone::new(address, target)?, target, retrier)
+            layout::over(Rclone::new(address, target, latest.clone())?, target, retrier)
         }
     })
 }

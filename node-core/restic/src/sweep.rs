@@ -10,7 +10,6 @@ use crate::{
     files::Fetched,
     repack::{self, Roots},
     session::Session,
-    storage::FileKind,
     survey::{Integrity, Survey},
 };
 
@@ -36,7 +35,8 @@ impl Sweep<'_> {
         let strays = blobs.findings.lock().strays.clone();
         for id in strays {
             // The header may have been misread. An intact pack is adopted by the next session.
-            if let Fetched::Altered(_) = repository.files.fetch(FileKind::Pack, id)? {
+            if let Some(Fetched::Altered(_)) = self.session.fetch_pack(id)? {
+                blobs.findings.lock().strays.remove(&id);
                 blobs.backend.view.lock().discarded.insert(id);
             }
         }
@@ -111,6 +111,12 @@ impl Sweep<'_> {
             return Err(RepositoryError::internal("a folder could not be read for pruning"));
         }
 
+        // The directory may also be in a pack that becomes readable again.
+        let strays: Vec<_> = blobs.findings.lock().strays.iter().copied().map(pack_path).collect();
+        if used.has_lost_tree() && !strays.is_empty() {
+            return Err(RepositoryError::Unreadable(strays));
+        }
+
         let mut trees = BTreeSet::new();
         blobs.for_each_pack(|pack| {
             trees.extend(
@@ -166,6 +172,10 @@ impl Sweep<'_> {
         }
         Ok(())
     }
+}
+
+fn pack_path(id: Id) -> String {
+    format!("data/{0:.2}/{0}", id.to_hex().as_str())
 }
 
 /// Returns the blob of the other type with the same bytes.

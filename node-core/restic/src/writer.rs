@@ -65,6 +65,17 @@ impl Writer {
         newest.map_or(1, |snapshot| snapshot.labels.sequence.saturating_add(1))
     }
 
+    /// Returns the name of the computer that writes.
+    #[must_use]
+    pub fn host(&self) -> &str {
+        &self.host
+    }
+
+    /// Returns the snapshots from before this run, the oldest run first.
+    pub fn earlier_snapshots(&self) -> &[Snapshot] {
+        &self.session.snapshots.snapshots
+    }
+
     /// Returns the name of a file in `keys`, by which a source can recognize the repository's folder.
     ///
     /// # Errors

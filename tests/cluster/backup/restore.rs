@@ -65,12 +65,21 @@ fn house_burns_and_the_sheet_brings_everything_back_on_one_new_computer() {
     fs::rename(home.path("usb"), home.path("disk")).unwrap();
 
     let mut studio = home.replace_first().unwrap();
+    let stale = format!("new/desk{}/compose.restored.yaml", home.path("old/wiki").display());
+    home.write(&stale, "rehearsal");
+    for path in Path::new(&stale)
+        .ancestors()
+        .take_while(|path| path.starts_with("new"))
+    {
+        chown(folder.join(path), Some(Node::UNPRIVILEGED_ID), None).unwrap();
+    }
     let plan = run(
         &studio.node,
         folder,
         "covey backup restore --sheet sheet --from $PWD/disk --into new --yes",
     );
     assert!(plan.contains("Gets access to") && plan.contains("/new/desk/"), "{plan}");
+    assert!(fs::read_to_string(home.path(&stale)).unwrap().contains("/www/photos"));
     studio.node.kill();
     studio.node.start();
     assert_waits_for_confirmation(&studio.node, 2);
@@ -97,6 +106,7 @@ fn house_burns_and_the_sheet_brings_everything_back_on_one_new_computer() {
     assert_eq!(studio.node.await_reply(&ListSchedules {}).len(), 1);
     studio.node.await_no_problem(ProblemKind::RestorePending);
     assert_eq!(run(&studio.node, folder, "find new -name .env -printf %m"), "600");
+    assert_eq!(run(&studio.node, folder, "find new -name compose.yaml -printf %m"), "600");
 
     // The next day, an edit keeps the data, and the backup follows the photos to their new path.
     studio.node.await_running("wiki");
@@ -209,6 +219,20 @@ fn altered_program_is_not_restored_and_does_not_block_the_others() {
     run(node, folder, "covey backup restore --yes; covey backup start --yes");
     node.await_running("app");
     await_starts(folder, "milk\nmilk\n");
+}
+
+#[test]
+fn damaged_backups_are_not_reported_as_none() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = &cluster.nodes[0];
+    let folder = tempfile::tempdir().unwrap();
+    let script =
+        "covey backup setup $PWD/usb; chmod u+w usb/snapshots/*; truncate -s 9 usb/snapshots/*";
+    run(node, folder.path(), script);
+
+    let output = run(node, folder.path(), "! covey backup ls");
+
+    assert!(output.contains("are damaged or unreadable"), "{output}");
 }
 
 /// Runs a script that must succeed, and returns its output.

@@ -3,7 +3,7 @@
 use covey_node_logic::{
     CommandError,
     node::BackupCommand,
-    problems::ProblemKind,
+    problems::{ProblemCommand, ProblemKind},
     records::{
         AgentBackup, BackupConfig, BackupPlan, BackupReport, BackupWork, SpareFiles, VerifiedBackup,
     },
@@ -66,8 +66,61 @@ fn later_admin_gets_the_password_and_a_former_one_is_reported() {
     assert!(world.run_until(TIMEOUT, |world| reports(world, 1, ProblemKind::BackupExposed)));
     assert!(has_password(&world, 2));
 
-    set_up(&mut world, 2, 2);
+    switch_to(&mut world, 2, "2", "new");
     assert!(!reports(&world, 2, ProblemKind::BackupExposed));
+}
+
+#[test]
+fn only_a_new_repository_with_a_new_password_locks_a_former_admin_out() {
+    let mut world = cluster_with_former_admin();
+
+    for (version, repository, password, is_exposed) in [
+        (2, "2", PASSWORD, true),
+        (3, "3", PASSWORD, true),
+        (4, "3", "new", true),
+        (5, "4", "new", false),
+        (6, "1", "new", true),
+        (7, "5", "new", false),
+        (8, "6", PASSWORD, true),
+    ] {
+        switch_to(&mut world, version, repository, password);
+        assert_eq!(reports(&world, 1, ProblemKind::BackupExposed), is_exposed, "{version}");
+    }
+
+    change(&mut world, 2, BackupCommand::SetPlan(BackupPlan { is_on: false, options: options() }));
+    assert!(reports(&world, 2, ProblemKind::BackupExposed));
+}
+
+#[test]
+fn trusted_former_admin_stays_dismissed_after_a_change_of_the_password() {
+    let mut world = cluster_with_former_admin();
+    let problems = node(&world, 2).problems();
+    let exposure = problems.iter().find(|it| it.kind == ProblemKind::BackupExposed);
+    let key = exposure.unwrap().key().unwrap();
+
+    run(&mut world, 2, Command::Problem { key, command: ProblemCommand::Dismiss });
+    switch_to(&mut world, 2, "1", "new");
+    world.run_for(TIMEOUT);
+
+    let problems = node(&world, 1).problems();
+    assert!(
+        problems
+            .iter()
+            .any(|it| it.kind == ProblemKind::BackupExposed && it.dismissed)
+    );
+}
+
+#[test]
+fn change_of_the_disk_does_not_postpone_the_check() {
+    let mut world = cluster_with_backup();
+    back_up(&mut world, 0);
+    let checked = node(&world, 0).backup_history().checked.unwrap();
+
+    set_up(&mut world, 0, 2);
+
+    let history = node(&world, 0).backup_history();
+    assert_eq!(history.last_run, None);
+    assert_eq!(history.checked, Some(checked));
 }
 
 #[test]
@@ -178,6 +231,29 @@ fn cluster_with_backup() -> World {
     world.run_for(Duration::from_secs(5));
     assert!(has_password(&world, 2));
     world
+}
+
+/// Returns [`cluster_with_backup`] after the removal of the admin 0.
+fn cluster_with_former_admin() -> World {
+    let mut world = cluster_with_backup();
+    let founder = world.id(0);
+    world.kill(0);
+    run(&mut world, 2, Command::Revoke { node: founder });
+    world.run_for(TIMEOUT);
+    world
+}
+
+/// Changes the repository and the password on the admin 2, and lets the change spread.
+fn switch_to(world: &mut World, version: u64, repository: &str, password: &str) {
+    let mut command = configure(world, 2, version);
+    if let Command::Backup(backup) = &mut command
+        && let BackupCommand::Configure { config, access, .. } = &mut **backup
+    {
+        repository.clone_into(&mut config.repository);
+        access.password = SecretValue::new(password.to_owned()).unwrap();
+    }
+    run(world, 2, command);
+    world.run_for(Duration::from_secs(5));
 }
 
 fn set_up(world: &mut World, index: usize, version: u64) {

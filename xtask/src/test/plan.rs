@@ -43,6 +43,7 @@ pub(super) const CLUSTER: Plan = Plan {
         // Further cases of a promise.
         "::availability::variants::",
         "::backup_faults::variants::",
+        "::backup_sources::variants::",
         "::time_without_covey_is_unknown",
         "::away::on_docker::compose_up",
         "::away::on_docker::crashed_stack",
@@ -145,6 +146,7 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
             "::backup_restic::",
             "::backup_sources::admin_without_room",
             "::backup_sources::two_thousand",
+            "::backup_sources::variants::image_",
             "::docker::",
             "::on_docker::",
             "::documents::",

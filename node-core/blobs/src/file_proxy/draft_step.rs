@@ -28,6 +28,8 @@ pub(crate) const RESUMED_FILE_SIZE: u64 = 512 << 10;
 const LOST_AND_FOUND: &str = "lost+found";
 /// Mode of the draft, and of its folders while they are filled.
 const PRIVATE: u32 = 0o700;
+/// Number of characters of the target's name in that of its draft, which must fit into 255 bytes.
+const MAX_NAME_CHARS: usize = 48;
 
 /// Step in an open folder, to which its paths are relative.
 #[derive(Debug, Serialize, Deserialize)]
@@ -61,6 +63,15 @@ pub(crate) enum DraftStep {
     MoveUp {
         draft: TreePath,
         attributes: Option<Attributes>,
+    },
+    CreateHardLink {
+        path: TreePath,
+        source: TreePath,
+    },
+    /// Deletes the drafts beside and in `target`, except those with the name `keep`.
+    RemoveDrafts {
+        target: TreePath,
+        keep: Option<TreePath>,
     },
 }
 
@@ -97,6 +108,17 @@ impl DraftStep {
                     opened = Some(base.location(&path)?.create_file()?);
                 }
             }
+            Self::CreateHardLink { path, source } => {
+                remove_file(&base, &path)?;
+                base.location(&path)?.create_hard_link(&base.location(&source)?)?;
+            }
+            Self::RemoveDrafts { target, keep } => {
+                let prefix = draft_prefix(&target.to_path());
+                if base.find(&target)?.is_some_and(|stat| stat.kind == StatKind::Folder) {
+                    remove_drafts(&base, &target, &prefix, keep.as_ref())?;
+                }
+                remove_drafts(&base, &TreePath::default(), &prefix, keep.as_ref())?;
+            }
             Self::RemoveFile(path) => remove_file(&base, &path)?,
             Self::SetAttributes(path, attributes) => {
                 set_attributes(&base.location(&path)?, &attributes)?;
@@ -125,6 +147,35 @@ impl DraftStep {
 pub(crate) fn occupied() -> io::Error {
     let text = "it exists already, and Covey doesn't overwrite files; move it away, or choose another path";
     io::Error::new(ErrorKind::AlreadyExists, text)
+}
+
+/// Returns the name of a draft for `target`, up to its id.
+pub(crate) fn draft_prefix(target: &Path) -> String {
+    let name = target.file_name().unwrap_or_default().to_string_lossy();
+    let stem: String = name.chars().take(MAX_NAME_CHARS).collect();
+    format!("{stem}.incomplete-")
+}
+
+fn remove_drafts(
+    base: &FolderHandle,
+    parent: &TreePath,
+    prefix: &str,
+    keep: Option<&TreePath>,
+) -> io::Result<()> {
+    for (path, stat) in list_folder(base, parent)? {
+        let name = path.strip_prefix(parent).unwrap_or_default();
+        let id = name.as_bytes().strip_prefix(prefix.as_bytes());
+        let is_draft = id.is_some_and(|id| id.iter().all(u8::is_ascii_hexdigit))
+            && stat.kind == StatKind::Folder
+            && stat.inode.map(|inode| inode.owner.user) == folder::own_user()
+            && is_empty(base, &path, &TreePath::from_bytes(CONTENT.as_bytes()))?;
+
+        if is_draft && keep != Some(&name) {
+            let location = base.location(&path)?;
+            location.parent.remove_dir_all(&location.name)?;
+        }
+    }
+    Ok(())
 }
 
 fn is_empty(base: &FolderHandle, folder: &TreePath, draft: &TreePath) -> io::Result<bool> {

@@ -4,9 +4,11 @@
 //! They get their real name only once all of them are on the disk. If the target is an empty
 //! folder, the draft lies inside it, because a mount point cannot be replaced.
 //!
-//! A failure leaves the draft behind, and the next attempt keeps its large files.
+//! A failure leaves the draft behind, and the next attempt keeps its large files. An attempt with
+//! other content deletes it.
 
 use std::{
+    collections::BTreeMap,
     fs::{self, File},
     io::{self, ErrorKind, Read as _, Seek as _, Write as _},
     path::{Path, PathBuf},
@@ -20,7 +22,7 @@ use crate::{
     disk::FolderHandle,
     file_proxy::{
         Response,
-        draft_step::{CONTENT, DraftStep, RESUMED_FILE_SIZE, occupied},
+        draft_step::{CONTENT, DraftStep, RESUMED_FILE_SIZE, draft_prefix, occupied},
     },
     page::Attributes,
     path::{Bytes, PathCheck, TreePath},
@@ -28,8 +30,6 @@ use crate::{
 
 /// Block of zeros. A file is written in blocks of this size, and such a block becomes a hole.
 static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
-/// Number of characters of the target's name in that of its draft, which must fit into 255 bytes.
-const MAX_NAME_CHARS: usize = 48;
 
 /// Place and properties of the files of a [`Draft`].
 #[derive(Debug)]
@@ -37,7 +37,7 @@ pub struct DraftTarget<'a> {
     /// Absolute path that does not exist, or for a folder, that of an empty folder.
     pub path: &'a Path,
     pub is_folder: bool,
-    /// Short text that identifies the content. Only a draft with the same id is resumed.
+    /// Hexadecimal digits that identify the content. Only a draft with the same id is resumed.
     pub id: &'a str,
     /// Space that the files need, in bytes.
     pub size: u64,
@@ -58,6 +58,8 @@ pub struct Draft<'a> {
     check: PathCheck,
     /// Folders get their attributes last, because a mode may forbid further changes.
     folders: Vec<(TreePath, Attributes)>,
+    /// Written path of each file with hard links, by its link id.
+    linked: BTreeMap<Vec<u8>, TreePath>,
 }
 
 /// Open folder, with the access through which it is changed.
@@ -87,11 +89,15 @@ impl<'a> Draft<'a> {
             )));
         }
 
-        let stem: String = name.to_string_lossy().chars().take(MAX_NAME_CHARS).collect();
-        let draft = TreePath::default().join(format!("{stem}.incomplete-{}", target.id).as_ref());
+        let prefix = draft_prefix(target.path);
+        let draft = TreePath::default().join(format!("{prefix}{}", target.id).as_ref());
         let name = TreePath::default().join(name);
 
         let parent = DraftFolder::create(parent, target.owners)?;
+        // A draft that cannot be deleted matters only if it is in the way, which is reported below.
+        let keep = Some(draft.clone());
+        let _ = parent.perform(DraftStep::RemoveDrafts { target: name.clone(), keep });
+
         let step = DraftStep::OpenEmpty { name: name.clone(), draft: draft.clone() };
         let (outer, target_name) = match parent.perform(step)? {
             (Response::Vanished, _) => (parent, Some(name)),
@@ -108,7 +114,33 @@ impl<'a> Draft<'a> {
             target: target_name,
             check: PathCheck::default(),
             folders: Vec::new(),
+            linked: BTreeMap::new(),
         })
+    }
+
+    /// Deletes the drafts for the target at `path`.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn discard(path: &Path, owners: Option<&OutsideFiles>) -> io::Result<()> {
+        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
+            return Ok(());
+        };
+        if matches!(parent.try_exists(), Ok(false)) {
+            return Ok(());
+        }
+
+        let step = DraftStep::RemoveDrafts { target: TreePath::default().join(name), keep: None };
+        DraftFolder::create(parent, owners)?.perform(step).map(drop)
+    }
+
+    /// Returns `true` if an attempt to fill `folder` has left its draft in it.
+    #[must_use]
+    pub fn exists_in(folder: &Path) -> bool {
+        let prefix = draft_prefix(folder);
+        let mut entries = fs::read_dir(folder).into_iter().flatten().flatten();
+        entries.any(|entry| entry.file_name().to_string_lossy().starts_with(&prefix))
     }
 
     /// Writes the next entry of the stream. A file never gets the setuid or setgid bit, or
@@ -118,9 +150,13 @@ impl<'a> Draft<'a> {
     ///
     /// The entry is out of order, or outside of the folder. After an error of a file's reader,
     /// nothing of that file remains, and further entries may follow.
+    /// `InvalidFilename` and `Unsupported` mean that this disk cannot store the entry.
     pub fn add(&mut self, entry: StreamEntry) -> io::Result<()> {
         let StreamEntry { path, mut attributes, kind } = entry;
         let path = TreePath::from_path(&Path::new(CONTENT).join(path)).map_err(io::Error::other)?;
+        if !path.is_valid() {
+            return Err(ErrorKind::InvalidFilename.into());
+        }
         let is_folder = matches!(kind, StreamKind::Folder);
         self.check.admit(&path, is_folder).map_err(io::Error::other)?;
 
@@ -139,9 +175,19 @@ impl<'a> Draft<'a> {
                 let target = Bytes(target.into_os_string().into_encoded_bytes());
                 self.inner.perform(DraftStep::CreateLink(path.clone(), target))?;
             }
-            StreamKind::File(file) => {
+            StreamKind::File(mut file) => {
+                // A disk without hard links gets a copy.
+                let link_id = file.link_id.take();
+                if let Some(source) = link_id.as_ref().and_then(|id| self.linked.get(id)).cloned() {
+                    let step = DraftStep::CreateHardLink { path: path.clone(), source };
+                    if self.inner.perform(step).is_ok() {
+                        return Ok(());
+                    }
+                }
+
                 attributes.mode &= !Attributes::SET_ID_BITS;
                 self.add_file(&path, file, attributes.modified)?;
+                self.linked.extend(link_id.map(|id| (id, path.clone())));
             }
         }
 

@@ -28,7 +28,9 @@ use crate::{
     path::{Bytes, PathCheck, TreePath, system_name},
 };
 
-/// Number of bytes by which a small file may grow between its listing and its reading.
+/// Maximum listed size in bytes of a busy file that is read into memory, to learn its size.
+const MAX_EARLY_SIZE: u64 = 16 << 20;
+/// Number of bytes by which a small file may have grown, and still be read with its neighbours.
 const MAX_GROWTH: u64 = 256 << 10;
 /// Maximum number of paths in each list of a report.
 const MAX_REPORTED_PATHS: usize = 100;
@@ -101,6 +103,7 @@ struct ListedFile {
     fingerprint: Bytes,
     /// `true` if the file has changed lately, and so may well change again.
     is_busy: bool,
+    link_id: Option<Bytes>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -131,7 +134,7 @@ struct LiveWalk {
 /// Listed entry that the stream has not returned yet.
 struct PendingEntry {
     entry: StreamEntry,
-    /// `true` for a small file that is in use. Its size is known only once it has been read.
+    /// `true` for a file that is in use. Its size is known only once it has been read.
     is_read_early: bool,
 }
 
@@ -151,7 +154,7 @@ impl LiveReader {
             reader: self.clone(),
             next_request: Some(LiveRequest::List { after: None }),
             entries: Vec::new().into_iter(),
-            check: PathCheck::default(),
+            check: PathCheck::in_transit(),
         };
         iter::from_fn(move || walk.next_entry().transpose())
     }
@@ -179,31 +182,55 @@ impl LiveReader {
         listed: ListedFile,
         group: &Arc<Mutex<ReadAhead<Self>>>,
     ) -> StreamFile {
-        let ListedFile { size, inode, fingerprint: Bytes(fingerprint), is_busy } = listed;
+        let ListedFile { size, inode, fingerprint: Bytes(fingerprint), is_busy, link_id } = listed;
+        let link_id = link_id.map(|id| id.0);
+        let mut range = FileRange { path, inode, offset: 0, length: size };
+        let reader = self.clone();
+
         if size > SMALL_FILE_SIZE {
-            let mut unread = FileRange { path, inode, offset: 0, length: size };
-            let reader = self.clone();
-            let open = file_in_blocks(move || reader.next_block(&mut unread));
-            return StreamFile { size, fingerprint, open };
+            let open = if is_busy && size <= MAX_EARLY_SIZE {
+                whole_file(move || reader.read_whole(&range))
+            } else {
+                file_in_blocks(move || reader.next_block(&mut range))
+            };
+            return StreamFile { size, fingerprint, link_id, open };
         }
 
         // Small files are usually rewritten as a whole, so a part of one would be useless.
         let length = size + MAX_GROWTH;
         let index = group
             .lock()
-            .add(FileRange { path, inode: None, offset: 0, length }, size);
+            .add(FileRange { inode: None, length, ..range.clone() }, size);
         let group = Arc::clone(group);
         let open = whole_file(move || {
             let bytes = group.lock().read(index)?;
             let read = bytes.len() as u64;
             if read == size || (is_busy && read < length) {
                 Ok(bytes)
+            } else if is_busy {
+                reader.read_whole(&range)
             } else {
                 Err(changed())
             }
         });
 
-        StreamFile { size, fingerprint, open }
+        StreamFile { size, fingerprint, link_id, open }
+    }
+
+    /// Reads the file that is now at the listed path, up to its present end.
+    fn read_whole(&self, listed: &FileRange) -> io::Result<Vec<u8>> {
+        let mut range = FileRange { inode: None, length: REQUEST_SIZE, ..listed.clone() };
+        let mut bytes = Vec::new();
+
+        while range.offset < 4 * MAX_EARLY_SIZE {
+            bytes.extend(self.read_files(&[&range])?.pop().ok_or_else(unexpected_response)??);
+            range.offset += REQUEST_SIZE;
+            range.inode = listed.inode;
+            if range.offset > bytes.len() as u64 {
+                return Ok(bytes);
+            }
+        }
+        Err(changed())
     }
 
     /// Reads the beginning of the range `unread`, and removes it from that range.
@@ -278,6 +305,10 @@ impl LiveWalk {
                 ListedItem::Unreadable(text) => report.unreadable.push(text),
                 ListedItem::Excluded(text) => report.excluded.push(text),
                 ListedItem::Entry { path, attributes, kind } => {
+                    if let Err(cause) = path.check_expressible() {
+                        report.unreadable.push(cause);
+                        continue;
+                    }
                     if !path.is_root() {
                         let is_folder = matches!(kind, ListedKind::Folder);
                         self.check.admit(&path, is_folder).map_err(io::Error::other)?;
@@ -290,7 +321,7 @@ impl LiveWalk {
                             StreamKind::Link { target: system_name(&target.0) }
                         }
                         ListedKind::File(file) => {
-                            is_read_early = file.is_busy && file.size <= SMALL_FILE_SIZE;
+                            is_read_early = file.is_busy && file.size <= MAX_EARLY_SIZE;
                             StreamKind::File(self.reader.file(path.clone(), file, &group))
                         }
                     };
@@ -316,6 +347,7 @@ fn read_now(file: StreamFile) -> StreamFile {
     StreamFile {
         size: result.as_ref().map_or(file.size, |size| *size as u64),
         fingerprint: file.fingerprint,
+        link_id: file.link_id,
         open: whole_file(|| result.map(|_| bytes)),
     }
 }

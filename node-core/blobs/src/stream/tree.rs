@@ -1,6 +1,11 @@
 //! Reads a tree as a stream without storing its objects, and stores a stream as a tree.
 
-use std::{collections::VecDeque, fmt, io, iter, path::Path, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    fmt, io, iter,
+    path::Path,
+    sync::Arc,
+};
 
 use covey_types::{ContentId, Name, content::ObjectId, wire};
 use parking_lot::Mutex;
@@ -30,6 +35,11 @@ pub trait ObjectSource: fmt::Debug + Send + Sync {
     ///
     /// One of the objects is not available.
     fn objects(&self, ids: &[ObjectId]) -> io::Result<Vec<Vec<u8>>>;
+
+    /// Returns `true` if a request needs no round trip, so that batches would only cost copies.
+    fn is_local(&self) -> bool {
+        false
+    }
 }
 
 /// Tree whose objects are requested as they are needed; cheap to clone.
@@ -46,6 +56,8 @@ struct TreeWalk {
     /// Unread pages with their heights above the leaves, the next page last.
     pages: Vec<(Child, u8)>,
     entries: VecDeque<StreamEntry>,
+    /// First paths of the files with hard links; `None` until they have been looked up.
+    linked: Option<BTreeSet<TreePath>>,
     /// Last path that was read, within the scope or not.
     previous: TreePath,
     check: PathCheck,
@@ -65,6 +77,7 @@ impl StreamedTree {
     }
 
     /// Returns the stream of the file or folder at `path`. It is empty if there is no such entry.
+    /// Only the stream of the whole tree knows all hard links.
     ///
     /// # Errors
     ///
@@ -73,15 +86,7 @@ impl StreamedTree {
         &self,
         path: &Path,
     ) -> io::Result<impl Iterator<Item = io::Result<StreamEntry>> + Send + use<>> {
-        let mut walk = TreeWalk {
-            tree: self.clone(),
-            scope: TreePath::from_path(path).map_err(io::Error::other)?,
-            pages: Vec::new(),
-            entries: VecDeque::new(),
-            previous: TreePath::default(),
-            check: PathCheck::default(),
-        };
-        walk.add_pages(self.root.children.clone(), self.root.depth);
+        let mut walk = self.walk(TreePath::from_path(path).map_err(io::Error::other)?);
 
         if walk.scope.is_root() {
             let placeholder = Entry::folder(TreePath::default());
@@ -94,13 +99,45 @@ impl StreamedTree {
         Ok(iter::from_fn(move || walk.next_entry().transpose()))
     }
 
+    fn walk(&self, scope: TreePath) -> TreeWalk {
+        let mut walk = TreeWalk {
+            tree: self.clone(),
+            scope,
+            pages: Vec::new(),
+            entries: VecDeque::new(),
+            linked: None,
+            previous: TreePath::default(),
+            check: PathCheck::in_transit(),
+        };
+        walk.add_pages(self.root.children.clone(), self.root.depth);
+        walk
+    }
+
+    /// Returns the first path of each file with hard links. Only its later paths reveal it.
+    fn linked_paths(&self) -> io::Result<BTreeSet<TreePath>> {
+        let mut walk = self.walk(TreePath::default());
+        let mut paths = BTreeSet::new();
+        while let Some(leaves) = walk.next_leaves()? {
+            for entry in leaves.into_iter().flatten() {
+                if let EntryKind::File { same_as, .. } = entry.kind {
+                    paths.extend(same_as);
+                }
+            }
+        }
+        Ok(paths)
+    }
+
     fn file(&self, content: FileContent, group: &Arc<Mutex<ReadAhead<Self>>>) -> StreamFile {
         let size = content.size();
-        let fingerprint = hash(&wire::encode(&content)).0.to_vec();
+        let is_batched = size <= SMALL_FILE_SIZE && !self.source.is_local();
+        let fingerprint = match &content {
+            FileContent::Inline(bytes) => hash(&bytes.0).0.to_vec(),
+            FileContent::Parts(list) => wire::encode(list),
+        };
 
         let open = match content {
             FileContent::Inline(bytes) => whole_file(|| Ok(bytes.0)),
-            FileContent::Parts(list) if list.depth == 0 && size <= SMALL_FILE_SIZE => {
+            FileContent::Parts(list) if list.depth == 0 && is_batched => {
                 let index = group.lock().add(list, size);
                 let group = Arc::clone(group);
                 whole_file(move || group.lock().read(index))
@@ -112,7 +149,7 @@ impl StreamedTree {
             }
         };
 
-        StreamFile { size, fingerprint, open }
+        StreamFile { size, fingerprint, link_id: None, open }
     }
 
     /// Reads the next chunks of a large file. `unread` has its remaining parts with their heights
@@ -120,8 +157,9 @@ impl StreamedTree {
     fn next_block(&self, unread: &mut Vec<(Part, u8)>) -> io::Result<Vec<u8>> {
         let mut chunks = Vec::new();
         let mut size = 0_u64;
+        let enough = if self.source.is_local() { 1 } else { REQUEST_SIZE };
 
-        while size < REQUEST_SIZE
+        while size < enough
             && let Some((part, height)) = unread.pop()
         {
             if height == 0 {
@@ -137,7 +175,7 @@ impl StreamedTree {
             unread.extend(list.parts.into_iter().rev().map(|part| (part, height - 1)));
         }
 
-        Ok(self.source.objects(&chunks)?.concat())
+        Ok(join(self.source.objects(&chunks)?))
     }
 }
 
@@ -154,25 +192,15 @@ impl BatchSource for StreamedTree {
 
         Ok(files
             .iter()
-            .map(|list| Ok(chunks.by_ref().take(list.parts.len()).collect::<Vec<_>>().concat()))
+            .map(|list| Ok(join(chunks.by_ref().take(list.parts.len()).collect())))
             .collect())
     }
 }
 
 impl TreeWalk {
     fn next_entry(&mut self) -> io::Result<Option<StreamEntry>> {
-        while self.entries.is_empty()
-            && let Some((page, height)) = self.pages.pop()
-        {
-            let mut ids = vec![page.id];
-            while height == 0
-                && ids.len() < LEAVES_PER_REQUEST
-                && let Some((leaf, _)) = self.pages.pop_if(|(_, height)| *height == 0)
-            {
-                ids.push(leaf.id);
-            }
-
-            if let Err(error) = self.read_pages(&ids, height) {
+        while self.entries.is_empty() && !self.pages.is_empty() {
+            if let Err(error) = self.read_entries() {
                 self.pages.clear();
                 self.entries.clear();
                 return Err(error);
@@ -182,20 +210,51 @@ impl TreeWalk {
         Ok(self.entries.pop_front())
     }
 
-    fn read_pages(&mut self, ids: &[ObjectId], height: u8) -> io::Result<()> {
-        for (id, bytes) in ids.iter().zip(self.tree.source.objects(ids)?) {
+    fn read_entries(&mut self) -> io::Result<()> {
+        if self.linked.is_none() && self.scope.is_root() {
+            self.linked = Some(self.tree.linked_paths()?);
+        }
+
+        for leaf in self.next_leaves()?.unwrap_or_default() {
+            self.add_entries(leaf)?;
+        }
+        Ok(())
+    }
+
+    /// Reads the next pages, and returns the leaves among them; `None` at the end.
+    fn next_leaves(&mut self) -> io::Result<Option<Vec<Vec<Entry>>>> {
+        let Some((page, height)) = self.pages.pop() else {
+            return Ok(None);
+        };
+        let mut ids = vec![page.id];
+        while height == 0
+            && ids.len() < LEAVES_PER_REQUEST
+            && let Some((leaf, _)) = self.pages.pop_if(|(_, height)| *height == 0)
+        {
+            ids.push(leaf.id);
+        }
+
+        let mut leaves = Vec::new();
+        for (id, bytes) in ids.iter().zip(self.tree.source.objects(&ids)?) {
             match Page::decode(&bytes) {
                 Some(Page::Branch(children)) if height > 0 && !children.is_empty() => {
                     self.add_pages(children, height - 1);
                 }
                 Some(Page::Leaf(entries)) if height == 0 && !entries.is_empty() => {
-                    self.add_entries(entries).map_err(io::Error::other)?;
+                    // A crafted tree could repeat its pages without end, like a zip bomb.
+                    for entry in &entries {
+                        if entry.path <= self.previous {
+                            return Err(io::Error::other(entry.path.to_error()));
+                        }
+                        self.previous.clone_from(&entry.path);
+                    }
+                    leaves.push(entries);
                 }
                 _ => return Err(corrupt(*id)),
             }
         }
 
-        Ok(())
+        Ok(Some(leaves))
     }
 
     /// Adds the pages that may have entries within the scope.
@@ -211,28 +270,27 @@ impl TreeWalk {
         }
     }
 
-    fn add_entries(&mut self, entries: Vec<Entry>) -> Result<(), ContentError> {
+    fn add_entries(&mut self, entries: Vec<Entry>) -> io::Result<()> {
         let group = ReadAhead::new(self.tree.clone());
 
         for Entry { path, attributes, kind } in entries {
-            // A crafted tree could repeat its pages without end, like a zip bomb.
-            if path <= self.previous {
-                return Err(path.to_error());
-            }
-            self.previous = path;
-
-            let Some(path) = self.previous.strip_prefix(&self.scope) else {
+            let Some(path) = path.strip_prefix(&self.scope) else {
                 continue;
             };
             if !path.is_root() {
-                self.check.admit(&path, kind == EntryKind::Folder)?;
+                path.check_expressible().map_err(io::Error::other)?;
+                self.check
+                    .admit(&path, kind == EntryKind::Folder)
+                    .map_err(io::Error::other)?;
             }
 
             let kind = match kind {
                 EntryKind::Folder => StreamKind::Folder,
                 EntryKind::Link { target } => StreamKind::Link { target: system_name(&target.0) },
-                EntryKind::File { content, .. } => {
-                    StreamKind::File(self.tree.file(content, &group))
+                EntryKind::File { content, same_as } => {
+                    let first = same_as.or_else(|| self.linked.as_mut()?.take(&path));
+                    let link_id = first.map(|first| first.as_bytes().to_vec());
+                    StreamKind::File(StreamFile { link_id, ..self.tree.file(content, &group) })
                 }
             };
             self.entries
@@ -263,7 +321,8 @@ impl ContentStore {
         let is_data = agent.is_some();
         let class = if is_data { Class::Data } else { Class::Cached };
         let mut tree = TreeBuilder::new(self, class);
-        let mut check = PathCheck::default();
+        let mut check = PathCheck::in_transit();
+        let mut first_paths = BTreeMap::new();
         let mut folder = None;
 
         for entry in entries {
@@ -287,7 +346,13 @@ impl ContentStore {
                     let content = self
                         .put_file((file.open)()?, class)
                         .map_err(|error| error.at(&path))?;
-                    EntryKind::File { content, same_as: None }
+                    let same_as = file
+                        .link_id
+                        .map(|id| {
+                            first_paths.entry(id).or_insert_with(|| tree_path.clone()).clone()
+                        })
+                        .filter(|first| *first != tree_path);
+                    EntryKind::File { content, same_as }
                 }
             };
 
@@ -316,6 +381,14 @@ impl ContentStore {
             .max();
 
         Ok(self.room()?.saturating_add(shared.unwrap_or(0)))
+    }
+}
+
+/// Joins chunks, without copying a single one.
+fn join(chunks: Vec<Vec<u8>>) -> Vec<u8> {
+    match <[Vec<u8>; 1]>::try_from(chunks) {
+        Ok([chunk]) => chunk,
+        Err(chunks) => chunks.concat(),
     }
 }
 

@@ -120,7 +120,7 @@ fn live_files_may_change_after_their_listing() {
     for name in ["deleted", "linked", "rewritten"] {
         write(&folder, name, "old");
     }
-    write(&folder, "shrunk", bytes(1, 2 << 20));
+    write(&folder, "shrunk", vec![1; 17 << 20]);
     let mut entries = live(folder.path()).entries();
     entries.next();
 
@@ -134,6 +134,44 @@ fn live_files_may_change_after_their_listing() {
     let sizes: Vec<_> = entries.map(|entry| read_size(entry.unwrap())).collect();
     let vanished = Err(ErrorKind::NotFound);
     assert_eq!(sizes, [vanished, vanished, Ok(6), Err(ErrorKind::InvalidData)]);
+}
+
+#[test]
+fn busy_files_may_grow_shrink_and_be_replaced() {
+    let folder = tempdir().unwrap();
+    for (name, size) in [("grown", 1), ("shrunk", 2 << 20), ("swapped", 17 << 20)] {
+        write(&folder, name, vec![1; size]);
+    }
+    let mut entries = live(folder.path()).entries();
+    entries.next();
+
+    fs::remove_file(folder.path().join("swapped")).unwrap();
+    for (name, size) in [("grown", 5 << 20), ("shrunk", 5), ("swapped", 5)] {
+        write(&folder, name, vec![2; size]);
+    }
+
+    let sizes: Vec<_> = entries.map(|entry| read_size(entry.unwrap())).collect();
+    assert_eq!(sizes, [Ok(5 << 20), Ok(5), Ok(17 << 20)]);
+}
+
+#[test]
+fn abandoned_drafts_are_deleted_and_nothing_else() {
+    let disk = tempdir().unwrap();
+    write(&disk, "new.incomplete-3/mine", "text");
+    fs::create_dir(disk.path().join("empty")).unwrap();
+
+    for path in ["new", "empty"].map(|name| disk.path().join(name)) {
+        for id in ["1", "2"] {
+            let mut draft = Draft::begin(&DraftTarget { id, ..target(&path) }).unwrap();
+            draft.add(entry("", StreamKind::Folder)).unwrap();
+        }
+        assert!(!disk.path().join("new.incomplete-1").exists());
+        assert_eq!(Draft::exists_in(&path), path.exists());
+        Draft::discard(&path, None).unwrap();
+    }
+
+    let left = paths(live(disk.path()).entries());
+    assert_eq!(left, ["", "empty", "new.incomplete-3", "new.incomplete-3/mine"]);
 }
 
 #[test]
@@ -237,6 +275,8 @@ fn sample() -> TempDir {
     write(&folder, "a/large", [bytes(1, 5 << 20), vec![0; 1 << 20]].concat());
     write(&folder, "a/small", bytes(2, 100_000));
     write(&folder, "a.txt", "");
+    fs::hard_link(folder.path().join("a/small"), folder.path().join("hard")).unwrap();
+    write(&folder, "equal", bytes(2, 100_000));
     symlink("/etc", folder.path().join("a/link")).unwrap();
     for name in ["", "a/small", "a/link"] {
         let _only_as_root = lchown(folder.path().join(name), Some(999), Some(998));

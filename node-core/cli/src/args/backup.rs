@@ -184,7 +184,7 @@ pub(crate) struct StorageLoginArgs {
     /// SFTP: file with the user's password. Default: ask for it
     #[arg(long, value_name = "FILE")]
     pub(crate) ssh_password_file: Option<PathBuf>,
-    /// SFTP: the server's fingerprint. Default: trust the server that answers first
+    /// SFTP: the server's fingerprint. Default: the known one, or else that of the first answer
     #[arg(long, value_name = "SHA256:…")]
     pub(crate) host_key: Option<String>,
     /// rclone: file with the remote's configuration. Default: `rclone.conf` of Covey's user
@@ -223,7 +223,7 @@ pub(crate) struct BackupRestoreArgs {
     /// Replace all files of an agent that exists. Its current files stay in a snapshot
     #[arg(long)]
     pub(crate) replace: bool,
-    /// Folder for files whose old path is in use or can't be created. Default: ~/covey-restored
+    /// Put the folders of stacks here. Default: their old paths, or else ~/covey-restored
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["path", "replace"])]
     pub(crate) into: Option<PathBuf>,
     #[command(flatten)]

@@ -118,6 +118,13 @@ pub(super) fn sheet(sheet: &RecoverySheet) -> String {
         fields.push(format!("{}:{separator}{}", field.label, field.value));
     }
 
+    let expiry = if sheet.repository.starts_with("rclone:") {
+        "Install rclone first. If the login above has expired, create the remote again\n\
+         under the same name with `rclone config`, and use --from with the password.\n"
+    } else {
+        ""
+    };
+
     format!(
         "\
 Covey recovery sheet for {cluster}, {created}
@@ -133,7 +140,7 @@ Recovery code (all of the above, for pasting):
 To restore, install Covey and choose \"Restore from a backup\", or run one of:
   covey backup restore --sheet THIS-FILE
   covey backup restore --from REPOSITORY
-
+{expiry}
 To restore without Covey, use restic. NAME is the name of a stack or program:
   {commands}",
         cluster = sheet.cluster,

@@ -84,6 +84,17 @@ pub(super) fn read(service: &mut ProjectService, key: &str, value: &Yaml) -> Res
     Ok(true)
 }
 
+/// Returns the options whose values have the same form in a compose file, by their key there.
+pub(crate) fn plain_options(service: &ProjectService) -> Map<String, Value> {
+    OPTIONS
+        .iter()
+        .filter(|(key, ..)| {
+            !key.contains('.') && !matches!(*key, "expose" | "external_links" | "logging")
+        })
+        .filter_map(|&(key, field, _)| Some((key.to_owned(), service.options.get(field)?.clone())))
+        .collect()
+}
+
 /// Appends an entry to an option that is a list.
 pub(super) fn append(service: &mut ProjectService, field: &str, entry: String) {
     if let Value::Array(entries) = service.options.entry(field.to_owned()).or_insert(json!([])) {

@@ -14,9 +14,6 @@ use serde_json::json;
 use super::StackSources;
 use crate::files::{FileRole, SourceFile};
 
-/// Override file for renamed volumes, and for paths that the text computes, as from a variable.
-const OVERRIDE_FILE: &str = "compose.restored.yaml";
-
 /// Bind mount whose source in the text is out of date.
 struct MovedMount {
     service: String,
@@ -26,6 +23,9 @@ struct MovedMount {
 }
 
 impl StackSources {
+    /// Override file for renamed volumes, and for paths that the text computes, as from a variable.
+    pub const RESTORE_OVERRIDE: &str = "compose.restored.yaml";
+
     /// Returns these sources with each file at `new_path`, and with the mounts of `project`.
     #[must_use]
     pub fn relocated(&self, project: &Project, new_path: impl Fn(&Path) -> PathBuf) -> Self {
@@ -71,7 +71,7 @@ impl StackSources {
     /// Adds an override file for the mounts that still differ from those of `project`.
     fn override_mounts(&mut self, project: &Project) {
         // The file of an earlier restore is replaced as a whole.
-        let path = self.folder.join(OVERRIDE_FILE);
+        let path = self.folder.join(Self::RESTORE_OVERRIDE);
         self.overrides.retain(|known| *known != path);
         self.files.remove(&path);
 

@@ -8,10 +8,11 @@
 //!
 //! The schedule and all work on the repository: `operations::backup` of `covey-node`.
 
+mod exposure;
 mod problems;
 mod view;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, ops::RangeInclusive, sync::Arc};
 
 use covey_types::{
     Name, NodeId, Now,
@@ -72,6 +73,7 @@ struct BackupAccess {
     target: BackupTarget,
     password: SecretValue,
     spare_files: SpareFiles,
+    password_holders: exposure::PasswordHolders,
 }
 
 impl Node {
@@ -153,6 +155,13 @@ impl Node {
             Some(SharedValue::BackupHistory(history)) if history.writer == config.writer => {
                 BackupHistory::clone(history)
             }
+            // Disks that are swapped every few days would otherwise never be checked.
+            Some(SharedValue::BackupHistory(former)) => BackupHistory {
+                writer: config.writer.clone(),
+                checks: former.checks,
+                checked: former.checked,
+                ..BackupHistory::default()
+            },
             _ => BackupHistory { writer: config.writer.clone(), ..BackupHistory::default() },
         }
     }
@@ -216,11 +225,8 @@ impl Node {
 
     /// Returns the version and the reader of each envelope.
     fn backup_envelopes(&self) -> Vec<(u64, NodeId)> {
-        let first = SharedKey::BackupAccess(0, NodeId([0; 32]));
-        let last = SharedKey::BackupAccess(u64::MAX, NodeId([u8::MAX; 32]));
-
         let mut envelopes = Vec::new();
-        for entry in self.gossip.shared().range(first..=last) {
+        for entry in self.gossip.shared().range(access_keys()) {
             if let (SharedKey::BackupAccess(version, node), SharedValue::BackupAccess(_)) = entry {
                 envelopes.push((*version, *node));
             }
@@ -248,12 +254,10 @@ impl Node {
     pub(super) fn on_backup_command(&mut self, actor: NodeId, command: BackupCommand) {
         match command {
             BackupCommand::Configure { config, access, spare_files, options } => {
-                for (version, node) in self.backup_envelopes() {
-                    self.share_backup(SharedKey::BackupAccess(version, node), SharedValue::Deleted);
-                }
+                let password_holders = self.retire_backup_access(&config, &access.password);
 
                 let RecoveryCode { target, password } = *access;
-                let access = BackupAccess { target, password, spare_files };
+                let access = BackupAccess { target, password, spare_files, password_holders };
                 self.seal_backup_access(config.version, &access, self.admins());
                 self.share_backup(
                     SharedKey::BackupConfig,
@@ -444,6 +448,12 @@ impl Node {
         }
         backups
     }
+}
+
+fn access_keys() -> RangeInclusive<SharedKey> {
+    let first = SharedKey::BackupAccess(0, NodeId([0; 32]));
+    let last = SharedKey::BackupAccess(u64::MAX, NodeId([u8::MAX; 32]));
+    first..=last
 }
 
 /// Returns the context of an envelope, which keeps other features from opening it.

@@ -264,7 +264,8 @@ pub enum SharedKey {
     BackupConfig,
     /// Switch and options of the backup.
     BackupPlan,
-    /// Password and credentials of this [`BackupConfig::version`], for one admin.
+    /// Password and credentials of this [`BackupConfig::version`], for one admin. Once they are
+    /// replaced, the value is a [`SharedValue::FormerBackup`].
     BackupAccess(u64, NodeId),
     /// Results of backups and checks.
     BackupHistory,
@@ -407,7 +408,7 @@ pub enum SharedValue {
     BackupHistory(Arc<BackupHistory>),
     /// Result of the backups of an agent or a replica.
     AgentBackup(Arc<AgentBackup>),
-    /// Id of the repository that a node's former cluster used.
+    /// Id of the repository that a node's former cluster used, or that its former access opened.
     FormerBackup(String),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]

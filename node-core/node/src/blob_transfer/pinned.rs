@@ -55,7 +55,7 @@ impl TunnelRequest for PinRequest {
 pub(crate) struct PinnedTree {
     content: Content,
     id: ContentId,
-    _local_pin: Option<TreePin>,
+    local_pin: Option<TreePin>,
     /// Other members, in the order in which they are asked.
     members: Vec<PinningMember>,
 }
@@ -111,13 +111,18 @@ impl PinnedTree {
         }))
         .await;
 
-        Self { content, id, _local_pin: local_pin, members }
+        Self { content, id, local_pin, members }
     }
 
-    /// Returns the verified bytes of each object, in order.
+    /// Returns `true` if this node is among the holders.
+    pub(crate) fn is_local(&self) -> bool {
+        self.local_pin.is_some()
+    }
+
+    /// Returns the verified bytes of each object from the other members, in order.
     pub(crate) async fn objects(&mut self, ids: Vec<ObjectId>) -> io::Result<Vec<Vec<u8>>> {
         let wanted: BTreeSet<ObjectId> = ids.iter().copied().collect();
-        let mut found = self.local_objects(wanted.clone()).await;
+        let mut found = Objects::new();
 
         for attempt in 1..=ATTEMPTS {
             let has_reached_holders = self.ask_members(&wanted, &mut found).await;
@@ -133,19 +138,6 @@ impl PinnedTree {
         Err(io::Error::other(
             "no computer that is online has an intact copy of the files; turn on the computers that store them",
         ))
-    }
-
-    /// Returns the objects that this node can read. Other members may have the rest.
-    async fn local_objects(&mut self, ids: BTreeSet<ObjectId>) -> Objects {
-        self.content
-            .run(move |store| {
-                Ok(ids
-                    .into_iter()
-                    .filter_map(|id| Some((id, store.object(&id).ok()??)))
-                    .collect())
-            })
-            .await
-            .unwrap_or_default()
     }
 
     /// Asks one member after the other for the objects that are not found yet. Returns `false` if

@@ -90,7 +90,7 @@ pub struct PlanRestore {
     pub run: Option<String>,
     /// Agents, also removed ones; default: the whole cluster, as it was at the run.
     pub names: Option<Vec<Name>>,
-    /// Folder for files that cannot return to their original paths; default `~/covey-restored`.
+    /// Folder for the files of stacks; default: their former paths, or else `~/covey-restored`.
     pub folder: Option<String>,
 }
 

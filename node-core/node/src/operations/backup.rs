@@ -9,6 +9,7 @@ mod activity;
 pub(crate) mod browse;
 mod contents;
 mod error;
+pub(crate) mod first_password;
 mod folder_checks;
 mod layout;
 mod manifest;

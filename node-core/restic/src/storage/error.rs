@@ -19,7 +19,8 @@ pub enum StorageError {
     #[error(
         "the server's host key has changed from {pinned} to {found}, so Covey did not log in. If \
          you reinstalled or replaced the server, enter the new host key in the backup's settings. \
-         If not, another computer may be answering in its place"
+         If you typed the key, check it for typos. Otherwise, another computer may be answering \
+         in its place"
     )]
     HostKeyChanged {
         /// Fingerprint from the set-up.
@@ -28,7 +29,10 @@ pub enum StorageError {
         found: String,
     },
     /// Full disk, or exhausted quota.
-    #[error("the backup's storage is full. Free some space there, or raise your storage limit")]
+    #[error(
+        "the backup's storage is full. Free some space there, or raise your storage limit. If it \
+         has room, check its disk for errors"
+    )]
     Full,
     /// Mount point without its disk.
     #[error("the disk for {0} is not mounted. Connect the disk and mount it")]
@@ -60,7 +64,7 @@ pub enum StorageError {
     )]
     ClockSkew,
     /// Address for a new repository that holds other files.
-    #[error("{0} contains other files. Choose an empty or new folder for the backup")]
+    #[error("the folder {0} contains other files. Choose an empty or new one for the backup")]
     NotEmpty(String),
     /// Path of a missing file in a repository that exists.
     #[error("the file {0} is missing from the backup")]

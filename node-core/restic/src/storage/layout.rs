@@ -146,10 +146,7 @@ impl<A: Adapter> Storage for Layout<A> {
 
     fn remove(&self, kind: FileKind, name: &str) -> Result<()> {
         let path = path_of(kind, name)?;
-        self.confirm_removal(match kind {
-            FileKind::Lock => self.retrier.clean_up(|| self.adapter.remove(&path)),
-            _ => self.retrier.run(|| self.adapter.remove(&path)),
-        })
+        self.confirm_removal(self.retrier.remove(kind, || self.adapter.remove(&path)))
     }
 
     fn remove_leftovers(&self) -> Result<()> {

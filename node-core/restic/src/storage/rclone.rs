@@ -17,7 +17,7 @@ use covey_types::{
 use http_body_util::{BodyExt as _, Full};
 use hyper::{Method, Request, StatusCode, header};
 use serde::Deserialize;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, watch};
 
 use self::{config::RcloneConfig, config_file::ConfigFile, process::Server};
 use super::{
@@ -41,6 +41,10 @@ pub(super) struct Rclone {
     config: RcloneConfig,
     server: Mutex<Option<Arc<Server>>>,
     file: ConfigFile,
+    /// Target with its newest credentials, which other adapters may renew too.
+    latest: watch::Sender<BackupTarget>,
+    /// Last renewal that was sent to `latest`. Sending it again could replace a newer one.
+    announced: parking_lot::Mutex<Option<BackupTarget>>,
 }
 
 /// Entry in a listing of the server or of `rclone lsjson`.
@@ -87,7 +91,11 @@ fn with_config(target: &BackupTarget, config: &RcloneConfig) -> Result<BackupTar
 
 impl Rclone {
     /// Creates the adapter. rclone starts on first use.
-    pub(super) fn new(address: &RcloneAddress, target: &BackupTarget) -> Result<Self> {
+    pub(super) fn new(
+        address: &RcloneAddress,
+        target: &BackupTarget,
+        latest: watch::Sender<BackupTarget>,
+    ) -> Result<Self> {
         let text = target.rclone_config.as_ref().map_or("", SecretValue::reveal);
         let config = RcloneConfig::parse(text)?.select(&address.remote)?;
         let file = ConfigFile::create(&config.text()).map_err(|error| {
@@ -100,7 +108,21 @@ impl Rclone {
             config,
             server: Mutex::new(None),
             file,
+            latest,
+            announced: parking_lot::Mutex::new(None),
         })
+    }
+
+    /// Passes on a token that rclone has renewed. A first backup takes days, and a power cut before
+    /// its end must not cost the login.
+    fn announce_renewal(&self) {
+        let mut announced = self.announced.lock();
+        if let Some(target) = self.renewed_target()
+            && announced.as_ref() != Some(&target)
+        {
+            self.latest.send_replace(target.clone());
+            *announced = Some(target);
+        }
     }
 
     /// Returns `path` in the notation of rclone.
@@ -129,6 +151,7 @@ impl Rclone {
         let mut command = process::configured(&self.file);
         command.args(arguments).arg(self.locate(path));
         let output = within(HANG_TIMEOUT, command.output()).await?;
+        self.announce_renewal();
         let output = output.map_err(|error| process::not_started(&error))?;
 
         // The same exit code after some entries means that a subfolder has vanished.
@@ -173,7 +196,10 @@ impl Rclone {
         let request = request.body(Full::new(body)).map_err(unreachable)?;
 
         let server = self.server().await?;
-        let mut body = match within(timeout, server.requests.clone().send_request(request)).await? {
+        let response = within(timeout, server.requests.clone().send_request(request)).await?;
+        self.announce_renewal();
+
+        let mut body = match response {
             Ok(response) if response.status().is_success() => response.into_body(),
             Ok(response)
                 if response.status() == StatusCode::NOT_FOUND && self.is_missing(path).await? =>
@@ -316,6 +342,13 @@ impl Adapter for Rclone {
     }
 }
 
+impl Drop for Rclone {
+    fn drop(&mut self) {
+        // A cancelled request may have renewed the token.
+        self.announce_renewal();
+    }
+}
+
 fn parse_listing(json: &[u8]) -> Result<Vec<StoredFile>> {
     let files: Vec<ListedFile> = serde_json::from_slice(json).map_err(unreachable)?;
     let files = files
@@ -333,7 +366,8 @@ mod tests {
         let address = RcloneAddress { remote: "a".to_owned(), path: String::new() };
         let mut target = BackupTarget::new("rclone:a:".parse().unwrap());
         target.rclone_config = SecretValue::new("[a]\ntoken = old".to_owned()).ok();
-        let rclone = Rclone::new(&address, &target).unwrap();
+        let latest = watch::Sender::new(target.clone());
+        let rclone = Rclone::new(&address, &target, latest.clone()).unwrap();
         let file = rclone.file.path();
         assert!(!std::fs::read_to_string(&file).unwrap().contains("token = old"));
         assert_eq!(rclone.renewed_target(), None);
@@ -342,7 +376,26 @@ mod tests {
         let renewed = rclone.renewed_target().unwrap();
         drop(rclone);
 
+        assert_eq!(*latest.borrow(), renewed);
         assert_eq!(renewed.rclone_config.unwrap().reveal(), "[a]\ntoken = new");
         assert!(!file.exists());
+    }
+
+    #[test]
+    fn token_of_an_idle_storage_does_not_replace_a_newer_one() {
+        let address = RcloneAddress { remote: "a".to_owned(), path: String::new() };
+        let mut target = BackupTarget::new("rclone:a:".parse().unwrap());
+        target.rclone_config = SecretValue::new("[a]\ntoken = 1".to_owned()).ok();
+        let latest = watch::Sender::new(target.clone());
+        let browsing = Rclone::new(&address, &target, latest.clone()).unwrap();
+        let restoring = Rclone::new(&address, &target, latest.clone()).unwrap();
+
+        browsing.file.write("[a]\ntoken = 2").unwrap();
+        browsing.announce_renewal();
+        restoring.file.write("[a]\ntoken = 3").unwrap();
+        restoring.announce_renewal();
+        drop(browsing);
+
+        assert_eq!(*latest.borrow(), restoring.renewed_target().unwrap());
     }
 }

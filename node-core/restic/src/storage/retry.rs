@@ -15,7 +15,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{Patience, Result, StorageError, adapter::within};
+use super::{FileKind, Patience, Result, StorageError, adapter::within};
 
 /// Longest outage that a backup waits for. A router restarts and dials in again within it.
 const MAX_OUTAGE: Duration = Duration::from_secs(300);
@@ -30,7 +30,8 @@ const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_OPERATIONS: usize = 8;
 
 /// Runtime and retry state of one target.
-pub(super) struct Retrier {
+#[derive(Debug)]
+pub struct Retrier {
     /// Runtime that owns the tasks of the libraries; `None` only during the drop.
     runtime: Option<Runtime>,
     handle: Handle,
@@ -39,12 +40,18 @@ pub(super) struct Retrier {
     /// `true` from an answer until an operation gives up. Only then are failures retried, so a
     /// wrong address is reported at once, and a long outage is not waited for by every agent.
     is_reachable: AtomicBool,
+    /// `true` from a failed attempt until the next answer.
+    is_failing: AtomicBool,
     operations: Semaphore,
 }
 
 impl Retrier {
     /// Starts the runtime.
-    pub(super) fn new(patience: Patience, cancelled: Arc<AtomicBool>) -> Result<Self> {
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the operating system refuses the runtime.
+    pub fn new(patience: Patience, cancelled: Arc<AtomicBool>) -> Result<Self> {
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
             .thread_name("backup-storage")
@@ -58,27 +65,56 @@ impl Retrier {
             patience,
             cancelled,
             is_reachable: AtomicBool::new(false),
+            is_failing: AtomicBool::new(false),
             operations: Semaphore::new(MAX_OPERATIONS),
         })
     }
 
     /// Runs `attempt` until the target answers, patience runs out, or the caller cancels.
-    pub(super) fn run<T, F: Future<Output = Result<T>>>(
-        &self,
-        attempt: impl Fn() -> F,
-    ) -> Result<T> {
+    ///
+    /// # Errors
+    ///
+    /// Returns the error of the last attempt, or [`StorageError::Cancelled`].
+    pub fn run<T, F: Future<Output = Result<T>>>(&self, attempt: impl Fn() -> F) -> Result<T> {
         self.block_on(self.retry(attempt), self.cancellation())
     }
 
-    /// Runs `attempt` as [`Self::run`] does, but continues for a moment after cancellation.
-    pub(super) fn clean_up<F: Future<Output = Result<()>>>(
+    /// Runs `attempt` to remove a file, by the rules of [`super::Storage::remove`].
+    ///
+    /// # Errors
+    ///
+    /// Returns the error of the last attempt, or [`StorageError::Cancelled`].
+    pub fn remove<F: Future<Output = Result<()>>>(
         &self,
+        kind: FileKind,
         attempt: impl Fn() -> F,
     ) -> Result<()> {
-        self.block_on(self.retry(attempt), async {
-            self.cancellation().await;
-            sleep(CLEAN_UP_TIME).await;
-        })
+        match kind {
+            FileKind::Lock => self.clean_up(attempt),
+            // Even the wait for a permit could outlast the lock.
+            FileKind::Pack | FileKind::Index => {
+                self.block_on(self.attempt_once(Box::pin(attempt())), self.cancellation())
+            }
+            _ => self.run(attempt),
+        }
+    }
+
+    /// Runs `attempt` as [`Self::run`] does, but continues for a moment after cancellation, unless
+    /// the target is unreachable.
+    fn clean_up<F: Future<Output = Result<()>>>(&self, attempt: impl Fn() -> F) -> Result<()> {
+        self.block_on(self.retry(attempt), self.end_of_clean_up())
+    }
+
+    async fn end_of_clean_up(&self) {
+        self.cancellation().await;
+
+        let started = Instant::now();
+        while !self.is_failing.load(Ordering::Relaxed) && started.elapsed() < CLEAN_UP_TIME {
+            sleep(CANCEL_POLL_INTERVAL).await;
+        }
+
+        // A silent target is waited for once, and not for each lock file.
+        self.is_failing.store(true, Ordering::Relaxed);
     }
 
     fn block_on<T>(
@@ -110,8 +146,10 @@ impl Retrier {
             let result = self.attempt_once(Box::pin(attempt())).await;
             let Err(StorageError::Unreachable(cause)) = &result else {
                 self.is_reachable.store(true, Ordering::Relaxed);
+                self.is_failing.store(false, Ordering::Relaxed);
                 return result;
             };
+            self.is_failing.store(true, Ordering::Relaxed);
 
             // Even a person waits for a second attempt, since an idle connection may have died.
             let has_patience = first_failure.is_none_or(|since| {
@@ -183,6 +221,34 @@ mod tests {
         assert_eq!(retrier.retry(future::pending::<Result<()>>).await, Err(no_answer()));
         assert_eq!(outage(&retrier, 0).await, (Ok(()), 1));
         assert_eq!(outage(&retrier, 60).await, (Err(no_answer()), 2));
+    }
+
+    #[test]
+    fn cancelled_work_removes_its_lock_but_does_not_wait_for_an_outage() {
+        let retrier = Retrier::new(Patience::Background, Arc::new(AtomicBool::new(true))).unwrap();
+        assert_eq!(retrier.clean_up(|| future::ready(Ok(()))), Ok(()));
+
+        let attempts = Cell::new(0);
+        for _ in 0..2 {
+            let result = retrier.clean_up(|| {
+                attempts.set(attempts.get() + 1);
+                future::ready(Err(no_answer()))
+            });
+            assert_eq!(result, Err(StorageError::Cancelled));
+        }
+        assert_eq!(attempts.get(), 1);
+    }
+
+    #[test]
+    fn removal_of_data_is_not_retried() {
+        let retrier = Retrier::new(Patience::Background, Arc::default()).unwrap();
+        retrier.run(|| future::ready(Ok(()))).unwrap();
+
+        for kind in [FileKind::Pack, FileKind::Index] {
+            let answer = Cell::new(Err(no_answer()));
+            let result = retrier.remove(kind, || future::ready(answer.replace(Ok(()))));
+            assert_eq!(result, Err(no_answer()));
+        }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 
 pub(super) use self::login::complete;
 pub use self::login::generate_ssh_key;
-use self::session::Session;
+use self::session::{Session, is_over_quota};
 use super::{
     Result, StorageError, StoredFile,
     adapter::{Adapter, FOLDERS, KEYS, PACKS, folders_above, is_hex, parent, temporary_path},
@@ -98,7 +98,12 @@ impl Adapter for Sftp {
         let session = self.session().await?;
         let temporary = temporary_path()?;
 
-        let Err(error) = upload(&session, &temporary, path, &content).await else {
+        let mut result = upload(&session, &temporary, path, &content).await;
+        let is_uploaded = result.is_ok();
+        if is_uploaded {
+            result = publish(&session, &temporary, path, &content).await;
+        }
+        let Err(error) = result else {
             return Ok(());
         };
 
@@ -109,7 +114,10 @@ impl Adapter for Sftp {
             }
             error => error,
         };
-        let _ = session.remove(&temporary).await;
+        let removal = session.remove(&temporary).await;
+        if !is_uploaded && is_over_quota(&error, &removal) {
+            return Err(StorageError::Full);
+        }
         Err(error)
     }
 
@@ -120,6 +128,7 @@ impl Adapter for Sftp {
     }
 }
 
+/// Writes the temporary file, and creates the folder for `path`.
 async fn upload(session: &Session, temporary: &str, path: &str, content: &[u8]) -> Result<()> {
     let has_folders =
         tokio::try_join!(session.exists(parent(temporary)), session.exists(parent(path)))?;
@@ -133,7 +142,11 @@ async fn upload(session: &Session, temporary: &str, path: &str, content: &[u8]) 
         }
     }
 
-    session.write(temporary, content).await?;
+    session.write(temporary, content).await
+}
+
+/// Gives the temporary file its final name.
+async fn publish(session: &Session, temporary: &str, path: &str, content: &[u8]) -> Result<()> {
     if let Err(error) = session.rename(temporary, path).await {
         // An earlier attempt may have succeeded unseen, and some servers never replace a file.
         let existing = session.read(path, 0..content.len() as u64 + 1).await;

@@ -3,10 +3,16 @@
 use std::{
     fs,
     path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
 };
 
-use super::{back_up, changed, check, folder, prune, restore, target::Target, three_nights};
-use crate::{CheckPart, FileKind, Progress, RepositoryError};
+use super::{
+    back_up, changed, check, folder, prune, restore,
+    target::{PASSWORD, Target, name_of},
+    three_nights,
+};
+use crate::{CheckPart, FileKind, Progress, Repository, RepositoryError};
 
 fn flip(path: &Path) {
     let mut bytes = fs::read(path).unwrap();
@@ -30,6 +36,18 @@ fn packs_by_size(target: &Target) -> Vec<PathBuf> {
     let mut packs = target.paths(FileKind::Pack);
     packs.sort_by_key(|path| path.metadata().unwrap().len());
     packs
+}
+
+/// Asserts that a check and pruning name an unreadable file, and delete nothing.
+fn assert_reported_and_kept(target: &Arc<Target>, path: &str) {
+    let kinds = [FileKind::Snapshot, FileKind::Index, FileKind::Pack];
+    let before = kinds.map(|kind| target.paths(kind));
+
+    let report = check(&target.open()).unwrap();
+    assert!(!report.is_sound());
+    assert_eq!(report.unreadable_files, [path]);
+    assert_eq!(prune(&target.open()), Err(RepositoryError::Unreadable(report.unreadable_files)));
+    assert_eq!(kinds.map(|kind| target.paths(kind)), before);
 }
 
 #[test]
@@ -96,14 +114,19 @@ fn a_damaged_index_costs_nothing_even_on_a_read_only_target() {
 }
 
 #[test]
-fn a_damaged_snapshot_file_hides_no_other() {
+fn a_damaged_snapshot_file_hides_no_other_and_stops_pruning_until_a_check() {
     let (target, _) = three_nights();
     flip(&target.paths(FileKind::Snapshot)[0]);
     let list = target.open().snapshots().unwrap();
     assert_eq!((list.snapshots.len(), list.damaged.len()), (2, 1));
 
+    assert!(matches!(prune(&target.open()), Err(RepositoryError::Unreadable(_))));
+
     let report = check(&target.open()).unwrap();
     assert_eq!(report.damaged_files, [format!("snapshot {}", &list.damaged[0][..8])]);
+    assert!(report.unreadable_files.is_empty());
+    assert!(check(&target.open()).unwrap().is_sound());
+    assert_eq!(prune(&target.open()).unwrap().removed_snapshots, 1);
     target.assert_restic_accepts();
 }
 
@@ -216,7 +239,107 @@ fn an_unreadable_snapshot_file_hides_no_other_and_is_not_deleted() {
     assert_eq!(list.snapshots, before[1..]);
     assert_eq!(list.damaged.len(), 1);
 
-    check(&repository).unwrap_err();
-    prune(&repository).unwrap_err();
-    assert_eq!(target.paths(FileKind::Snapshot).len(), before.len());
+    assert_reported_and_kept(&target, &format!("snapshots/{}", before[0].id));
+}
+
+#[test]
+fn backups_continue_past_a_bad_sector_and_lose_nothing() {
+    for (kind, directory) in [(FileKind::Snapshot, "snapshots"), (FileKind::Index, "index")] {
+        let (target, nights) = three_nights();
+        let repository = target.open();
+        let earlier = repository.snapshots().unwrap().snapshots;
+        let name = repository.files.storage.list(kind).unwrap().remove(0).name;
+        target.conditions.lock().unreadable = Some(name.clone());
+
+        let files = changed(&nights[2], &["new"]);
+        let newest = back_up(&repository, &files).unwrap();
+        assert!(restore(&repository, &newest).unwrap() == files);
+        assert_reported_and_kept(&target, &format!("{directory}/{name}"));
+
+        target.conditions.lock().unreadable = None;
+        for (snapshot, night) in earlier.iter().zip(&nights) {
+            assert!(restore(&repository, snapshot).unwrap() == *night);
+        }
+        prune(&repository).unwrap();
+        assert!(check(&repository).unwrap().is_sound());
+    }
+}
+
+#[test]
+fn a_file_in_an_unknown_format_stops_pruning_but_no_backup() {
+    for (kind, directory) in [(FileKind::Snapshot, "snapshots"), (FileKind::Index, "index")] {
+        let (target, nights) = three_nights();
+        let repository = target.open();
+        let bytes = repository.files.cipher.encrypt(b"a later format").unwrap();
+        let name = repository.files.write(kind, &bytes).unwrap().to_hex().to_string();
+
+        back_up(&repository, &nights[2]).unwrap();
+        assert_reported_and_kept(&target, &format!("{directory}/{name}"));
+    }
+}
+
+#[test]
+fn a_lock_on_a_bad_sector_expires() {
+    let target = Target::new();
+    let mut repository = target.open();
+    repository.lock_policy.lease = Duration::from_millis(50);
+    let bytes = repository.files.cipher.encrypt(b"{}").unwrap();
+    let id = repository.files.write(FileKind::Lock, &bytes).unwrap();
+    target.conditions.lock().unreadable = Some(id.to_hex().to_string());
+
+    back_up(&repository, &folder()).unwrap();
+}
+
+#[test]
+fn a_backup_after_a_check_replaces_a_pack_on_a_bad_sector() {
+    for (pack, is_in_header) in [(0, false), (0, true), (1, false), (1, true)] {
+        let target = Target::new();
+        let repository = target.open();
+        let files = folder();
+        back_up(&repository, &files).unwrap();
+        let path = packs_by_size(&target).remove(pack);
+        target.conditions.lock().unreadable = Some(name_of(&path));
+        if is_in_header {
+            target.conditions.lock().bad_offset = fs::read(&path).unwrap().len() - 1;
+        }
+
+        let report = check(&repository).unwrap();
+        assert_eq!(report.damaged_files.len(), 1);
+        assert_eq!(report.affected.is_empty(), is_in_header);
+
+        let snapshot = back_up(&repository, &files).unwrap();
+        assert!(restore(&repository, &snapshot).unwrap() == files);
+        assert!(prune(&repository).unwrap().damaged_files.is_empty());
+        assert!(check(&repository).unwrap().is_sound());
+
+        fs::remove_file(path).expect("the unreadable pack is kept");
+        target.assert_restic_accepts();
+    }
+}
+
+#[test]
+fn a_passing_read_error_in_a_directory_costs_no_data() {
+    let target = Target::new();
+    let repository = target.open();
+    let files = folder();
+    let snapshot = back_up(&repository, &files).unwrap();
+    target.conditions.lock().unreadable = Some(name_of(&packs_by_size(&target)[0]));
+
+    check(&repository).unwrap();
+    assert!(matches!(prune(&repository), Err(RepositoryError::Unreadable(_))));
+
+    target.conditions.lock().unreadable = None;
+    prune(&repository).unwrap();
+    assert!(restore(&repository, &snapshot).unwrap() == files);
+}
+
+#[test]
+fn an_unreadable_key_or_config_asks_for_its_spare_copy() {
+    for (kind, what) in [(FileKind::Key, "key"), (FileKind::Config, "config")] {
+        let target = Target::new();
+        target.conditions.lock().unreadable = Some(name_of(&target.paths(kind)[0]));
+
+        let error = Repository::open(target, PASSWORD, None).unwrap_err();
+        assert_eq!(error, RepositoryError::DamagedSetup(what));
+    }
 }

@@ -100,3 +100,27 @@ fn a_dead_lock_from_the_future_clears_by_itself() {
     back_up(&repository, &folder()).unwrap();
     assert!(target.paths(FileKind::Lock).is_empty());
 }
+
+#[test]
+fn an_undecodable_or_denied_lock_expires() {
+    for is_denied in [false, true] {
+        let target = Target::new();
+        let mut repository = target.open();
+        repository.lock_policy.lease = Duration::from_millis(50);
+        let bytes = repository.files.cipher.encrypt(b"a later format").unwrap();
+        let id = repository.files.write(FileKind::Lock, &bytes).unwrap();
+        target.conditions.lock().denied = is_denied.then(|| id.to_hex().to_string());
+
+        back_up(&repository, &folder()).unwrap();
+    }
+}
+
+#[test]
+fn a_deletion_is_not_repeated_after_the_lock_has_expired() {
+    let (target, _) = three_nights();
+    let packs = target.paths(FileKind::Pack);
+    target.conditions.lock().has_outage_at_removal = true;
+
+    assert_eq!(prune(&target.open()), Err(RepositoryError::LockLost));
+    assert!(packs.iter().all(|path| path.exists()));
+}

@@ -22,7 +22,7 @@ use crate::{
     storage::{FileKind, Storage, StorageError, StoredFile},
 };
 
-const PASSWORD: &str = "correct horse";
+pub(super) const PASSWORD: &str = "correct horse";
 pub(super) const KINDS: [FileKind; 6] = [
     FileKind::Config,
     FileKind::Key,
@@ -78,6 +78,12 @@ pub(super) struct Conditions {
     pub unlisted: Option<FileKind>,
     /// Name of a file on a bad sector.
     pub unreadable: Option<String>,
+    /// Position of the bad sector in that file.
+    pub bad_offset: usize,
+    /// Name of a file of another user.
+    pub denied: Option<String>,
+    /// `true` if the next removal of a pack meets an outage, during which all locks expire.
+    pub has_outage_at_removal: bool,
     /// `true` while every read of a part of a file finds nothing.
     pub misses_ranges: bool,
     /// Numbers of the operations that removed a pack or an index file.
@@ -207,7 +213,7 @@ impl Target {
     }
 }
 
-fn name_of(path: &Path) -> String {
+pub(super) fn name_of(path: &Path) -> String {
     path.file_name().unwrap().to_string_lossy().into_owned()
 }
 
@@ -251,6 +257,9 @@ impl Storage for Target {
             if conditions.unreadable.as_deref() == Some(name) {
                 return Err(StorageError::Other("input/output error".to_owned()));
             }
+            if conditions.denied.as_deref() == Some(name) {
+                return Err(StorageError::Denied);
+            }
             Ok(transfer(&self.content(kind, name)?, fault))
         })
     }
@@ -266,6 +275,11 @@ impl Storage for Target {
         self.operate(|conditions, fault| {
             if conditions.misses_ranges {
                 return Err(StorageError::NotFound(name.to_owned()));
+            }
+            if conditions.unreadable.as_deref() == Some(name)
+                && range.contains(&conditions.bad_offset)
+            {
+                return Err(StorageError::Other("input/output error".to_owned()));
             }
             let part = self.content(kind, name)?.get(range).map(|part| transfer(part, fault));
             part.ok_or_else(|| StorageError::Truncated(name.to_owned()))
@@ -291,6 +305,10 @@ impl Storage for Target {
     fn remove(&self, kind: FileKind, name: &str) -> Result<(), StorageError> {
         self.operate(|conditions, _| {
             assert!(!conditions.is_read_only);
+            if kind == FileKind::Pack && std::mem::take(&mut conditions.has_outage_at_removal) {
+                self.remove_all(FileKind::Lock);
+                return Err(StorageError::Unreachable("test".to_owned()));
+            }
             if matches!(kind, FileKind::Pack | FileKind::Index) {
                 conditions.removals.push(conditions.operations);
             }

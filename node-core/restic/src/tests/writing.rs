@@ -59,6 +59,23 @@ fn only_the_current_password_opens_only_the_pinned_repository() {
 }
 
 #[test]
+fn restic_links_hard_links_but_not_equal_files() {
+    let groups = [("a", Some(1)), ("b", None), ("c", Some(2)), ("d", Some(1)), ("e", None)];
+    let sources = groups.map(|(path, group)| {
+        let link_id = group.map(|group| vec![group]);
+        entry(path, SourceKind::File(Content { link_id, ..Content::from_bytes(vec![7]) }))
+    });
+    let target = Target::new();
+    write(&target.open(), sources.into_iter().map(Ok)).unwrap();
+
+    let out = tempfile::tempdir().unwrap();
+    target.restic(&["restore", "latest", "--target", out.path().to_str().unwrap()]);
+
+    let links = groups.map(|(path, _)| out.path().join(path).metadata().unwrap().nlink());
+    assert_eq!(links, [2, 1, 1, 2, 1]);
+}
+
+#[test]
 fn covey_and_restic_restore_names_and_metadata() {
     let odd = Path::new(OsStr::from_bytes(b"data/\"odd\\ \n\x01\xff\xc3\xa4"));
     let metadata = Metadata {

@@ -77,7 +77,7 @@
     const result = await send();
     if (!result.ok) {
       // The error may ask for a field that is folded away.
-      showsMore ||= /password|host key|region|rclone/iu.test(result.text);
+      showsMore ||= /(?<!SSH )password|host key|region|rclone/iu.test(result.text);
       return result.text;
     }
 
@@ -157,7 +157,9 @@
       <TextField
         label="Host key"
         placeholder="SHA256:…"
-        hint="Leave it empty, and Covey remembers the key that the server has now."
+        hint={address?.startsWith("sftp:") === true
+          ? "Leave it empty to keep the key that Covey knows. If you've reinstalled the server, enter its new key. For another server, Covey remembers the key that it has now."
+          : "Leave it empty, and Covey remembers the key that the server has now."}
         bind:value={draft.credentials.host_key}
       />
     {:else if changesTarget && draft.kind === "rclone"}

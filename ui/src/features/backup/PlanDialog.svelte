@@ -78,11 +78,11 @@
     {:else}
       <p class="quiet" role="status">Making the plan…</p>
     {/if}
-    <Folded>
+    <Folded label="Restore to another disk">
       <PathField
-        label="Folder for files that can't go back to their old place"
+        label="Folder for the files of your stacks"
         kind="folder"
-        hint="By default, covey-restored in your home folder."
+        hint="By default, their old places, or else covey-restored in your home folder."
         bind:value={folder}
       />
     </Folded>

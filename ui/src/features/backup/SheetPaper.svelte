@@ -4,7 +4,7 @@
   import QrImage from "$design/QrImage.svelte";
   import type { RecoverySheet } from "$lib/ipc/bindings";
 
-  import { ADVICE, fieldsOf, STEPS_WITH_COVEY, subtitleOf, TITLE, WITHOUT_COVEY } from "./sheet";
+  import { ADVICE, fieldsOf, stepsOf, subtitleOf, TITLE, WITHOUT_COVEY } from "./sheet";
 
   type Props = { sheet: RecoverySheet };
   const { sheet }: Props = $props();
@@ -30,7 +30,7 @@
     <section>
       <h4>Restore with Covey</h4>
       <ol>
-        {#each STEPS_WITH_COVEY as step (step)}<li>{step}</li>{/each}
+        {#each stepsOf(sheet) as step (step)}<li>{step}</li>{/each}
       </ol>
       <h4>Recovery code</h4>
       <pre>{sheet.code}</pre>

@@ -89,6 +89,7 @@
   <TextField
     label="Endpoint"
     placeholder="s3.eu-central-003.backblazeb2.com"
+    hint="If your own server has no HTTPS, start with http://."
     bind:value={draft.endpoint}
   />
   <TextField

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 
 import { expect, test } from "vitest";
 
+import { stepsOf } from "./sheet";
 import { CREDENTIALS, draftFault, draftOf, targetOf } from "./target";
 
 test.each([
@@ -21,6 +22,14 @@ test.each(["folder", "sftp", "s3", "rclone"] as const)("empty %s form is refused
   expect(draftFault({ ...draftOf(""), kind })).not.toBeNull();
 });
 
+test.each(["nas:2222", "sftp://nas", "ada@nas"])("server %s is refused", (host) => {
+  expect(draftFault({ ...draftOf("sftp:ada@nas:covey"), host })).toContain("server's name");
+});
+
+test.each(["s3://photos", "My Photos"])("bucket %s is refused", (bucket) => {
+  expect(draftFault({ ...draftOf("s3:https://nas/photos"), bucket })).toContain("bucket's name");
+});
+
 test("credentials in fields that are no longer shown are not sent", () => {
   const repository = "sftp:ada@nas:covey";
   const draft = draftOf(repository);
@@ -38,4 +47,9 @@ test("fields for typing from paper have the labels that the node puts on the she
 
   const onSheet = [...matches].map(([, label, key]) => ({ key, label }));
   expect(Object.values(CREDENTIALS).flat()).toEqual(onSheet);
+});
+
+test("sheet for rclone says how to sign in again", () => {
+  expect(stepsOf({ repository: "rclone:drive:covey" }).join(" ")).toContain("rclone config");
+  expect(stepsOf({ repository: "/mnt/usb" }).join(" ")).not.toContain("rclone");
 });

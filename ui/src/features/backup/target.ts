@@ -88,9 +88,13 @@ export function draftFault(draft: TargetDraft): string | null {
       return "Choose a folder, or enter its full path, such as /mnt/usb/covey.";
     case "sftp":
       if (!/^\d+$/u.test(draft.port.trim())) return "Enter the port as a number, usually 22.";
+      if (!/^([^\s:/@]*|\[.+\])$/u.test(draft.host.trim()))
+        return "Enter only the server's name or IP address, such as nas.example.org or [fd00::1]. The user, port and folder have their own fields.";
       if ([draft.host, draft.user, draft.path].every(isFilled)) return null;
       return "Enter the server, the user and the folder on the server.";
     case "s3":
+      if (/^[^/]*[\s:]/u.test(draft.bucket.trim()))
+        return "Enter the bucket's name without s3:// or spaces, such as my-backup.";
       if ([draft.endpoint, draft.bucket].every(isFilled)) return null;
       return "Enter the endpoint and the bucket.";
     case "rclone":

@@ -7373,7 +7373,7 @@ run?: string,
  */
 names?: Array<string>, 
 /**
- * Folder for files that cannot return to their original paths; default `~/covey-restored`.
+ * Folder for the files of stacks; default: their former paths, or else `~/covey-restored`.
  */
 folder?: string, };
 

@@ -24,7 +24,7 @@ use crate::{
     file_proxy::{Response, outside::PlaceOperation},
     page::Attributes,
     path::{Bytes, TreePath},
-    stream::read_ahead::REQUEST_SIZE,
+    stream::read_ahead::{REQUEST_SIZE, SMALL_FILE_SIZE},
     walk::DiskEntry,
 };
 
@@ -35,10 +35,12 @@ const MAX_LISTED_ENTRIES: usize = 256;
 /// Size of the listed files at which a response ends, in bytes. Later files could change while
 /// these are uploaded.
 const MAX_LISTED_SIZE: u64 = 16 << 20;
-/// Time after its last change for which a file counts as busy, in milliseconds.
+/// Time after its last change for which a large file counts as busy, in milliseconds.
 const BUSY_TIME_MS: u64 = 10 * 60 * 1_000;
+/// The same for a small file. It covers a job that runs every night at the time of the backup.
+const SMALL_BUSY_TIME_MS: u64 = 26 * 60 * 60 * 1_000;
 /// Maximum number of large files that stay open between requests.
-const MAX_OPEN_FILES: usize = 16;
+const MAX_OPEN_FILES: usize = 64;
 /// File systems that show the state of the kernel, or a second view of a container's files.
 const VIRTUAL_FILE_SYSTEMS: [&str; 6] =
     ["devtmpfs", "fuse.fuse-overlayfs", "nsfs", "overlay", "proc", "sysfs"];
@@ -67,7 +69,7 @@ pub struct LiveFolder {
     pending: Vec<TreePath>,
     /// Last path that was listed.
     position: Option<TreePath>,
-    /// Large files that are being read, so that a rename or a deletion does not interrupt that.
+    /// Large files that are being read or soon will be, so that they may be replaced meanwhile.
     open_files: VecDeque<(TreePath, File)>,
 }
 
@@ -158,7 +160,7 @@ impl LiveFolder {
                 continue;
             }
 
-            match self.visit(&path) {
+            match self.visit(&path, is_sent) {
                 Ok(Some(ListedItem::Excluded(reason))) if path == self.place.key => {
                     return Ok(LiveResponse::Failed(format!(
                         "{reason} can't be backed up; leave it out of the backup"
@@ -186,8 +188,8 @@ impl LiveFolder {
     }
 
     /// Describes an entry, and queues the contents of a folder. Returns `None` for a socket, pipe
-    /// or device, which holds no data.
-    fn visit(&mut self, path: &TreePath) -> io::Result<Option<ListedItem>> {
+    /// or device, which holds no data, and for a file that an earlier connection has listed.
+    fn visit(&mut self, path: &TreePath, is_sent: bool) -> io::Result<Option<ListedItem>> {
         let Response::Described { stat, extended, target } =
             self.operate(PlaceOperation::Describe(path.clone()))?
         else {
@@ -197,7 +199,8 @@ impl LiveFolder {
         let kind = match stat.kind {
             StatKind::Special => return Ok(None),
             StatKind::Link => ListedKind::Link(target.unwrap_or_default()),
-            StatKind::File => ListedKind::File(listed_file(path, stat)),
+            StatKind::File if is_sent => return Ok(None),
+            StatKind::File => ListedKind::File(self.list_file(path, stat)),
             StatKind::Folder => {
                 let on_disk = self.place.on_disk(path);
                 if let Some(reason) = self.exclusion(path, &stat) {
@@ -226,6 +229,42 @@ impl LiveFolder {
             Attributes { mode: stat.mode, modified: Some(stat.modified), owner, extended };
         let path = path.strip_prefix(&self.place.key).unwrap_or_default();
         Ok(Some(ListedItem::Entry { path, attributes, kind }))
+    }
+
+    fn list_file(&mut self, path: &TreePath, stat: Stat) -> ListedFile {
+        // The stamp has no path, so that hard links share it.
+        let same_as = None;
+        let file = DiskEntry::new(TreePath::default(), stat, same_as);
+        let inode = stat.id().map(|id| id.number);
+        let now = clock::wall();
+
+        let mut is_busy = !file.is_older_than(Wall(now.0.saturating_sub(SMALL_BUSY_TIME_MS)));
+        if is_busy && stat.size > SMALL_FILE_SIZE {
+            is_busy = !file.is_older_than(Wall(now.0.saturating_sub(BUSY_TIME_MS)));
+
+            let path = path.strip_prefix(&self.place.key).unwrap_or_default();
+            let range = FileRange { path, inode, offset: 0, length: 0 };
+            if let Ok(opened) = self.open_file(&range) {
+                self.keep_open(range.path, opened);
+            }
+        }
+
+        // A second write may get the same file time as a very recent one, and so the same stamp.
+        // The present time then keeps the fingerprint from ever matching.
+        let unsettled_at = if file.is_older_than(now) { None } else { Some(now) };
+
+        ListedFile {
+            size: stat.size,
+            inode,
+            fingerprint: Bytes(wire::encode(&(file.stamp, unsettled_at))),
+            is_busy,
+            link_id: stat.has_hard_links().then(|| Bytes(wire::encode(&stat.id()))),
+        }
+    }
+
+    fn keep_open(&mut self, path: TreePath, file: File) {
+        self.open_files.push_front((path, file));
+        self.open_files.truncate(MAX_OPEN_FILES);
     }
 
     /// Returns the reason for which a folder is left out, if there is one.
@@ -269,8 +308,7 @@ impl LiveFolder {
         (&file).take(range.length.min(REQUEST_SIZE)).read_to_end(&mut bytes)?;
 
         if bytes.len() as u64 == REQUEST_SIZE {
-            self.open_files.push_front((range.path.clone(), file));
-            self.open_files.truncate(MAX_OPEN_FILES);
+            self.keep_open(range.path.clone(), file);
         }
         Ok(bytes)
     }
@@ -303,22 +341,5 @@ impl LiveFolder {
     fn operate(&self, operation: PlaceOperation) -> io::Result<Response> {
         let (response, _) = self.files.operate(&self.place, operation)?;
         Ok(response)
-    }
-}
-
-fn listed_file(path: &TreePath, stat: Stat) -> ListedFile {
-    let now = clock::wall();
-    let same_as = None;
-    let file = DiskEntry::new(path.clone(), stat, same_as);
-
-    // A second write may get the same file time as a very recent one, and so the same stamp. The
-    // present time then keeps the fingerprint from ever matching.
-    let unsettled_at = if file.is_older_than(now) { None } else { Some(now) };
-
-    ListedFile {
-        size: stat.size,
-        inode: stat.id().map(|id| id.number),
-        fingerprint: Bytes(wire::encode(&(file.stamp, unsettled_at))),
-        is_busy: !file.is_older_than(Wall(now.0.saturating_sub(BUSY_TIME_MS))),
     }
 }

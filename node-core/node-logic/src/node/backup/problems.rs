@@ -18,11 +18,9 @@ const RUNNING_GRACE: Duration = Duration::from_hours(12);
 impl Node {
     pub(in crate::node) fn backup_problems(&self) -> Vec<ProblemView> {
         let mut problems = Vec::from_iter(self.stopped_backup_problem());
-        let Some(config) = self.backup_config() else {
-            return problems;
-        };
-
-        problems.extend(self.backup_faults(&config, &self.backup_history()));
+        if let Some(config) = self.backup_config() {
+            problems.extend(self.backup_faults(&config, &self.backup_history()));
+        }
         problems.extend(self.exposed_backup_problem());
         problems
     }
@@ -123,9 +121,9 @@ impl Node {
         Some(problem.detail(detail).since(since + OVERDUE_AFTER))
     }
 
-    /// Returns a problem if a former admin was given the current password and credentials.
+    /// Returns a problem if a former admin can decrypt the repository, even while backups are off.
     fn exposed_backup_problem(&self) -> Option<ProblemView> {
-        let former_admins = self.backup_readers().into_iter().filter(|node| !self.is_admin(*node));
+        let former_admins = self.former_backup_readers().into_iter();
         let names =
             Vec::from_iter(former_admins.map(|node| self.subject_name(&Subject::Node(node))));
         if names.is_empty() {
@@ -135,8 +133,10 @@ impl Node {
         let names = list_or_count(&Vec::from_iter(names.iter().map(String::as_str)), "computers");
         let text = format!("A former admin may still be able to open the backup: {names}");
         Some(self.backup_problem(ProblemKind::BackupExposed, text).detail(
-            "If you don't trust that computer, replace the login at your storage, and back up to a \
-             new folder with a new password. A new password alone doesn't lock it out.",
+            "If you still have that computer, or have erased it, dismiss this problem. Otherwise, \
+             replace the storage's login, if it has one. Then enter both a new folder and a new \
+             password in the backup's settings: one of them alone doesn't lock that computer out. \
+             It can decrypt the old folder until you delete that.",
         ))
     }
 

@@ -140,9 +140,10 @@ impl Node {
             return false;
         };
 
-        self.may_check(&desired)
-            && may_have_state(&desired, receiver, self.local_view())
-            && self.images_of_versions(agent).contains(image)
+        // An admin backs the image up, even if it accepts no programs of other members.
+        let is_trusted = self.roster.role(receiver) == Some(Role::Admin)
+            || may_have_state(&desired, receiver, self.local_view());
+        self.may_check(&desired) && is_trusted && self.images_of_versions(agent).contains(image)
     }
 
     /// Returns `true` unless `name` is a project whose images `node` may lack.

@@ -20,6 +20,7 @@ async fn setup_comes_back_only_with_the_confirmation_and_overwrites_nothing() {
     let opened = run(&new, "backup.open", json!({ "recovery": sheet["code"] })).await;
     let plan = run(&new, "backup.plan", json!({ "backup": opened["backup"] })).await;
     assert!(plan["notes"].to_string().contains("runs `cat note`"), "{plan}");
+    assert!(plan["notes"].to_string().contains("report (at 03:00"), "{plan}");
     run(&new, "backup.restore", json!({ "plan": plan["id"] })).await;
     await_value(&new, "backup.restore_status", "/transfer/is_finished", json!(true)).await;
     assert_eq!(get(&new, "schedule.list").await, json!([]));

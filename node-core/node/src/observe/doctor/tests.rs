@@ -449,6 +449,21 @@ fn node_whose_events_are_dated_ahead_is_named() {
 }
 
 #[test]
+fn failed_backup_is_reported_unless_it_is_dismissed() {
+    let mut case = healthy();
+    let subject = covey_types::alert::Subject::Node(OTHER);
+    let problem = ProblemView::new(ProblemKind::BackupFailed, subject, "The last backup failed")
+        .detail("The disk is full.");
+
+    case.views.status.problems = vec![problem.clone()];
+    let check = case.assert_only(CheckKind::Backup, Verdict::Warn);
+    assert_eq!(check.evidence, ["The last backup failed. The disk is full."]);
+
+    case.views.status.problems = vec![problem.quiet()];
+    assert_eq!(case.examine().verdict, Verdict::Ok);
+}
+
+#[test]
 fn second_machine_with_our_identity_is_named() {
     let mut case = healthy();
     let address = "10.0.0.9:4700".to_owned();

@@ -6,16 +6,20 @@ use covey_node_logic::{Command, Node, node::BackupCommand, records::BackupConfig
 use covey_os::task::propagate_panic;
 use covey_restic::{
     Repository,
-    storage::{self, Patience, Storage},
+    storage::{self, Patience, Retrier, Storage},
 };
-use covey_types::{NodeId, alert::Subject, backup::target::RecoveryCode};
-use tokio::task::spawn_blocking;
+use covey_types::{
+    NodeId,
+    alert::Subject,
+    backup::target::{BackupTarget, RecoveryCode},
+};
+use tokio::{sync::watch, task::spawn_blocking};
 
 use super::{
     BackupError,
     remote::{FolderQuery, RemoteFolder},
 };
-use crate::{NodeHandle, base::requests::AskError};
+use crate::{NodeHandle, base::requests::AskError, handle::WeakNodeHandle};
 
 /// Repository of the cluster, with the means to open it.
 #[derive(Clone, Debug)]
@@ -63,11 +67,45 @@ pub(crate) async fn own_storage(
     if config.folder_hash.is_some() {
         let admin = folder_admin(node).await?;
         if admin != node.id() {
-            return Ok(Arc::new(RemoteFolder::new(node, admin, &config, cancelled)));
+            let retrier = Retrier::new(patience, cancelled)?;
+            return Ok(Arc::new(RemoteFolder::new(node, admin, &config, retrier)));
         }
     }
 
-    blocking(move || storage::open(&access.target, patience, cancelled)).await
+    open_target(node, watch::Sender::new(access.target), patience, cancelled).await
+}
+
+/// Opens a target from this computer, and keeps `target` up to date with renewed credentials. Those
+/// of the cluster's own login are also stored, even if it was entered from the recovery sheet.
+pub(super) async fn open_target(
+    node: &NodeHandle,
+    target: watch::Sender<BackupTarget>,
+    patience: Patience,
+    cancelled: Arc<AtomicBool>,
+) -> Result<Arc<dyn Storage>, BackupError> {
+    let own = node.read(OwnBackup::of).await?.ok();
+    if let Some(own) = own.filter(|own| own.access.target == *target.borrow()) {
+        let storing = store_renewals(node.downgrade(), own.config.version, target.subscribe());
+        node.parts.tasks.spawn(storing);
+    }
+
+    blocking(move || storage::open_renewing(&target, patience, cancelled)).await
+}
+
+/// Shares each renewal of the access of `version` with the admins, until its storage is closed.
+async fn store_renewals(
+    node: WeakNodeHandle,
+    version: u64,
+    mut renewals: watch::Receiver<BackupTarget>,
+) {
+    while renewals.changed().await.is_ok() {
+        let target = Box::new(renewals.borrow_and_update().clone());
+        let Some(node) = node.upgrade() else { return };
+
+        if let Err(error) = execute(&node, BackupCommand::Renew { version, target }).await {
+            tracing::warn!(%error, "renewed login of the backup was not stored");
+        }
+    }
 }
 
 /// Returns the admin that has the repository's folder. If none has it, returns the one that had it

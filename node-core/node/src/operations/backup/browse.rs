@@ -11,18 +11,23 @@ use std::{
 
 use covey_restic::{
     Reader, Repository, RepositoryError, Snapshot,
-    storage::{self, Patience},
+    storage::{self, Patience, StorageError},
 };
 use covey_types::{
-    backup::target::{BackupTarget, RecoveryCode},
+    backup::target::{BackupTarget, RecoveryCode, RepositoryAddress},
     secret::SecretValue,
 };
 use serde::de::DeserializeOwned;
-use tokio::{sync::Mutex, time::sleep};
+use tokio::{
+    sync::{Mutex, watch},
+    time::sleep,
+};
 
 use self::runs::RunContents;
 use super::{
-    BackupError, blocking, layout, manifest, open_own, own_access, own_storage,
+    BackupError,
+    access::open_target,
+    blocking, layout, manifest, open_own, own_access, own_storage,
     restore::{
         random_id, refused,
         view::{OpenedBackup, StoredRun},
@@ -37,12 +42,18 @@ const INDEX_TIME: Duration = Duration::from_mins(5);
 pub(crate) struct ReadableBackup {
     pub(crate) view: OpenedBackup,
     /// `None` for the backup of this cluster.
-    pub(super) access: Option<RecoveryCode>,
+    access: Option<EnteredAccess>,
     repository: Repository,
     snapshots: Vec<Snapshot>,
     /// Number of snapshot files that cannot be read.
     damaged: usize,
     reader: Mutex<Weak<Reader>>,
+}
+
+/// Access that a person has entered, with the login that its storage has renewed since.
+struct EnteredAccess {
+    target: watch::Sender<BackupTarget>,
+    password: SecretValue,
 }
 
 /// Combines what a person has entered; `None` stands for the backup of this cluster.
@@ -72,15 +83,28 @@ impl ReadableBackup {
         node: &NodeHandle,
         access: Option<RecoveryCode>,
     ) -> Result<Self, BackupError> {
-        let (code, repository) = match access.clone() {
-            Some(code) => blocking(move || open_with(code)).await?,
-            None => (own_access(node).await?, open_own(node).await?),
+        let location = match &access {
+            Some(code) => code.target.repository.to_string(),
+            None => own_access(node).await?.target.repository.to_string(),
         };
-        let location = code.target.repository.to_string();
-        let access = access.and(Some(code));
+        let access = access.map(|code| EnteredAccess {
+            target: watch::Sender::new(code.target),
+            password: code.password,
+        });
+        let repository = match &access {
+            Some(access) => open_with(node, access).await?,
+            None => open_own(node).await?,
+        };
 
         let listed = repository.clone();
         let list = blocking(move || listed.snapshots()).await?;
+        if list.snapshots.is_empty() && !list.damaged.is_empty() {
+            return Err(refused(format!(
+                "all backups in {location} are damaged or unreadable. Check the disk and the \
+                 permissions there, or use another copy of the folder"
+            )));
+        }
+
         let config = node.read(covey_node_logic::Node::backup_config).await?;
         let own_writer = config
             .filter(|_| access.is_none())
@@ -100,6 +124,12 @@ impl ReadableBackup {
             damaged,
             reader: Mutex::default(),
         })
+    }
+
+    /// Returns the code that opens the backup now; `None` for the backup of this cluster.
+    pub(super) fn access(&self) -> Option<RecoveryCode> {
+        let EnteredAccess { target, password } = self.access.as_ref()?;
+        Some(RecoveryCode { target: target.borrow().clone(), password: password.clone() })
     }
 
     /// Returns a reader for a person who waits, which gives up soon if the target does not answer.
@@ -126,10 +156,9 @@ impl ReadableBackup {
         node: &NodeHandle,
         cancelled: Arc<AtomicBool>,
     ) -> Result<Reader, BackupError> {
-        let storage = match self.access.clone() {
-            Some(code) => {
-                blocking(move || storage::open(&code.target, Patience::Background, cancelled))
-                    .await?
+        let storage = match &self.access {
+            Some(access) => {
+                open_target(node, access.target.clone(), Patience::Background, cancelled).await?
             }
             None => own_storage(node, Patience::Background, cancelled).await?,
         };
@@ -207,23 +236,39 @@ impl ReadableBackup {
     }
 }
 
-/// Opens a repository. Returns `code` too, with any login that the storage has renewed.
-fn open_with(mut code: RecoveryCode) -> Result<(RecoveryCode, Repository), BackupError> {
-    let storage = storage::open(&code.target, Patience::Interactive, Arc::default())?;
+async fn open_with(node: &NodeHandle, access: &EnteredAccess) -> Result<Repository, BackupError> {
+    let storage =
+        open_target(node, access.target.clone(), Patience::Interactive, Arc::default()).await?;
+    let password = access.password.clone();
     let any_id = None;
-    let repository = match Repository::open(Arc::clone(&storage), code.password.reveal(), any_id) {
-        Err(RepositoryError::NoRepository) => {
-            return Err(refused(format!(
-                "there is no backup at {}. Check that the storage is connected. If the backup has \
-                 moved, choose the folder that contains `config`, `data` and `keys`",
-                code.target.repository
-            )));
-        }
-        result => result?,
+
+    let opened = blocking(move || Repository::open(storage, password.reveal(), any_id)).await;
+    opened.map_err(|error| advise(error, &access.target.borrow().repository))
+}
+
+/// Words an error for a person who has only the recovery sheet.
+fn advise(error: BackupError, address: &RepositoryAddress) -> BackupError {
+    let BackupError::Repository(cause) = &error else {
+        return error;
     };
 
-    code.target = storage.renewed_target().unwrap_or(code.target);
-    Ok((code, repository))
+    match (cause, address) {
+        (RepositoryError::NoRepository, _) => refused(format!(
+            "there is no backup at {address}. Check that the storage is connected. If the backup \
+             has moved, choose the folder that contains `config`, `data` and `keys`"
+        )),
+        (
+            RepositoryError::Storage(StorageError::LoginRefused(_)),
+            RepositoryAddress::Rclone(rclone),
+        ) => refused(format!(
+            "the backup's storage refused the login, which may have expired. Sign in again: run \
+             `rclone config` on this computer, and create the remote \"{}\". Then choose \"Type \
+             from paper\", and enter only the repository and the password from your sheet, or run \
+             `covey backup restore --from \"{address}\"`",
+            rclone.remote
+        )),
+        _ => error,
+    }
 }
 
 /// Reads the manifest of an agent's snapshot, or of the cluster's.
@@ -234,4 +279,17 @@ pub(super) async fn read_manifest<T: DeserializeOwned>(
     let (reader, snapshot) = (reader.clone(), snapshot.clone());
     let bytes = blocking(move || reader.read(&snapshot, Path::new(layout::MANIFEST))).await?;
     manifest::decode(&bytes).map_err(refused)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn expired_login_of_a_sheet_names_the_way_without_it() {
+        let error = StorageError::LoginRefused(String::new()).into();
+        let text = advise(error, &"rclone:drive:covey".parse().unwrap()).to_string();
+
+        assert!(text.contains("rclone config") && text.contains("--from \"rclone:drive:covey\""));
+    }
 }

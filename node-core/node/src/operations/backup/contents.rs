@@ -27,6 +27,9 @@ pub(crate) use self::{
 use super::source::{Entries, LiveMount, SourceTree, join_parts};
 use crate::base::requests::AskError;
 
+/// Maximum number of unreadable files that are logged for a snapshot.
+const MAX_LOGGED_FILES: usize = 20;
+
 /// Published snapshot, with what it has and lacks.
 #[derive(Debug)]
 pub(crate) struct SavedSnapshot {
@@ -53,6 +56,8 @@ pub(crate) enum ContentsError {
     UnfinishedUpdate,
     #[error("no snapshot of its data is available: {reason}")]
     NoData { reason: String },
+    #[error("no data is available that is newer than its last backup: {reason}")]
+    NoNewerData { reason: String },
 }
 
 /// Parts of a snapshot that is about to be written.
@@ -93,13 +98,16 @@ impl Draft {
         let work = spawn_blocking(move || {
             let entries = join_parts(self.parts, labels.data_time_ms);
             let mut staged = writer.stage(labels, entries)?;
+            let mut unreadable = Vec::new();
             for mount in &self.live_mounts {
-                gaps.extend(mount.gaps());
+                unreadable.extend(mount.gaps());
                 left_out.extend(mount.left_out());
             }
-            if let Some(first) = staged.omitted.first() {
-                let (count, path) = (staged.omitted.len(), first.path.display());
-                gaps.push(format!("Unreadable files: {count}, such as {path}: {}.", first.reason));
+            for file in &staged.omitted {
+                unreadable.push(format!("{}: {}", file.path.display(), file.reason));
+            }
+            if !unreadable.is_empty() {
+                gaps.push(unreadable_gap(writer.host(), &unreadable));
             }
 
             staged.labels.complete = gaps.is_empty();
@@ -107,5 +115,33 @@ impl Draft {
             Ok(SavedSnapshot { snapshot, gaps, left_out, mounts: BTreeSet::new() })
         });
         work.await.map_err(io::Error::other)?
+    }
+}
+
+/// Logs why files could not be read, and returns a gap without their names. Gaps reach observers
+/// and notifications, while the log needs the same role as a listing of files.
+pub(super) fn unreadable_gap(computer: &str, causes: &[String]) -> String {
+    // As warnings, the names of photos would be folded into one, because only their digits differ.
+    for cause in causes.iter().take(MAX_LOGGED_FILES) {
+        tracing::info!(%cause, total = causes.len(), "file is unreadable for the backup");
+    }
+
+    format!(
+        "Covey couldn't read some files. To see which and why, open {computer} under Computers, \
+         click \"Log\" and search for \"unreadable\", or run `covey node logs \"{computer}\" \
+         --search unreadable`. If the log no longer has them, back up again."
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn gap_names_no_unreadable_file() {
+        let gap = super::unreadable_gap(
+            "attic",
+            &["/srv/papers/divorce.pdf: permission denied".to_owned()],
+        );
+
+        assert!(!gap.contains("divorce") && gap.contains("covey node logs \"attic\""), "{gap}");
     }
 }

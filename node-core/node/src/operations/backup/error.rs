@@ -13,10 +13,13 @@ pub(crate) enum BackupError {
     #[error(
         "this computer doesn't have the backup's password yet. Switch on another admin's computer, \
          which passes it on. If all of them are lost, enter the storage and the password from your \
-         recovery sheet with `covey backup edit`"
+         recovery sheet: click \"Edit…\" on the Backup page, or run `covey backup edit`"
     )]
     NoAccess,
-    #[error("a backup or a check is running. Wait for it, or stop it with `covey backup cancel`")]
+    #[error(
+        "a backup or a check is running. Wait for it, or stop it with \"Cancel\" on the Backup \
+         page or with `covey backup cancel`"
+    )]
     Busy,
     /// Name of the admin that has the folder, or that should do the work.
     #[error("{0} makes the backups, and doesn't answer. Switch it on, and try again")]

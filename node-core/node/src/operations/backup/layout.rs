@@ -8,7 +8,7 @@
 //! program/              files of a program
 //! images/ID.tar         images that no registry has
 //! files/                inline configs of a stack; for the cluster, the files of schedules
-//! compose.yaml, .env    runs a stack on these files, apart from the original
+//! compose.yaml, .env    runs containers on these files, apart from the original
 //! compose.replace.yaml  runs it in place of the original
 //! original/             the user's compose files, with a link for each relative bind mount
 //! ```
@@ -16,6 +16,7 @@
 //! The user's files have folders of their own, so they never collide with generated files, even if
 //! a stack mounts the folder of its compose file.
 
+mod detach;
 mod readme;
 #[cfg(test)]
 #[cfg(unix)]
@@ -95,7 +96,6 @@ pub(crate) fn agent_files(
     files.add_text(MANIFEST, serde_json::to_string_pretty(manifest)?);
 
     let mut paths = manifest.live_mounts.clone();
-    let mut has_compose_file = false;
     match &manifest.agent.spec.runtime {
         Runtime::Program(program) => {
             for file in &program.files {
@@ -110,13 +110,13 @@ pub(crate) fn agent_files(
             paths = mount_paths(manifest, &project);
             if let Some(sources) = &manifest.sources {
                 files.add_originals(sources, &paths);
-                has_compose_file = files.add_compose_files(manifest, sources, project).is_some();
             }
+            files.add_compose_files(manifest, project);
         }
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {}
     }
 
-    files.add_text(README, readme::of_agent(manifest, &paths, has_compose_file));
+    files.add_text(README, readme::of_agent(manifest, &paths));
     Ok(files.entries)
 }
 
@@ -172,14 +172,14 @@ impl GeneratedFiles {
         }
     }
 
-    /// Adds what `docker compose up` needs; `None` if the stack's text is invalid.
-    fn add_compose_files(
-        &mut self,
-        manifest: &AgentManifest,
-        sources: &StackSources,
-        mut project: Project,
-    ) -> Option<()> {
+    /// Adds what `docker compose up` needs.
+    fn add_compose_files(&mut self, manifest: &AgentManifest, mut project: Project) {
         let mut paths = mount_paths(manifest, &project);
+        paths.insert(detach::DATA_SOURCE.to_owned(), DATA.to_owned());
+        for service in project.services.values_mut() {
+            detach::detach(service, &manifest.agent.spec);
+        }
+
         let secrets: BTreeMap<_, _> = manifest
             .secrets
             .iter()
@@ -205,16 +205,16 @@ impl GeneratedFiles {
             }
         }
 
+        let sources = manifest.sources.as_ref();
         let stack = PortableStack { sources, project: &project, secrets, paths: &paths };
-        self.add_text("compose.yaml", stack.compose_file(CopyPurpose::Rehearsal)?);
-        self.add_text("compose.replace.yaml", stack.compose_file(CopyPurpose::Replacement)?);
+        self.add_text("compose.yaml", stack.compose_file(CopyPurpose::Rehearsal));
+        self.add_text("compose.replace.yaml", stack.compose_file(CopyPurpose::Replacement));
 
         // Compose names a project after its folder. In a folder with the name of the original, it
         // would replace the containers of the original.
         let name = manifest.name.as_str().to_ascii_lowercase();
         let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
         self.add_text(".env", format!("COMPOSE_PROJECT_NAME=restored-{name}\n"));
-        Some(())
     }
 }
 

@@ -4,19 +4,13 @@
 //! forwarded. A tunnel carries one operation: the request and the content to write, then the
 //! length of the result or an error, and then the result.
 
-use std::{
-    io,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
-};
+use std::{io, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_net::{Net, Tunnel};
 use covey_node_logic::records::BackupConfig;
-use covey_restic::storage::{self, FileKind, Patience, Storage, StorageError, StoredFile};
+use covey_os::task::Task;
+use covey_restic::storage::{self, FileKind, Patience, Retrier, Storage, StorageError, StoredFile};
 use covey_types::{ContentId, NodeId, backup::target::BackupTarget, certificate::Role, wire};
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -24,7 +18,7 @@ use tokio::{
     runtime::Handle,
     sync::Mutex,
     task::spawn_blocking,
-    time::timeout,
+    time::{sleep, timeout},
 };
 
 use super::{access::OwnBackup, blocking};
@@ -40,6 +34,8 @@ use crate::{
 
 /// Timeout of one operation: enough for a large pack over a weak Wi-Fi connection.
 const OPERATION_TIMEOUT: Duration = Duration::from_mins(5);
+/// Time between two looks at whether the other admin is still connected.
+const CONNECTION_POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// Time that a sleeping disk may take to spin up.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -55,7 +51,7 @@ impl PeerQuery for FolderQuery {
 }
 
 /// Operation on the folder of the repository with the id `repository`.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct FolderRequest {
     repository: String,
     kind: FileKind,
@@ -84,7 +80,7 @@ pub(super) struct RemoteFolder {
     runtime: Handle,
     admin: NodeId,
     repository: String,
-    cancelled: Arc<AtomicBool>,
+    retrier: Retrier,
 }
 
 impl RemoteFolder {
@@ -92,16 +88,10 @@ impl RemoteFolder {
         node: &NodeHandle,
         admin: NodeId,
         config: &BackupConfig,
-        cancelled: Arc<AtomicBool>,
+        retrier: Retrier,
     ) -> Self {
         let repository = config.repository.clone();
-        Self {
-            net: node.parts.net.clone(),
-            runtime: Handle::current(),
-            admin,
-            repository,
-            cancelled,
-        }
+        Self { net: node.parts.net.clone(), runtime: Handle::current(), admin, repository, retrier }
     }
 
     fn call(
@@ -111,33 +101,61 @@ impl RemoteFolder {
         operation: FolderOperation,
         content: &[u8],
     ) -> Result<Bytes, StorageError> {
-        if kind != FileKind::Lock && self.cancelled.load(Ordering::Relaxed) {
-            return Err(StorageError::Cancelled);
-        }
-
         let request = FolderRequest {
             repository: self.repository.clone(),
             kind,
             name: name.to_owned(),
             operation,
         };
-        let exchange =
-            async { timeout(OPERATION_TIMEOUT, self.exchange(&request, content)).await? };
-        self.runtime.block_on(exchange).map_err(|error| {
-            StorageError::Unreachable(format!(
-                "no connection to the computer with its folder: {error}"
-            ))
-        })?
+        if matches!(operation, FolderOperation::Remove) {
+            self.retrier
+                .remove(kind, || async { self.attempt(&request, content).await.map(drop) })?;
+            return Ok(Bytes::new());
+        }
+        self.retrier.run(|| self.attempt(&request, content))
     }
 
-    async fn exchange(
+    async fn attempt(
         &self,
         request: &FolderRequest,
         content: &[u8],
+    ) -> Result<Bytes, StorageError> {
+        // A new connection must belong to the node's runtime, which outlives that of the retrier.
+        let exchange =
+            Self::exchange(self.net.clone(), self.admin, request.clone(), content.to_vec());
+        let task = Task::spawn_on(exchange, &self.runtime);
+
+        let cause = tokio::select! {
+            result = task => match result {
+                Ok(Ok(answer)) => return answer,
+                Ok(Err(error)) => error.to_string(),
+                // The node is stopping, and must not wait for further attempts.
+                Err(_) => return Err(StorageError::Cancelled),
+            },
+            _ = timeout(OPERATION_TIMEOUT, self.disconnection()) => "it doesn't answer".to_owned(),
+        };
+        Err(StorageError::Unreachable(format!(
+            "no connection to the computer with its folder: {cause}"
+        )))
+    }
+
+    /// Waits until the other admin is gone. A tunnel that only receives would not notice that.
+    async fn disconnection(&self) {
+        sleep(CONNECTION_POLL_INTERVAL).await;
+        while self.net.is_connected(self.admin) {
+            sleep(CONNECTION_POLL_INTERVAL).await;
+        }
+    }
+
+    async fn exchange(
+        net: Net,
+        admin: NodeId,
+        request: FolderRequest,
+        content: Vec<u8>,
     ) -> io::Result<Result<Bytes, StorageError>> {
-        let mut tunnel = tunnel::open(&self.net, self.admin, request).await?;
+        let mut tunnel = tunnel::open(&net, admin, &request).await?;
         if !content.is_empty() {
-            tunnel.write_all(content).await?;
+            tunnel.write_all(&content).await?;
             tunnel.flush().await?;
         }
 

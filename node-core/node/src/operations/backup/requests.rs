@@ -137,7 +137,8 @@ pub(crate) async fn forget(node: &NodeHandle, name: Name) -> Result<usize, Backu
     }
     if count == 0 {
         return Err(BackupError::Refused(format!(
-            "this cluster has made no backups of {name}. `covey backup ls` shows the names"
+            "this cluster has made no backups of {name}. To see the names, click \"Browse and \
+             restore…\" on the Backup page, or run `covey backup ls`"
         )));
     }
     Ok(count)

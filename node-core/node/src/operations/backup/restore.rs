@@ -10,6 +10,8 @@ mod destinations;
 pub(crate) mod execution;
 pub(crate) mod journal;
 pub(crate) mod plan;
+mod room;
+mod schedules;
 mod selection;
 pub(crate) mod view;
 
@@ -62,6 +64,15 @@ pub(crate) struct Transfer {
     reader: Reader,
     progress: Progress,
     restores: Restores,
+}
+
+/// Cancels a storage when it is dropped, because its retries would keep a stopping node alive.
+struct CancelOnDrop(Arc<AtomicBool>);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
 }
 
 impl fmt::Debug for Restores {
@@ -147,6 +158,7 @@ impl Restores {
         let (handle, restores) = (node.clone(), self.clone());
         let transfer = Box::pin(async move {
             let _awake = handle.parts.workload.keep_awake();
+            let _cancel = CancelOnDrop(Arc::clone(&cancelled));
             let reader = backup.patient_reader(&handle, cancelled).await?;
             Box::pin(work(Transfer { node: handle, reader, progress, restores })).await
         });

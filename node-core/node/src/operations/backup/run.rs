@@ -9,12 +9,13 @@ use covey_node_logic::{
 };
 use covey_restic::{
     CheckPart, CheckReport, Labels, PruneReport, Repository, RepositoryError, Retention, Writer,
-    storage::{self, Patience, Storage, StorageError},
+    storage::{Patience, Storage, StorageError},
 };
 use covey_types::{
     Name, Wall,
     backup::{BackupOptions, BackupOutcome, BackupRetention, BackupStep},
 };
+use tokio::sync::watch;
 
 use super::{
     BackupError,
@@ -86,27 +87,17 @@ async fn connect_and_run(
 ) -> Result<BackupReport, BackupError> {
     let host = access::computer_name(node, node.id()).await?;
     let options = node.read(Node::backup_options).await?.ok_or(BackupError::Off)?;
-    let target = own.access.target.clone();
+    let target = watch::Sender::new(own.access.target.clone());
     let cancelled = Arc::clone(&activity.cancelled);
-    let storage = blocking(move || storage::open(&target, Patience::Background, cancelled)).await?;
+    let storage = access::open_target(node, target, Patience::Background, cancelled).await?;
 
-    let result = match open_or_repair(node, own, &storage).await {
-        Ok((repository, repaired_files)) => {
-            let repository = repository.with_lock_owner(&node.id().to_string());
-            let run = BackupRun { node, activity, repository, host, options };
-            match work {
-                BackupWork::Backup => run.back_up(repaired_files).await,
-                BackupWork::Check { all } => run.check(all, repaired_files).await,
-            }
-        }
-        Err(error) => Err(error),
-    };
-
-    if let Some(target) = blocking(move || Ok::<_, BackupError>(storage.renewed_target())).await? {
-        let target = Box::new(target);
-        record(node, BackupCommand::Renew { version: own.config.version, target }).await;
+    let (repository, repaired_files) = open_or_repair(node, own, &storage).await?;
+    let repository = repository.with_lock_owner(&node.id().to_string());
+    let run = BackupRun { node, activity, repository, host, options };
+    match work {
+        BackupWork::Backup => run.back_up(repaired_files).await,
+        BackupWork::Check { all } => run.check(all, repaired_files).await,
     }
-    result
 }
 
 /// Opens the repository, and returns it with the files that had to be repaired for that.
@@ -146,10 +137,18 @@ impl BackupRun<'_> {
         };
 
         let mut stored_bytes = None;
+        let mut new_damage = None;
         match self.prune().await {
             Ok(pruned) => {
                 stored_bytes = Some(pruned.stored_bytes);
                 damaged_files.extend(pruned.damaged_files);
+            }
+            // A retry helps only if an unreadable file is one of the latest snapshots.
+            Err(BackupError::Repository(error @ RepositoryError::Unreadable(_))) => {
+                if !self.missing_snapshots().await?.is_empty() {
+                    gaps.push("the latest backup of an agent can't be read".to_owned());
+                }
+                new_damage = sentences(&[error.to_string()]);
             }
             // The data is saved, and the next run removes the old backups.
             Err(BackupError::Repository(RepositoryError::Locked { .. })) => {}
@@ -162,8 +161,11 @@ impl BackupRun<'_> {
         } else {
             BackupOutcome::Partial
         };
-        let mut report =
-            BackupReport { stored_bytes, ..BackupReport::new(outcome, sentences(&gaps)) };
+        let mut report = BackupReport {
+            stored_bytes,
+            new_damage,
+            ..BackupReport::new(outcome, sentences(&gaps))
+        };
         if !damaged_files.is_empty() {
             // The check only adds the affected snapshots, so the damage is reported without it too.
             let findings = self.find_damage(CHECK_PARTS).await.unwrap_or_default();
@@ -289,6 +291,9 @@ impl BackupRun<'_> {
             ContentsError::Repository(
                 error @ (RepositoryError::Storage(_) | RepositoryError::LockLost),
             ) => Err(error.into()),
+            ContentsError::Repository(RepositoryError::Source { reason }) => {
+                Ok(contents::unreadable_gap(&self.host, &[reason]))
+            }
             error => Ok(error.to_string()),
         }
     }
@@ -404,9 +409,16 @@ fn describe_damage(findings: &CheckReport) -> Option<String> {
          affected backups expire"
     } else {
         "files in the backup's storage were damaged or missing, so its disk may be failing. Covey \
-         uploads your current data again. After that, run `covey backup check`"
+         uploads your current data again. After that, click \"Check…\" on the Backup page, or run \
+         `covey backup check`"
     };
-    let mut parts = vec![advice.to_owned()];
+    let mut parts = Vec::new();
+    if !findings.unreadable_files.is_empty() {
+        parts.push(RepositoryError::Unreadable(findings.unreadable_files.clone()).to_string());
+    }
+    if !findings.damaged_files.is_empty() || !findings.affected.is_empty() {
+        parts.push(advice.to_owned());
+    }
 
     let agents = findings
         .affected

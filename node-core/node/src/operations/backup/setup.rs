@@ -27,12 +27,9 @@ use ts_rs::TS;
 use super::{
     BackupError,
     access::{self, OwnBackup},
-    blocking, folder_checks, own_storage, remote, requests, schedule, spare_files,
+    blocking, first_password, folder_checks, own_storage, remote, requests, schedule, spare_files,
 };
 use crate::{NodeHandle, base::requests::AskError};
-
-/// Characters of generated passwords, without those that look alike on paper: `0`, `1`, `l`, `o`.
-const PASSWORD_ALPHABET: &str = "abcdefghijkmnpqrstuvwxyz23456789";
 
 /// Way out for a repository that is gone for good, because only a set-up creates it again.
 pub(super) const REPLACED_DISK_ADVICE: &str =
@@ -70,6 +67,7 @@ impl std::fmt::Debug for RecoverySheet {
 }
 
 /// Change of the target or the password.
+#[derive(Clone)]
 struct TargetChange {
     target: BackupTarget,
     /// Password that the person has entered.
@@ -205,15 +203,16 @@ async fn check_options(node: &NodeHandle, new: &BackupOptions) -> Result<(), Bac
         .find(|mount| !choices.contains(mount))
     {
         Some(mount) => Err(BackupError::Refused(format!(
-            "{} isn't a mount without snapshots of {}. `covey backup` lists those that you can add",
+            "{} isn't a mount without snapshots of {}. The Backup page and `covey backup` list \
+             those that you can add",
             mount.source, mount.agent
         ))),
         None => Ok(()),
     }
 }
 
-/// Applies a change in a task of its own. If it ended with its client, it could leave a repository
-/// whose generated password is stored nowhere.
+/// Applies a change in a task of its own. If it ended with its client, the repository could keep a
+/// password that the person has replaced.
 async fn change_target(node: &NodeHandle, change: TargetChange) -> Result<(), BackupError> {
     let (reply, result) = oneshot::channel();
     let handle = node.clone();
@@ -239,7 +238,7 @@ async fn apply(node: &NodeHandle, mut change: TargetChange) -> Result<(), Backup
     let former = node.read(OwnBackup::of).await?.ok();
     let mut config = BackupConfig {
         repository: String::new(),
-        writer: random_id()?,
+        writer: String::new(),
         address: change.target.repository.to_string(),
         folder_hash: None,
         version: u64::from_be_bytes(entropy::bytes()?),
@@ -248,24 +247,27 @@ async fn apply(node: &NodeHandle, mut change: TargetChange) -> Result<(), Backup
         warnings: Vec::new(),
     };
     let storage = connect(node, &mut change, former.as_ref(), &mut config).await?;
-    let TargetChange { target, password, options, may_create } = change;
+
+    // A new target keeps the password, so that one password also opens the backups left behind.
+    let password = match (change.password.clone(), &former) {
+        (Some(password), _) => password,
+        (None, Some(former)) => former.access.password.clone(),
+        (None, None) => first_password::load_or_generate(node).await?,
+    };
 
     let host = access::computer_name(node, node.id()).await?;
+    let TargetChange { target, options, .. } = change.clone();
     let tested_storage = Arc::clone(&storage);
     let tested = blocking(move || {
-        let tested = open_or_create(tested_storage, password.as_ref(), former, may_create)?;
+        let tested = open_or_create(tested_storage, password, &change, former)?;
         check_writable(&tested.repository, &host)?;
         Ok::<_, BackupError>(tested)
     });
     let TestedRepository { repository, password, replaced_password } = tested.await?;
 
-    // The cluster keeps its identity in its repository, so that retention covers earlier backups.
     repository.id().clone_into(&mut config.repository);
-    if let Some(last) = node.read(Node::last_backup_config).await?
-        && last.repository == config.repository
-    {
-        config.writer.clone_from(&last.writer);
-    }
+    let last = node.read(Node::last_backup_config).await?;
+    config.writer = writer_in(&config.repository, last.as_ref().map(|last| last.writer.as_str()))?;
 
     let target = storage.renewed_target().unwrap_or(target);
     let spare_files = blocking(move || spare_files::copy(&*storage)).await?;
@@ -280,6 +282,7 @@ async fn apply(node: &NodeHandle, mut change: TargetChange) -> Result<(), Backup
     secret(access.encode())?;
     access::execute(node, BackupCommand::Configure { config, access, spare_files, options })
         .await?;
+    first_password::discard(node).await;
 
     let Some(replaced) = replaced_password else {
         return Ok(());
@@ -293,6 +296,16 @@ async fn apply(node: &NodeHandle, mut change: TargetChange) -> Result<(), Backup
     })
 }
 
+/// Returns the cluster's identity in a repository. Its random part outlasts a change of the target,
+/// so that retention covers the earlier backups on a disk that comes back.
+fn writer_in(repository: &str, last_writer: Option<&str>) -> Result<String, BackupError> {
+    let cluster = match last_writer.and_then(|writer| writer.split_once('-')) {
+        Some((cluster, _)) => cluster.to_owned(),
+        None => random_id()?,
+    };
+    Ok(format!("{cluster}-{repository:.16}"))
+}
+
 /// Completes the target of `change`, and opens its storage. Notes its weaknesses in `config`.
 async fn connect(
     node: &NodeHandle,
@@ -304,12 +317,7 @@ async fn connect(
         // An address without credentials stands for the stored ones.
         if change.target == BackupTarget::new(change.target.repository.clone()) {
             let stored = former.access.target.clone();
-            change.target = blocking(move || Ok::<_, BackupError>(working_login(stored))).await?;
-        }
-
-        // New credentials must not go to a server that has taken the place of the known one.
-        if change.target.host_key.is_none() {
-            change.target.host_key.clone_from(&former.access.target.host_key);
+            change.target = working_login(node, stored).await?;
         }
 
         change.target.validate().map_err(StorageError::from)?;
@@ -324,6 +332,10 @@ async fn connect(
         config.warnings = folder_checks::check(node, path).await?;
     }
 
+    if let Some(former) = former {
+        keep_host_key(&mut change.target, &former.access.target);
+    }
+
     let entered = change.target.clone();
     change.target = blocking(move || storage::complete(&entered)).await?;
     config.address = change.target.repository.to_string();
@@ -332,66 +344,79 @@ async fn connect(
     blocking(move || storage::open(&target, Patience::Interactive, Arc::default())).await
 }
 
-/// Returns the `stored` target. If that is an rclone remote that no longer works, prefers the
-/// settings of the user's rclone, in which the person may have signed in again. Blocks.
-fn working_login(stored: BackupTarget) -> BackupTarget {
-    if stored.rclone_config.is_none() {
-        return stored;
-    }
-
-    if let Ok(storage) = storage::open(&stored, Patience::Interactive, Arc::default())
-        && storage.list(FileKind::Config).is_ok()
+/// Keeps new credentials from going to a server that has taken the place of the known one.
+fn keep_host_key(target: &mut BackupTarget, former: &BackupTarget) {
+    if let RepositoryAddress::Sftp(new) = &target.repository
+        && let RepositoryAddress::Sftp(old) = &former.repository
+        && new.host == old.host
+        && new.port == old.port
+        && target.host_key.is_none()
     {
-        return storage.renewed_target().unwrap_or(stored);
+        target.host_key.clone_from(&former.host_key);
     }
-    storage::complete(&BackupTarget::new(stored.repository.clone())).unwrap_or(stored)
 }
 
-/// Opens the repository in `storage` with the `entered` password, or else with the former one, or
-/// creates a repository. Blocks.
+/// Returns the `stored` target. If that is an rclone remote that no longer works, prefers the
+/// settings of the user's rclone, in which the person may have signed in again.
+async fn working_login(
+    node: &NodeHandle,
+    stored: BackupTarget,
+) -> Result<BackupTarget, BackupError> {
+    if stored.rclone_config.is_none() {
+        return Ok(stored);
+    }
+
+    let opened = own_storage(node, Patience::Interactive, Arc::default()).await;
+    blocking(move || {
+        let newer = match opened {
+            Ok(storage) if storage.list(FileKind::Config).is_ok() => storage.renewed_target(),
+            _ => storage::complete(&BackupTarget::new(stored.repository.clone())).ok(),
+        };
+        Ok::<_, BackupError>(newer.unwrap_or(stored))
+    })
+    .await
+}
+
+/// Opens the repository in `storage`, gives it a new password, or creates it. Blocks.
 fn open_or_create(
     storage: Arc<dyn Storage>,
-    entered: Option<&SecretValue>,
+    password: SecretValue,
+    change: &TargetChange,
     former: Option<OwnBackup>,
-    may_create: bool,
 ) -> Result<TestedRepository, BackupError> {
-    // A new target keeps the password, so that one password also opens the backups left behind.
-    let password = match (entered, &former) {
-        (Some(password), _) => password.clone(),
-        (None, Some(former)) => former.access.password.clone(),
-        (None, None) => generate_password()?,
+    let may_create = change.may_create;
+    let opened = Repository::open(Arc::clone(&storage), password.reveal(), None);
+    let repository = match (opened, &former) {
+        (Err(RepositoryError::NoRepository), _) if may_create => {
+            Repository::create(storage, password.reveal())?
+        }
+        (Err(error @ RepositoryError::NoRepository), Some(_)) => {
+            return Err(BackupError::Refused(format!("{error}. {REPLACED_DISK_ADVICE}")));
+        }
+        (Err(RepositoryError::WrongPassword), _) if change.password.is_none() => {
+            let reason = "there is a backup at this address already. To continue it, enter the \
+                          password from its recovery sheet under \"Backup password\", or with \
+                          `--password-file -`. Otherwise, choose an empty folder";
+            return Err(BackupError::Refused(reason.to_owned()));
+        }
+        // Only an edit that keeps the address changes the password. Elsewhere, it is a typo.
+        (Err(RepositoryError::WrongPassword), Some(OwnBackup { config, access }))
+            if !may_create =>
+        {
+            let repository =
+                Repository::open(storage, access.password.reveal(), Some(&config.repository))?;
+            repository.add_password(password.reveal())?;
+            repository
+        }
+        (result, _) => result?,
     };
 
-    let repository =
-        match (Repository::open(Arc::clone(&storage), password.reveal(), None), former) {
-            (Err(RepositoryError::NoRepository), _) if may_create => {
-                Repository::create(storage, password.reveal())?
-            }
-            (Err(error @ RepositoryError::NoRepository), Some(_)) => {
-                return Err(BackupError::Refused(format!("{error}. {REPLACED_DISK_ADVICE}")));
-            }
-            (Err(RepositoryError::WrongPassword), _) if entered.is_none() => {
-                return Err(BackupError::Refused(
-                "there is a backup at this address already. Enter its password from the recovery \
-                 sheet to continue it (`--password-file -`), or choose an empty folder".to_owned(),
-            ));
-            }
-            // Only an edit that keeps the address changes the password. Elsewhere, it is a typo.
-            (Err(RepositoryError::WrongPassword), Some(OwnBackup { config, access }))
-                if !may_create =>
-            {
-                let repository =
-                    Repository::open(storage, access.password.reveal(), Some(&config.repository))?;
-                repository.add_password(password.reveal())?;
-                return Ok(TestedRepository {
-                    repository,
-                    password,
-                    replaced_password: Some(access.password),
-                });
-            }
-            (result, _) => result?,
-        };
-    Ok(TestedRepository { repository, password, replaced_password: None })
+    // An interrupted change may have added the new password already, and left the old one.
+    let replaced_password = former
+        .filter(|former| !may_create && former.config.repository == repository.id())
+        .map(|former| former.access.password)
+        .filter(|old| *old != password);
+    Ok(TestedRepository { repository, password, replaced_password })
 }
 
 /// Writes and removes a lock, so that read-only credentials are refused at once. Blocks.
@@ -400,22 +425,6 @@ fn check_writable(repository: &Repository, host: &str) -> Result<(), RepositoryE
         Ok(_) | Err(RepositoryError::Locked { .. }) => Ok(()),
         Err(error) => Err(error),
     }
-}
-
-/// Returns 120 random bits, as six groups of four characters.
-fn generate_password() -> Result<SecretValue, BackupError> {
-    let mut password = String::new();
-    for (index, byte) in entropy::bytes::<24>()?.into_iter().enumerate() {
-        if index > 0 && index % 4 == 0 {
-            password.push('-');
-        }
-        password.extend(
-            PASSWORD_ALPHABET
-                .chars()
-                .nth(usize::from(byte) % PASSWORD_ALPHABET.len()),
-        );
-    }
-    secret(password)
 }
 
 fn secret(text: String) -> Result<SecretValue, BackupError> {
@@ -429,4 +438,31 @@ fn secret(text: String) -> Result<SecretValue, BackupError> {
 /// Returns a random id for a writer or a run.
 pub(super) fn random_id() -> Result<String, BackupError> {
     Ok(format!("{:016x}", u64::from_be_bytes(entropy::bytes()?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disk_that_comes_back_has_its_former_writer() {
+        let first = writer_in("a", None).unwrap();
+        let second = writer_in("b", Some(&first)).unwrap();
+
+        assert_ne!(second, first);
+        assert_eq!(writer_in("a", Some(&second)).unwrap(), first);
+        assert_ne!(writer_in("a", None).unwrap(), first);
+    }
+
+    #[test]
+    fn host_key_stays_pinned_for_another_folder_of_its_server() {
+        let mut former = BackupTarget::new("sftp:ann@nas:old".parse().unwrap());
+        former.host_key = Some("key".to_owned());
+
+        for (address, key) in [("sftp:bob@nas:new", Some("key")), ("sftp:ann@other:old", None)] {
+            let mut target = BackupTarget::new(address.parse().unwrap());
+            keep_host_key(&mut target, &former);
+            assert_eq!(target.host_key.as_deref(), key);
+        }
+    }
 }

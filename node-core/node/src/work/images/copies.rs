@@ -105,7 +105,9 @@ impl NodeImages {
             return;
         };
 
-        let has_image = store.has(&image).await == Ok(true);
+        let Ok(has_image) = Box::pin(store.offers(&image)).await else {
+            return;
+        };
         if tunnel::write(&mut tunnel, &has_image).await.is_err() || !has_image {
             return;
         }

@@ -88,6 +88,15 @@ impl Calendar {
         Ok(Self { cron, zone })
     }
 
+    /// Describes the cron line for use within a sentence, such as `at 02:00`.
+    pub(crate) fn describe(&self) -> String {
+        let mut text = self.cron.describe().replace("At every", "Every");
+        if let Some(first) = text.get_mut(..1) {
+            first.make_ascii_lowercase();
+        }
+        text.trim_end_matches('.').to_owned()
+    }
+
     /// Returns the first planned time after `time`.
     ///
     /// # Errors

@@ -81,8 +81,8 @@ pub(super) async fn log_in(address: &SftpAddress, target: &BackupTarget) -> Resu
     let user = &address.user;
     let (result, advice) = if let Some(key) = private_key(target)? {
         let advice = format!(
-            "Check the user name, and add this line to .ssh/authorized_keys of {user} on the \
-             server: {}",
+            "Check the user name and the SSH key. If both are right, add the line \"{}\" to \
+             .ssh/authorized_keys of {user} on the server",
             key.public_key().to_openssh().unwrap_or_default()
         );
         (send_key(&mut ssh, user, key).await, advice)

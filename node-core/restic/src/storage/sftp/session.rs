@@ -302,21 +302,40 @@ impl Session {
 
         match reply {
             Ok(value) => Ok(Some(value)),
-            Err(SftpError::Status(status)) => match status.status_code {
-                StatusCode::Eof => Ok(None),
-                StatusCode::NoSuchFile => Err(StorageError::NotFound(path.to_owned())),
-                StatusCode::PermissionDenied => Err(StorageError::Denied),
-                _ => Err(StorageError::Other(format!(
-                    "\"{:.200}\" for {path}. Check the server's disk, and the user's storage limit",
-                    status.error_message
-                ))),
-            },
+            Err(SftpError::Status(status)) if status.status_code == StatusCode::Eof => Ok(None),
+            Err(SftpError::Status(status)) => {
+                Err(refusal(status.status_code, &status.error_message, path))
+            }
             Err(_) => {
                 self.has_failed.store(true, Ordering::Relaxed);
                 Err(StorageError::Unreachable("the connection was lost".to_owned()))
             }
         }
     }
+}
+
+/// Interprets the status with which the server has refused a request about `path`.
+fn refusal(code: StatusCode, message: &str, path: &str) -> StorageError {
+    const FULL: [&str; 4] = ["quota exceeded", "no space", "space limit", "disk full"];
+
+    let lowercase = message.to_lowercase();
+    match code {
+        StatusCode::NoSuchFile => StorageError::NotFound(path.to_owned()),
+        _ if FULL.iter().any(|words| lowercase.contains(words)) => StorageError::Full,
+        StatusCode::PermissionDenied => StorageError::Denied,
+        _ => StorageError::Other(format!(
+            "\"{message:.200}\" for {path}. Check the server's disk, and the user's storage limit"
+        )),
+    }
+}
+
+/// Returns `true` if the `error` of an upload and the `removal` of its file point to a quota.
+///
+/// OpenSSH answers only "Failure", and reports the free space of the whole disk. Unlike a read-only
+/// or dead disk, a quota still permits deletions.
+pub(super) fn is_over_quota(error: &StorageError, removal: &Result<()>) -> bool {
+    matches!(error, StorageError::Other(text) if text.starts_with("\"Failure\""))
+        && matches!(removal, Ok(()) | Err(StorageError::NotFound(_)))
 }
 
 async fn start_sftp(ssh: &Ssh) -> Result<RawSftpSession> {
@@ -334,5 +353,23 @@ async fn start_sftp(ssh: &Ssh) -> Result<RawSftpSession> {
             }
             _ => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failure(message: &str) -> StorageError {
+        refusal(StatusCode::Failure, message, "tmp/a")
+    }
+
+    #[test]
+    fn quota_counts_as_full_but_a_broken_disk_does_not() {
+        assert_eq!(failure("Disk quota exceeded"), StorageError::Full);
+        assert!(is_over_quota(&failure("Failure"), &Ok(())));
+
+        assert!(!is_over_quota(&failure("Failure"), &Err(failure("Failure"))));
+        assert!(!is_over_quota(&failure("Input/output error"), &Ok(())));
     }
 }

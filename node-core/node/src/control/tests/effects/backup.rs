@@ -1,11 +1,19 @@
 //! Effects of the commands that set up and run the backup.
 
-use std::fs;
+use std::{fs, sync::Arc};
 
+use covey_restic::{
+    Repository,
+    storage::{self, Patience},
+};
+use covey_types::backup::target::BackupTarget;
 use serde_json::{Value, json};
 
 use super::Person;
-use crate::control::ErrorCode;
+use crate::{
+    control::ErrorCode,
+    operations::backup::{blocking, first_password},
+};
 
 pub(super) async fn backup(person: &Person<'_>) {
     let scratch = tempfile::tempdir().unwrap();
@@ -26,6 +34,7 @@ pub(super) async fn backup(person: &Person<'_>) {
     let inside = json!({ "repository": person.control.node.parts.data_dir.join("backup") });
     expect_refusal(person, "backup.setup", json!({ "target": inside }), "Covey's own folder").await;
     expect_refusal(person, "backup.now", json!({}), "backups are off").await;
+    leave_unfinished_set_up(person, &target).await;
     let sheet = person.run("backup.setup", json!({ "target": target })).await;
     assert!(sheet["warnings"].to_string().contains("same disk"));
     let status = await_end(person).await;
@@ -52,6 +61,17 @@ pub(super) async fn backup(person: &Person<'_>) {
 
     let key = person.run("backup.ssh_key", json!({})).await;
     assert!(key["public_key"].as_str().unwrap().starts_with("ssh-ed25519 "));
+}
+
+/// Leaves what a set-up leaves that is killed right after it has created the repository.
+async fn leave_unfinished_set_up(person: &Person<'_>, target: &Value) {
+    let target: BackupTarget = serde_json::from_value(target.clone()).unwrap();
+    let password = first_password::load_or_generate(&person.control.node).await.unwrap();
+    let created = blocking(move || {
+        let storage = storage::open(&target, Patience::Interactive, Arc::default()).unwrap();
+        Repository::create(storage, password.reveal()).map(drop)
+    });
+    created.await.unwrap();
 }
 
 async fn edit(person: &Person<'_>) {

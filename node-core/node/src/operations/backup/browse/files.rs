@@ -97,6 +97,10 @@ impl ChosenFiles {
         let folder = local_folder(folder).map_err(refused)?;
         let checked = folder.clone();
         blocking(move || {
+            // The draft of an interrupted download is resumed, if nothing else is in the folder.
+            if covey_blobs::Draft::exists_in(&checked) {
+                return Ok(());
+            }
             check_empty(&checked).map_err(|error| refused(unusable_folder(&checked, error)))
         })
         .await?;
@@ -113,7 +117,14 @@ impl ChosenFiles {
         }
 
         transfer.begin(&self.manifest.name, files.size().await.map_err(refused)?);
-        for path in files.download(&folder).await.map_err(refused)? {
+        let skipped = files.download(&folder).await.map_err(refused)?;
+        for path in skipped.unsupported {
+            transfer.fail(format!(
+                "This disk can't store the name or link {}. Download it on a computer with Linux.",
+                escape(&path)
+            ));
+        }
+        for path in skipped.damaged {
             transfer.fail(format!(
                 "{} is damaged in this backup. Try an earlier backup.",
                 escape(&path)

@@ -9,7 +9,7 @@ use std::{
 
 use covey_node_logic::Node;
 use covey_os::clock;
-use covey_restic::{Labels, SourceEntry, SourceKind, Writer};
+use covey_restic::{Labels, Snapshot, SourceEntry, SourceKind, Writer};
 use covey_types::{
     Name,
     agent::{
@@ -39,6 +39,8 @@ struct AgentBackup {
     data_set: DataSetId,
     /// Snapshot of the data folder; `None` if the agent has no data.
     data: Option<DataSnapshot>,
+    /// Reason why `data` is only another member's copy, which may be old.
+    absence: Option<String>,
     draft: Draft,
     image_volumes: ImageVolumes,
     /// Sources of the mounts that were found.
@@ -74,20 +76,26 @@ pub(crate) async fn back_up_agent(
     let mut backup = node
         .read(move |node| AgentBackup::read(node, &agent, &chosen, failure))
         .await??;
+    let labels = Labels {
+        agent: Some(name.to_string()),
+        data_set: format!("{:016x}", backup.data_set.0),
+        data_time_ms: backup.manifest.time.0,
+        ..labels
+    };
+    if let Some(reason) = backup.absence.take()
+        && is_superseded(&labels, writer.earlier_snapshots())
+    {
+        return Err(ContentsError::NoNewerData { reason });
+    }
+
     Box::pin(backup.add_data(node)).await?;
     Box::pin(backup.add_program(node)).await;
     Box::pin(backup.add_text(node)).await?;
     Box::pin(backup.add_images(node)).await;
     Box::pin(backup.add_live_mounts(node, writer, live)).await;
 
-    let AgentBackup { manifest, data_set, mut draft, image_volumes, mounts, .. } = *backup;
+    let AgentBackup { manifest, mut draft, image_volumes, mounts, .. } = *backup;
     draft.add_entries(layout::agent_files(&manifest, &image_volumes)?);
-    let labels = Labels {
-        agent: Some(name.to_string()),
-        data_set: format!("{:016x}", data_set.0),
-        data_time_ms: manifest.time.0,
-        ..labels
-    };
     let saved = draft
         .publish(writer, labels, manifest.gaps, manifest.left_out)
         .await?;
@@ -110,9 +118,11 @@ impl AgentBackup {
         let data = newest_data(node, spec, name, lag.as_deref())?;
         let mut time = clock::wall();
         let mut gaps = Vec::new();
+        let mut absence = None;
         if let (Some(data), Some(reason)) = (&data, lag) {
             time = time.min(data.taken);
             gaps.push(format!("The data may be out of date: {reason}."));
+            absence = node.present_data_holder(name).is_none().then_some(reason);
         }
 
         let secrets = state::secrets(
@@ -139,6 +149,7 @@ impl AgentBackup {
             manifest,
             data_set,
             data,
+            absence,
             draft: Draft::default(),
             image_volumes: ImageVolumes::new(),
             mounts: BTreeSet::new(),
@@ -200,20 +211,26 @@ impl AgentBackup {
     }
 
     async fn add_images(&mut self, node: &NodeHandle) {
-        let AgentManifest { agent, images, gaps, time, .. } = &mut self.manifest;
+        let AgentManifest { name, agent, images, gaps, left_out, time, .. } = &mut self.manifest;
         let Runtime::Project(project) = &agent.spec.runtime else {
             return;
         };
 
-        for service in project.services.values() {
+        for (service_name, service) in &project.services {
             let image = service.pinned_image();
-            let id = image.id.as_deref().unwrap_or_default().trim_start_matches("sha256:");
+            // Without a pin, only an engine can tell whether the image was built by hand.
+            let is_unpinned = image.hash().is_none() && image.has_tag();
+            let id = image
+                .id
+                .as_deref()
+                .unwrap_or(service_name.as_str())
+                .trim_start_matches("sha256:");
             let path = format!("{}/{id}.tar", layout::IMAGES);
-            if !service.has_local_image() || images.contains_key(&path) {
+            if !(is_unpinned || service.has_local_image()) || images.contains_key(&path) {
                 continue;
             }
 
-            match images::archive(node, &agent.spec.name, &image).await {
+            match images::archive(node, name, agent, &image).await {
                 Ok(content) => {
                     self.draft.add_entries([SourceEntry {
                         path: path.clone().into(),
@@ -221,6 +238,12 @@ impl AgentBackup {
                         metadata: layout::private_metadata(*time),
                     }]);
                     images.insert(path, image);
+                }
+                Err(error) if is_unpinned && error.kind() == io::ErrorKind::NotFound => {
+                    left_out.push(format!(
+                        "Not in the backup: the image {}. A restore needs it from a registry.",
+                        image.name
+                    ));
                 }
                 Err(error) => gaps.push(format!("The image {} is missing: {error}.", image.name)),
             }
@@ -279,6 +302,15 @@ fn newest_data(
     Err(ContentsError::NoData { reason: reason.to_owned() })
 }
 
+/// Returns `true` if the agent's last snapshot, even a partial one, has later data than `copy`.
+/// Storing that copy would make it the one that a restore takes.
+fn is_superseded(copy: &Labels, earlier: &[Snapshot]) -> bool {
+    let last = earlier.iter().map(|snapshot| &snapshot.labels).rfind(|it| {
+        it.writer == copy.writer && it.agent == copy.agent && it.data_set == copy.data_set
+    });
+    last.is_some_and(|last| last.data_time_ms > copy.data_time_ms)
+}
+
 /// Returns `true` if a plan has found the files of a mount. A new volume has none.
 fn has_files_at_home(project: &Project, source: &str) -> bool {
     project
@@ -297,13 +329,6 @@ fn left_out(node: &Node, spec: &AgentSpec, name: &Name, live: &BTreeSet<String>)
         for source in live {
             places.remove(&UnprotectedLocation::Volume(project.engine_source(source).to_owned()));
         }
-
-        for service in project.services.values() {
-            let image = &service.image;
-            if service.never_pull && !service.has_local_image() {
-                sentences.push(format!("Not in the backup: the image {image}, which hasn't run."));
-            }
-        }
     }
 
     for source in live {
@@ -321,4 +346,21 @@ fn left_out(node: &Node, spec: &AgentSpec, name: &Name, live: &BTreeSet<String>)
         ));
     }
     sentences
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn partial_snapshot_supersedes_an_older_copy_of_its_data() {
+        let mut partial = Snapshot::default();
+        partial.labels.data_time_ms = 5;
+        let earlier = [partial];
+        let copy = Labels { data_time_ms: 4, ..Labels::default() };
+
+        assert!(is_superseded(&copy, &earlier));
+        assert!(!is_superseded(&Labels { data_time_ms: 6, ..copy.clone() }, &earlier));
+        assert!(!is_superseded(&Labels { data_set: "other".to_owned(), ..copy }, &earlier));
+    }
 }

@@ -29,11 +29,14 @@ use crate::{
 };
 
 /// State that no backup has.
-const ALWAYS_LEFT_OUT: [&str; 2] = [
+const ALWAYS_LEFT_OUT: [&str; 3] = [
     "Computers and their own options, such as labels, paired phones and the keys of AI \
      assistants, aren't in the backup. Pair them and set them up again.",
     "Logs, activity, earlier versions, unfinished jobs, reservations and credits aren't in the \
      backup.",
+    "Neither are invites, join keys, the token for metrics, dismissed problems, frozen placement, \
+     registered names and groups, locks, running workflows, open questions, leftover files, or \
+     the archives of former clusters.",
 ];
 
 /// Writes the snapshot that ends a run.

@@ -30,6 +30,7 @@ use crate::{
         apply::{self, StepCommands},
         backup::manifest::{ClusterManifest, SavedAllowance, SavedSecret},
     },
+    work::schedules::Calendar,
 };
 
 /// Names of the members of a cluster.
@@ -74,9 +75,10 @@ pub(crate) fn describe(manifest: &ClusterManifest) -> Vec<String> {
 
 fn describe_schedule(schedule: &ImportedSchedule) -> String {
     let ImportedSchedule { name, cron, .. } = schedule;
+    let times = Calendar::new(cron, "UTC").map_or_else(|_| cron.clone(), |it| it.describe());
     let Some(job) = &schedule.job else {
         let method = schedule.task.as_ref().map_or("", |task| &task.method);
-        return format!("The schedule {name} ({cron}) calls `{method}` of an agent.");
+        return format!("The schedule {name} ({times}) calls `{method}` of an agent.");
     };
 
     let mut access = Vec::new();
@@ -92,7 +94,10 @@ fn describe_schedule(schedule: &ImportedSchedule) -> String {
     let command = shlex::try_join(job.command.iter().map(String::as_str))
         .unwrap_or_else(|_| job.command.join(" "))
         .replace(char::is_control, " ");
-    format!("The schedule {name} ({cron}) runs `{command}`. Gets access to: {}.", access.join(", "))
+    format!(
+        "The schedule {name} ({times}) runs `{command}`. Gets access to: {}.",
+        access.join(", ")
+    )
 }
 
 /// Sets the secrets that the cluster lacks.

@@ -25,10 +25,15 @@ socket. When you're done, run `sudo docker compose down`.
 If the original is gone, bring back any mounts that aren't in the backup. Then
 run this, to get the original container names, networks and labels too:
 
-  sudo docker compose -f compose.replace.yaml up -d
+  sudo docker compose -f compose.replace.yaml up -d";
 
+const ORIGINALS: &str = "\
 Your own compose files are in original/. Don't start them beside the original
 stack, because they use its names, volumes and absolute paths.";
+
+const GENERATED: &str = "\
+To see the ports, run `sudo docker compose ps`. Covey wrote both compose files
+from the settings in covey.json, without logging, links and some limits.";
 
 const CLUSTER: &str = "\
 covey.json has your settings, schedules and secrets, and the list of your agents.
@@ -45,19 +50,21 @@ pub(super) fn of_cluster(manifest: &ClusterManifest) -> String {
 }
 
 /// Returns the text for an agent. `paths` are the paths of its mounts, by their source.
-pub(super) fn of_agent(
-    manifest: &AgentManifest,
-    paths: &BTreeMap<String, String>,
-    has_compose_file: bool,
-) -> String {
+pub(super) fn of_agent(manifest: &AgentManifest, paths: &BTreeMap<String, String>) -> String {
     let title = format!("This is Covey's backup of {}.", manifest.name);
     let mut paragraphs = vec![title, INTRODUCTION.to_owned()];
     paragraphs.extend(list("THIS BACKUP IS INCOMPLETE:", &manifest.gaps));
 
     let loads: Vec<String> = manifest
         .images
-        .keys()
-        .map(|path| format!("sudo docker load -i {path}"))
+        .iter()
+        .map(|(path, image)| {
+            let load = format!("sudo docker load -i {path}");
+            if image.id.is_some() {
+                return load;
+            }
+            format!("sudo docker tag $({load} | sed 's/.* //') {}", image.name)
+        })
         .collect();
     let heading = "On a new computer, first load the images that you built. The backup doesn't \
                    have the files that they were built from:";
@@ -69,8 +76,9 @@ pub(super) fn of_agent(
              Its variables are in covey.json. Its command was:\n\n  {}",
             program.command.join(" ")
         ),
-        _ if has_compose_file => STACK.to_owned(),
-        _ => "The data is in data/. The images, variables and mounts are in covey.json.".to_owned(),
+        Runtime::Project(_) if manifest.sources.is_some() => format!("{STACK}\n\n{ORIGINALS}"),
+        Runtime::Project(_) => format!("{STACK}\n\n{GENERATED}"),
+        _ => "The data is in data/. The settings are in covey.json.".to_owned(),
     });
 
     let mounts: Vec<String> = paths

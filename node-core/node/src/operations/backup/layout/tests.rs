@@ -2,7 +2,7 @@
 
 use covey_import::{DiskAccess, ImportOptions, Yaml, plan_file};
 use covey_types::{
-    agent::{MountClass, MountRecord},
+    agent::{DataFolder, MountClass, MountRecord, Port, PortReach},
     secret::SecretValue,
 };
 use serde_json::{Value, json};
@@ -86,6 +86,46 @@ fn copy_has_the_overrides_pins_and_secrets_that_were_in_effect() {
     assert_eq!((&db["user"], &db["init"]), (&json!("999"), &json!(true)));
     assert_eq!(db["depends_on"], json!({}));
     assert!(copy["services"]["debug"].is_null() && db["env_file"].is_null());
+}
+
+#[test]
+fn stack_without_its_text_gets_the_same_services() {
+    let mut manifest = wiki(WIKI);
+    let written = parse(&files_of(&manifest)["compose.replace.yaml"]);
+
+    manifest.sources = None;
+    let generated = parse(&files_of(&manifest)["compose.replace.yaml"]);
+
+    for key in ["container_name", "environment", "image", "init", "user", "volumes"] {
+        assert_eq!(generated["services"]["db"][key], written["services"]["db"][key], "{key}");
+    }
+    assert_eq!(generated["services"]["db"]["networks"], json!({ "proxy": {} }));
+    assert_eq!(generated["networks"]["proxy"]["external"], true);
+}
+
+#[test]
+fn single_container_gets_its_data_folder_and_ports() {
+    let mut manifest = AgentManifest { sources: None, ..wiki(WIKI) };
+    let service = json!({ "image": "web", "command": ["${PORT}"], "volumes": ["data:/store"] });
+    let spec = &mut manifest.agent.spec;
+    spec.runtime = Runtime::standalone(serde_json::from_value(service).unwrap());
+    spec.data = Some(DataFolder::default());
+    spec.add_port(Port {
+        number: Some(80),
+        published: Some(8081),
+        reach: PortReach::Lan,
+        ..Port::default()
+    });
+    spec.add_port(Port { name: "admin".to_owned(), ..Port::default() });
+
+    let copy = parse(&files_of(&manifest)["compose.yaml"]);
+    let main = &copy["services"]["main"];
+
+    assert_eq!(main["volumes"], json!(["./data/volumes/data:/store", "./data:/covey-data:z"]));
+    assert_eq!(main["ports"], json!(["8081:80/tcp", "127.0.0.1::8001/tcp"]));
+    assert_eq!(main["command"], json!(["80"]));
+    let variables = json!(["COVEY_DATA=/covey-data", "PORT=80", "PORT_ADMIN=8001", "PORT_WEB=80"]);
+    assert_eq!(main["environment"], variables);
 }
 
 #[test]

@@ -8,7 +8,9 @@ use covey_node_logic::{Command, Node};
 use covey_types::{Name, backup::BackupMount, secret::SecretName};
 
 use super::{
-    Restores, failure,
+    Restores,
+    destinations::locate,
+    failure,
     journal::{Activation, FILES_OWNER, RestoreJournal, RestoredAgent, UnconfirmedRestore},
     refused,
     view::RestoreOutcome,
@@ -17,7 +19,7 @@ use crate::{
     NodeHandle,
     operations::{
         apply::{self, StepCommands},
-        backup::{BackupError, contents::recovery, resume, setup},
+        backup::{BackupError, contents::recovery, resume, setup, source::BackupFiles},
         data::history::{self, History},
     },
 };
@@ -121,11 +123,18 @@ pub(crate) async fn discard(
     }
     remove_unused_secrets(node, secrets).await?;
 
+    for (to, _) in journal.written.iter().filter(|(_, snapshot)| snapshot.is_none()) {
+        if let Ok(path) = locate(to).await
+            && let Err(error) = Box::pin(BackupFiles::discard_drafts(node, &path)).await
+        {
+            outcome
+                .notes
+                .push(format!("Unfinished files stay in or beside {to}: {error}."));
+        }
+    }
     if !journal.written.is_empty() {
         let paths = Vec::from_iter(journal.written.keys().cloned()).join(", ");
-        outcome
-            .notes
-            .push(format!("Unfinished files stay in or beside {paths}."));
+        outcome.notes.push(format!("Restored files may remain in {paths}."));
     }
 
     node.parts

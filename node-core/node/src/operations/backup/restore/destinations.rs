@@ -44,6 +44,13 @@ pub(super) struct PathMove {
     pub(super) to: String,
 }
 
+/// Folder for the roots that leave their former paths.
+pub(super) struct RestoreFolder {
+    pub(super) path: PathBuf,
+    /// `true` if a person has named it. It then also takes the roots whose paths are free.
+    pub(super) is_chosen: bool,
+}
+
 /// Path or volume to restore.
 #[derive(Clone)]
 pub(super) struct Destination {
@@ -58,6 +65,8 @@ pub(super) struct Destination {
     disk: Option<String>,
     pub(super) kind: DestinationKind,
     pub(super) size: u64,
+    /// Bytes that the files take on a disk, where hard links share theirs.
+    pub(super) room: u64,
     /// `true` if `to` has the files already.
     pub(super) is_present: bool,
 }
@@ -89,6 +98,13 @@ pub(super) struct Destinations {
     /// All destinations, each before those within it.
     pub(super) all: Vec<Destination>,
     pub(super) moves: BTreeSet<PathMove>,
+}
+
+impl RestoreFolder {
+    /// Returns `true` if the person wants the files of `place` in this folder instead.
+    fn replaces(&self, place: &str) -> bool {
+        self.is_chosen && !is_volume(place) && !Path::new(place).starts_with(&self.path)
+    }
 }
 
 impl Destination {
@@ -230,11 +246,13 @@ pub(super) async fn of_agent(
             disk: project.and_then(|project| project.mounts.get(&source)?.disk.clone()),
             kind,
             size: 0,
+            room: 0,
             is_present: false,
         };
         if let Some(SavedFiles { snapshot, path }) = destination.files().cloned() {
             let files = BackupFiles::new(reader.clone(), snapshot, path, Progress::default());
             destination.size = files.size().await.map_err(refused)?;
+            destination.room = files.room().await.map_err(refused)?;
         }
         destinations.push(destination);
     }
@@ -247,7 +265,7 @@ impl Destinations {
         node: &NodeHandle,
         journal: &RestoreJournal,
         mut wanted: Vec<Destination>,
-        folder: &Path,
+        folder: &RestoreFolder,
     ) -> Result<Self, BackupError> {
         wanted.sort_by_key(|it| (PathBuf::from(&it.from), !it.is_data()));
 
@@ -274,10 +292,10 @@ impl Destinations {
         journal: &RestoreJournal,
         root: &Destination,
         group: &mut [Destination],
-        folder: &Path,
+        folder: &RestoreFolder,
     ) -> Result<String, BackupError> {
         'places: for attempt in 0..=MAX_ATTEMPTS {
-            let to = candidate(root, folder, attempt);
+            let to = candidate(root, &folder.path, attempt);
             // Two former computers may have had different files at one path.
             if self
                 .moves
@@ -297,13 +315,20 @@ impl Destinations {
                     occupancy => destination.is_present = occupancy == Occupancy::Present,
                 }
             }
-            return Ok(to);
+
+            // Files on a disk that has survived are not downloaded again.
+            let has_survived = group.iter().any(|it| {
+                it.is_present && it.files().is_some() && !journal.written.contains_key(&it.to)
+            });
+            if attempt > 0 || has_survived || !folder.replaces(&to) {
+                return Ok(to);
+            }
         }
 
         Err(refused(format!(
-            "{} can't go back to its place, and Covey can't write to {}; choose another folder for such files",
+            "{} needs a new place, and Covey can't write to {}; choose another folder",
             root.from,
-            folder.display()
+            folder.path.display()
         )))
     }
 
@@ -431,6 +456,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn chosen_folder_takes_the_paths_outside_it() {
+        let folder = RestoreFolder { path: "/big".into(), is_chosen: true };
+
+        assert!(folder.replaces("/srv/photos"));
+        assert!(!folder.replaces("/big/photos") && !folder.replaces("volume"));
+        assert!(!RestoreFolder { is_chosen: false, ..folder }.replaces("/srv/photos"));
+    }
+
+    #[test]
     fn file_that_was_there_before_is_not_offered_for_deletion() {
         let agent = Name::new("wiki").unwrap();
         let files = [("/original", true), ("/resumed", true), ("/new", false)];
@@ -443,6 +477,7 @@ mod tests {
             disk: None,
             kind: DestinationKind::Text(String::new()),
             size: 0,
+            room: 0,
             is_present,
         });
         let destinations = Destinations { all: all.into(), moves: BTreeSet::new() };

@@ -88,6 +88,9 @@ async fn run(transfer: Transfer, plan: PreparedRestore) -> Result<(), BackupErro
                 .transfer
                 .fail(failure(format!("{name} was not restored"), error));
         }
+        if let Some(access) = execution.plan.backup.access() {
+            Box::pin(execution.journal.renew_login(&execution.transfer.node, access)).await?;
+        }
     }
     Ok(())
 }
@@ -189,12 +192,7 @@ impl RestoreExecution {
         }
 
         manifest.secrets.clear();
-        let code = self
-            .plan
-            .backup
-            .access
-            .as_ref()
-            .map(|code| SecretValue::new(code.encode()));
+        let code = self.plan.backup.access().map(|code| SecretValue::new(code.encode()));
         let activation = Activation { manifest, files, code: code.transpose().map_err(refused)? };
         self.journal.pending.get_or_insert_default().activation = Some(activation.seal(node)?);
         self.journal.save(node).await

@@ -12,6 +12,7 @@ use covey_os::{entropy, volume};
 use covey_types::{
     ContentId, Name, Wall,
     agent::DataSetId,
+    backup::target::RecoveryCode,
     secret::{SecretName, SecretValue},
 };
 use serde::{Deserialize, Serialize};
@@ -122,6 +123,43 @@ impl RestoreJournal {
     pub(super) async fn load(node: &NodeHandle) -> Result<Self, BackupError> {
         let data_dir = node.parts.data_dir.clone();
         blocking(move || read(&data_dir)).await
+    }
+
+    /// Records a file for a discard to name. The plan does not list generated files.
+    pub(super) fn add_path(&mut self, agent: &Name, path: &str) {
+        let mut agents = self.pending.iter_mut().flat_map(|pending| &mut pending.agents);
+        if let Some(agent) = agents.find(|it| it.name == *agent)
+            && !agent.paths.iter().any(|it| it == path)
+        {
+            agent.paths.push(path.to_owned());
+        }
+    }
+
+    /// Updates the code with which the confirmation continues the backup, because rclone renews its
+    /// login during a long restore.
+    pub(super) async fn renew_login(
+        &mut self,
+        node: &NodeHandle,
+        access: RecoveryCode,
+    ) -> Result<(), BackupError> {
+        let envelope = self.pending.as_mut().and_then(|pending| pending.activation.as_mut());
+        let Some(envelope) = envelope.filter(|_| access.target.rclone_config.is_some()) else {
+            return Ok(());
+        };
+
+        let mut activation = Activation::open(node, envelope.clone()).await?;
+        let stored = activation
+            .code
+            .as_ref()
+            .and_then(|code| code.reveal().parse::<RecoveryCode>().ok());
+        if stored.is_none_or(|it| it == access || it.target.repository != access.target.repository)
+        {
+            return Ok(());
+        }
+
+        activation.code = Some(SecretValue::new(access.encode()).map_err(refused)?);
+        *envelope = activation.seal(node)?;
+        self.save(node).await
     }
 
     /// Writes the journal durably, and shows or hides the notice about it.

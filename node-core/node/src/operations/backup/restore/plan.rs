@@ -2,12 +2,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    path::Path,
     sync::Arc,
 };
 
 use covey_node_logic::Node;
-use covey_os::{mount_table::MountTable, volume};
 use covey_restic::Snapshot;
 use covey_runner::ComposeEngine;
 use covey_types::{
@@ -16,9 +14,9 @@ use covey_types::{
 };
 
 use super::{
-    destinations::{self, Destination, DestinationKind, Destinations, PathMove},
+    destinations::{self, Destination, DestinationKind, Destinations, PathMove, RestoreFolder},
     journal::RestoreJournal,
-    random_id, refused,
+    random_id, refused, room, schedules,
     selection::{self, SelectedAgent},
     view::{PlannedRestore, RestoreAction, RestorePlan, RestoredPath},
 };
@@ -58,7 +56,10 @@ pub(crate) async fn prepare(
     names: Option<&[Name]>,
     folder: Option<&str>,
 ) -> Result<PreparedRestore, BackupError> {
-    let folder = local_folder(folder.unwrap_or(DEFAULT_FOLDER)).map_err(refused)?;
+    let folder = RestoreFolder {
+        path: local_folder(folder.unwrap_or(DEFAULT_FOLDER)).map_err(refused)?,
+        is_chosen: folder.is_some(),
+    };
     let mut contents = backup.contents(node, run).await?;
     let reader = backup.reader(node).await?;
     let existing: Vec<Arc<AgentSpec>> = node.read(|node| node.specs().cloned().collect()).await?;
@@ -97,13 +98,7 @@ pub(crate) async fn prepare(
             ));
         }
     }
-    let mut notes = [contents.errors.clone(), contents.notes].concat();
-    notes.extend(
-        contents
-            .cluster
-            .iter()
-            .flat_map(|(_, manifest)| recovery::describe(manifest)),
-    );
+    let notes = [contents.errors.clone(), contents.notes].concat();
 
     let journal = RestoreJournal::load(node).await?;
     let mut plan = PreparedRestore {
@@ -123,7 +118,14 @@ pub(crate) async fn prepare(
     };
     Box::pin(plan.add_agents(node, selection::in_start_order(agents))).await?;
     plan.view.agents.append(&mut left_out);
-    plan.view.notes.extend(path_notes(&plan.destinations));
+    room::warn(node, &mut plan).await?;
+
+    if let Some((_, manifest)) = &mut plan.cluster {
+        let members = node.read(Node::nodes).await?;
+        schedules::follow_moves(manifest, &plan.destinations, &journal, &members);
+        plan.view.notes.extend(recovery::describe(manifest));
+    }
+    plan.view.notes.extend(path_note(&plan.destinations, &folder));
     plan.view.notes.extend(plan.schedule_note());
     Ok(plan)
 }
@@ -157,7 +159,7 @@ impl PreparedRestore {
         Ok(())
     }
 
-    /// Warns that schedules do not follow moved files. It names every schedule with a command,
+    /// Warns that schedules may miss moved files. It names every schedule with a command,
     /// because a path may be hidden in a script.
     fn schedule_note(&self) -> Option<String> {
         let (_, manifest) = self.cluster.as_ref()?;
@@ -172,8 +174,8 @@ impl PreparedRestore {
         }
 
         Some(format!(
-            "Schedules keep their old paths, but {}. Right after you confirm, check these \
-             schedules and their scripts: {}.",
+            "Files have moved: {}. The commands above show which paths Covey has changed. Right \
+             after you confirm, check these schedules and their scripts: {}.",
             paths.join(", "),
             names.join(", ")
         ))
@@ -224,7 +226,7 @@ async fn note_secrets(node: &NodeHandle, agent: &mut SelectedAgent) -> Result<()
         let values = node.read(move |node| node.secret_values(&wanted)).await?;
         match (values, agent.secrets.iter().find(|saved| saved.name == *name)) {
             (None, None) => agent.notes.push(format!(
-                "The backup doesn't have the secret {name}. Set it with `covey secret set {name}`."
+                "The backup doesn't have the secret {name}. Set it under Secrets, or with `covey secret set {name}`."
             )),
             (Some(values), saved) if saved.is_none_or(|saved| saved.value != values.present) => {
                 agent.notes.push(format!(
@@ -282,35 +284,21 @@ fn plan_networks(
     networks
 }
 
-/// Returns the advice about moved files, and a warning for each disk that is too small.
-fn path_notes(destinations: &Destinations) -> Vec<String> {
-    let mut notes = Vec::new();
-    if destinations.all.iter().any(|it| it.from != it.to) {
-        notes.push(
-            "Some files get a new path, because the old one has other files or Covey can't create \
-             it. To keep a path, create the stack's folder or the mounted folder there, empty."
-                .to_owned(),
-        );
+/// Returns the advice about moved files.
+fn path_note(destinations: &Destinations, folder: &RestoreFolder) -> Option<String> {
+    if folder.is_chosen {
+        return Some(format!(
+            "Only mounted folders and compose files go to {}. Volumes, the data of programs and \
+             snapshots stay on the disks of Covey and Docker.",
+            folder.path.display()
+        ));
     }
 
-    let table = MountTable::read();
-    let mut needed = BTreeMap::<&Path, u64>::new();
-    for destination in destinations.all.iter().filter(|it| !it.is_present) {
-        if let Some(disk) = table.containing(Path::new(&destination.to)) {
-            *needed.entry(&disk.point).or_default() += destination.size;
-        }
-    }
-    for (disk, size) in needed {
-        if let Some((free, _)) = volume::usable_room(disk).filter(|(free, _)| *free < size) {
-            notes.push(format!(
-                "The disk at {} is too small: the files need {} MiB, and {} MiB are free.",
-                disk.display(),
-                size >> 20,
-                free >> 20
-            ));
-        }
-    }
-    notes
+    destinations.all.iter().any(|it| it.from != it.to).then(|| {
+        "Some files get a new path, because the old one has other files or Covey can't create \
+         it. To keep a path, create the stack's folder or the mounted folder there, empty."
+            .to_owned()
+    })
 }
 
 fn blocked(name: Name, time: Wall, error: &BackupError) -> PlannedRestore {

@@ -31,8 +31,13 @@ pub(super) fn below(
         let kind = match kind {
             StreamKind::Folder => SourceKind::Directory,
             StreamKind::Link { target } => SourceKind::Symlink { target },
-            StreamKind::File(StreamFile { size, fingerprint, open }) => {
-                SourceKind::File(Content { size, fingerprint, live, open })
+            StreamKind::File(StreamFile { size, fingerprint, mut link_id, open }) => {
+                // The ids of a tree hold only within it, and those of a mount on its whole computer.
+                if !live && let Some(id) = &mut link_id {
+                    id.push(b'/');
+                    id.extend_from_slice(prefix.as_os_str().as_encoded_bytes());
+                }
+                SourceKind::File(Content { size, fingerprint, link_id, live, open })
             }
         };
 

@@ -1,7 +1,8 @@
 //! Brings files of a backup back: into the content store, or to a new folder or file.
 
 use std::{
-    io::{self, Read},
+    collections::BTreeSet,
+    io::{self, ErrorKind, Read},
     iter,
     path::{Path, PathBuf},
     sync::Arc,
@@ -32,6 +33,14 @@ pub(crate) struct BackupFiles {
     filter: Arc<dyn Fn(&Path) -> bool + Send + Sync>,
 }
 
+/// Relative paths that a download has left out.
+#[derive(Debug, Default)]
+pub(crate) struct SkippedFiles {
+    pub(crate) damaged: Vec<PathBuf>,
+    /// Names and links that the disk cannot store.
+    pub(crate) unsupported: Vec<PathBuf>,
+}
+
 /// Reader that counts its bytes, and stops when the operation is cancelled.
 struct ProgressReader {
     file: FileReader,
@@ -58,6 +67,12 @@ impl BackupFiles {
     pub(crate) async fn size(&self) -> io::Result<u64> {
         let files = self.clone();
         on_thread(move || files.sum(file_size)).await
+    }
+
+    /// Estimates the bytes that the files take on a disk.
+    pub(crate) async fn room(&self) -> io::Result<u64> {
+        let files = self.clone();
+        on_thread(move || files.needed_room()).await
     }
 
     /// Stores the folder as the data of `agent`, or with `None` as the files of a program. The
@@ -96,11 +111,23 @@ impl BackupFiles {
         .await
     }
 
-    /// Writes the files to `target` as the user of the node. Returns the relative paths of the
-    /// files that were left out because they are damaged. See [`DraftTarget`].
-    pub(crate) async fn download(&self, target: &Path) -> io::Result<Vec<PathBuf>> {
+    /// Writes the files to `target` as the user of the node. See [`DraftTarget`].
+    pub(crate) async fn download(&self, target: &Path) -> io::Result<SkippedFiles> {
         let owners = None;
-        self.write_on_thread(target, owners).await
+        let result = self.write_on_thread(target, owners).await;
+
+        if result.is_err() && self.progress.is_cancelled() {
+            let path = target.to_owned();
+            on_thread(move || Draft::discard(&path, None)).await?;
+        }
+        result
+    }
+
+    /// Deletes what an unfinished [`Self::restore_mount`] has written for `target`.
+    pub(crate) async fn discard_drafts(node: &NodeHandle, target: &Path) -> io::Result<()> {
+        let path = node.parts.host.probe_path(target, 0).await?.path;
+        let owners = node.parts.host.outside_files().await?;
+        on_thread(move || Draft::discard(&path, Some(&owners))).await
     }
 
     /// Writes all files to `target` with their owners. The path must be free of links.
@@ -114,7 +141,7 @@ impl BackupFiles {
         store: &ContentStore,
         agent: Option<Name>,
     ) -> io::Result<StoredFolder> {
-        let needed = self.sum(Entry::distinct_size)?;
+        let needed = self.needed_room()?;
         let room = store.room_for(agent.as_ref()).map_err(io::Error::other)?;
         if needed > room {
             return Err(io::Error::other(format!(
@@ -132,7 +159,7 @@ impl BackupFiles {
         &self,
         target: &Path,
         owners: Option<OutsideFiles>,
-    ) -> io::Result<Vec<PathBuf>> {
+    ) -> io::Result<SkippedFiles> {
         let files = self.clone();
         let path = target.to_owned();
         on_thread(move || files.write(&path, owners.as_ref()))
@@ -140,9 +167,9 @@ impl BackupFiles {
             .map_err(|error| at(target, &error))
     }
 
-    fn write(&self, path: &Path, owners: Option<&OutsideFiles>) -> io::Result<Vec<PathBuf>> {
+    fn write(&self, path: &Path, owners: Option<&OutsideFiles>) -> io::Result<SkippedFiles> {
         let is_folder = self.top()?.kind == EntryKind::Directory;
-        let size = self.sum(Entry::distinct_size)?;
+        let size = self.needed_room()?;
 
         // The size tells apart the selections of different filters.
         let origin = format!("{} {size} {}", self.snapshot.id, self.path.display());
@@ -155,13 +182,13 @@ impl BackupFiles {
 
         // A download saves what it can, but a stack must not start on a part of its files.
         let may_skip = is_folder && owners.is_none();
-        let mut damaged = Vec::new();
+        let mut skipped = SkippedFiles::default();
         for entry in self.entries()? {
             if let Err(error) = &entry
                 && may_skip
                 && let Some(folder) = self.damaged_path(error)
             {
-                damaged.push(folder);
+                skipped.damaged.push(folder);
                 continue;
             }
 
@@ -169,10 +196,20 @@ impl BackupFiles {
             let bytes_after = self.progress.bytes().saturating_add(file_size(&entry));
             let entry = self.stream_entry(entry);
             let path = entry.path.clone();
+            if skipped
+                .unsupported
+                .last()
+                .is_some_and(|folder| path.starts_with(folder))
+            {
+                continue;
+            }
 
             match draft.add(entry) {
                 Ok(()) => {}
-                Err(error) if may_skip && self.damaged_path(&error).is_some() => damaged.push(path),
+                Err(error) if may_skip && self.damaged_path(&error).is_some() => {
+                    skipped.damaged.push(path);
+                }
+                Err(error) if may_skip && is_unsupported(&error) => skipped.unsupported.push(path),
                 Err(error) => return Err(at(&path, &error)),
             }
             // A file that an earlier attempt has written is not read, but counts too.
@@ -181,10 +218,19 @@ impl BackupFiles {
         }
 
         draft.finish()?;
-        Ok(damaged)
+        Ok(skipped)
     }
 
-    fn sum(&self, size: fn(&Entry) -> u64) -> io::Result<u64> {
+    /// Adds up the files, and counts each group of hard links once.
+    fn needed_room(&self) -> io::Result<u64> {
+        let mut linked = BTreeSet::new();
+        self.sum(|entry| {
+            let is_first = entry.link_id.clone().is_none_or(|id| linked.insert(id));
+            if is_first { entry.distinct_size() } else { 0 }
+        })
+    }
+
+    fn sum(&self, mut size: impl FnMut(&Entry) -> u64) -> io::Result<u64> {
         self.entries()?.try_fold(0, |sum, entry| match entry {
             Err(error) if self.damaged_path(&error).is_some() => Ok(sum),
             entry => Ok(size(&entry?).saturating_add(sum)),
@@ -242,6 +288,7 @@ impl BackupFiles {
                 StreamKind::File(StreamFile {
                     size,
                     fingerprint: Vec::new(),
+                    link_id: entry.link_id,
                     open: Box::new(|| Ok(Box::new(reader))),
                 })
             }
@@ -267,6 +314,10 @@ fn check_cancelled(progress: &Progress) -> io::Result<()> {
     } else {
         Ok(())
     }
+}
+
+fn is_unsupported(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::InvalidFilename | ErrorKind::Unsupported)
 }
 
 fn file_size(entry: &Entry) -> u64 {

@@ -30,6 +30,10 @@ impl ObjectSource for LocalObjects {
     fn objects(&self, ids: &[ObjectId]) -> io::Result<Vec<Vec<u8>>> {
         Ok(ids.iter().map(|id| self.0.object(id).unwrap().unwrap()).collect())
     }
+
+    fn is_local(&self) -> bool {
+        true
+    }
 }
 
 #[test]
@@ -73,9 +77,9 @@ fn download_leaves_out_and_names_a_damaged_file() {
 
     let copy = disk.path().join("copy");
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let damaged = runtime.block_on(files.download(&copy)).unwrap();
+    let damaged = runtime.block_on(files.download(&copy)).unwrap().damaged;
 
-    assert_eq!(damaged, [Path::new("a/large")]);
+    assert_eq!(damaged, [Path::new("a/large"), Path::new("hard")]);
     assert!(copy.join("a.txt").exists() && !copy.join("a/large").exists());
     files.put(&source, None).unwrap_err();
 }
@@ -88,6 +92,7 @@ fn prepare(disk: &Path) -> (ContentStore, Repository) {
     let mut large = vec![0; 3_000_000];
     blake3::Hasher::new().finalize_xof().fill(&mut large);
     fs::write(files.join("a/large"), large).unwrap();
+    fs::hard_link(files.join("a/large"), files.join("hard")).unwrap();
     fs::write(files.join("Küche \"1\"\\\n"), "text").unwrap();
     let _only_on_linux = fs::write(files.join(OsStr::from_bytes(b"latin\xe4")), "text");
     symlink("../outside", files.join("link")).unwrap();

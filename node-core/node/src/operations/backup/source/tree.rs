@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use covey_blobs::{ObjectId, ObjectSource, StreamKind, StreamedTree};
+use covey_blobs::{ContentStore, ObjectId, ObjectSource, StreamKind, StreamedTree};
 use covey_types::ContentId;
 use tokio::task::spawn_blocking;
 
@@ -21,9 +21,44 @@ const MAX_READ_SIZE: u64 = 1 << 20;
 #[derive(Clone, Debug)]
 pub(crate) struct SourceTree(StreamedTree);
 
-impl ObjectSource for SourceQueue<Vec<ObjectId>, Vec<Vec<u8>>> {
+/// Objects of this node, which the calling thread reads itself, or else of other members.
+#[derive(Debug)]
+struct TreeObjects {
+    store: ContentStore,
+    is_local: bool,
+    members: SourceQueue<Vec<ObjectId>, Vec<Vec<u8>>>,
+}
+
+impl ObjectSource for TreeObjects {
     fn objects(&self, ids: &[ObjectId]) -> io::Result<Vec<Vec<u8>>> {
-        self.ask(ids.to_vec())
+        if self.members.0.is_closed() {
+            return Err(io::Error::other("Covey is stopping"));
+        }
+
+        let mut found = Vec::with_capacity(ids.len());
+        let mut missing = Vec::new();
+        for id in ids {
+            let object = self.store.object(id).ok().flatten();
+            if object.is_none() {
+                missing.push(*id);
+            }
+            found.push(object);
+        }
+
+        let fetched = if missing.is_empty() {
+            Vec::new()
+        } else {
+            self.members.ask(missing)?
+        };
+        let mut fetched = fetched.into_iter();
+        Ok(found
+            .into_iter()
+            .filter_map(|object| object.or_else(|| fetched.next()))
+            .collect())
+    }
+
+    fn is_local(&self) -> bool {
+        self.is_local
     }
 }
 
@@ -42,6 +77,8 @@ impl SourceTree {
         let mut tree = PinnedTree::new(node.parts.content.clone(), id, members).await;
 
         let (queue, mut calls) = SourceQueue::new();
+        let store = node.parts.content.store().clone();
+        let objects = TreeObjects { store, is_local: tree.is_local(), members: queue };
         node.parts.tasks.spawn(async move {
             while let Some(SourceCall { request, reply }) = calls.recv().await {
                 let _ = reply.send(tree.objects(request).await);
@@ -49,7 +86,7 @@ impl SourceTree {
             let _ = spawn_blocking(move || drop(tree)).await;
         });
 
-        on_thread(move || StreamedTree::open(Arc::new(queue), id))
+        on_thread(move || StreamedTree::open(Arc::new(objects), id))
             .await
             .map(Self)
     }

@@ -129,6 +129,23 @@ impl ImageStore {
         Ok(self.engine.find_image(image).await?.is_some())
     }
 
+    /// Returns `true` if the engine has `image` to copy. An unpinned one must be in no registry.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn offers(&self, image: &PinnedImage) -> Result<bool, ImageError> {
+        let Some(local) = self.engine.find_image(image).await? else {
+            return Ok(false);
+        };
+        if image.hash().is_some() {
+            return Ok(true);
+        }
+
+        let pin = self.engine.pin_of(&image.name, &local.id).await?;
+        Ok(!self.is_in_registry(&pin).await)
+    }
+
     /// Pulls an image for the architecture of this computer, unless the engine has it.
     ///
     /// # Errors

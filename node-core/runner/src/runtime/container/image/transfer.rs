@@ -73,6 +73,11 @@ impl ImageStore {
             self.mark(id, &image.name).await;
         }
 
+        // Only its name leads to an unpinned image.
+        if image.hash().is_none() {
+            self.engine.add_tag(id, &image.name).await?;
+        }
+
         // Engines compute ids in different ways. The alias links the pinned id to the local one.
         let has_other_id = image.id.as_deref() != Some(id);
         if has_other_id && let Some(alias) = copy_alias(image) {

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use covey_import::StackSources;
 use covey_runner::{ComposeEngine, PathKind};
 use covey_types::agent::{Project, Runtime, path_within};
 
@@ -16,7 +17,7 @@ use crate::{
         BackupError,
         restore::{
             destinations::{Destination, is_volume, locate, normalized, overlap},
-            refused,
+            random_id, refused,
             selection::SelectedAgent,
         },
     },
@@ -102,38 +103,62 @@ impl RestoreExecution {
         result.map_err(refused)
     }
 
-    /// Writes the compose and environment files that are missing, and returns the paths of all.
+    /// Writes the compose and environment files that are missing, or that an earlier restore has
+    /// left with another text. Returns the paths of all.
     pub(super) async fn write_texts(
         &mut self,
         agent: &SelectedAgent,
     ) -> Result<Vec<String>, BackupError> {
         let node = &self.transfer.node;
+        let host = &node.parts.host;
+        let name = &agent.saved.spec.name;
+
         let mut paths = Vec::new();
-        for (path, text) in agent.text_files() {
-            let path = normalized(&path);
+        for (file, text) in agent.text_files() {
+            let path = normalized(&file);
             paths.push(path.clone());
-            let probe = node
-                .parts
-                .host
-                .probe_path(Path::new(&path), 0)
-                .await
-                .map_err(refused)?;
+            let probe = host.probe_path(Path::new(&path), 0).await.map_err(refused)?;
             if probe.kind != PathKind::Missing {
-                continue;
+                let is_own = file.ends_with(StackSources::RESTORE_OVERRIDE)
+                    || self.journal.written.get(&path) == Some(&None);
+                if !is_own {
+                    continue;
+                }
+
+                self.journal.add_path(name, &path);
+                let former = host.read_path(Path::new(&path)).await.map_err(refused)?;
+                if former == text.as_bytes() {
+                    continue;
+                }
+                // A person may have edited the file since.
+                let copy = format!("{path}.before-{}", random_id()?);
+                self.journal.add_path(name, &copy);
+                write_file(node, &copy, former, &self.written).await?;
             }
 
+            self.journal.add_path(name, &path);
             self.journal.written.insert(path.clone(), None);
             self.journal.save(node).await?;
-            let place = prepare_place(node, &path, &self.written).await.map_err(refused)?;
-            let result = node
-                .parts
-                .host
-                .write_path(place.parent().unwrap_or(&place), &place, text.into_bytes())
-                .await;
-            result.map_err(|error| refused(format!("{path}: {error}")))?;
+            write_file(node, &path, text.into_bytes(), &self.written).await?;
         }
         Ok(paths)
     }
+}
+
+/// Writes a file, which is private if it is new: any text may contain a password.
+async fn write_file(
+    node: &NodeHandle,
+    path: &str,
+    bytes: Vec<u8>,
+    restored: &BTreeSet<String>,
+) -> Result<(), BackupError> {
+    let place = prepare_place(node, path, restored).await.map_err(refused)?;
+    let result = node
+        .parts
+        .host
+        .write_path(place.parent().unwrap_or(&place), &place, bytes)
+        .await;
+    result.map_err(|error| refused(format!("{path}: {error}")))
 }
 
 /// Creates a volume, or the folders above a path, and returns the place without links. A link
