@@ -90,6 +90,25 @@ impl Sweep<'_> {
         Err(error)
     }
 
+    /// Fails if a lost directory may be in a pack that becomes readable again.
+    fn ensure_loss_is_final(&self) -> Result<()> {
+        let findings = &self.session.blobs.findings;
+        let mut packs = findings.lock().strays.clone();
+
+        // A full target has no room to set an unreadable pack aside, so it is still a suspect.
+        let suspects = findings.lock().suspects.clone();
+        for id in suspects {
+            if matches!(self.session.fetch_pack(id)?, None | Some(Fetched::Intact(_))) {
+                packs.insert(id);
+            }
+        }
+
+        if packs.is_empty() {
+            return Ok(());
+        }
+        Err(RepositoryError::Unreadable(packs.into_iter().map(pack_path).collect()))
+    }
+
     /// Prunes the view, and verifies that it still has every blob that is needed.
     fn prepare(&self, max_repack: u64) -> Result<()> {
         let Session { repository, blobs, progress, .. } = self.session;
@@ -111,10 +130,8 @@ impl Sweep<'_> {
             return Err(RepositoryError::internal("a folder could not be read for pruning"));
         }
 
-        // The directory may also be in a pack that becomes readable again.
-        let strays: Vec<_> = blobs.findings.lock().strays.iter().copied().map(pack_path).collect();
-        if used.has_lost_tree() && !strays.is_empty() {
-            return Err(RepositoryError::Unreadable(strays));
+        if used.has_lost_tree() {
+            self.ensure_loss_is_final()?;
         }
 
         let mut trees = BTreeSet::new();

@@ -8,11 +8,11 @@ use std::{
 };
 
 use super::{
-    back_up, changed, check, folder, prune, restore,
+    back_up, changed, check, entries, folder, labels, prune, restore,
     target::{PASSWORD, Target, name_of},
     three_nights,
 };
-use crate::{CheckPart, FileKind, Progress, Repository, RepositoryError};
+use crate::{CheckPart, FileKind, Labels, Progress, Repository, RepositoryError};
 
 fn flip(path: &Path) {
     let mut bytes = fs::read(path).unwrap();
@@ -331,6 +331,37 @@ fn a_passing_read_error_in_a_directory_costs_no_data() {
     target.conditions.lock().unreadable = None;
     prune(&repository).unwrap();
     assert!(restore(&repository, &snapshot).unwrap() == files);
+}
+
+#[test]
+fn a_passing_read_error_on_a_full_target_costs_no_data() {
+    let original = Target::new();
+    let photos = folder();
+    back_up(&original.open(), &photos).unwrap();
+
+    // A second agent shares data with the one that is forgotten.
+    let files = changed(&photos, &["a/one"]);
+    let album = Labels { agent: Some("album".to_owned()), ..labels(2) };
+    let writer = original.open().writer("desk", &Progress::default()).unwrap();
+    let snapshot = writer.publish(writer.stage(album, entries(&files)).unwrap()).unwrap();
+    drop(writer);
+
+    for pack in packs_by_size(&original) {
+        for room in [300, 500, 800, 1_500] {
+            let target = original.copy();
+            let repository = target.open();
+            target.conditions.lock().capacity = Some(target.used_bytes() + room);
+            target.conditions.lock().unreadable = Some(name_of(&pack));
+            // The root directory is the last blob of its pack, shortly before the header.
+            target.conditions.lock().bad_offset = fs::read(&pack).unwrap().len() - 200;
+
+            // Whether pruning can finish depends on the room. It must lose nothing either way.
+            let _ = repository.forget("desk", "home", "photos", &Progress::default());
+
+            target.conditions.lock().unreadable = None;
+            assert!(restore(&repository, &snapshot).unwrap() == files, "{room}");
+        }
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@ use covey_node_logic::node::NodeView;
 use covey_types::agent::path_within;
 
 use super::{
-    destinations::{DestinationKind, Destinations, PathMove, is_volume, overlap},
+    destinations::{DestinationKind, Destinations, PathMove, is_volume},
     journal::RestoreJournal,
 };
 use crate::operations::backup::manifest::ClusterManifest;
@@ -81,9 +81,9 @@ impl MovedPaths<'_> {
             return None;
         }
 
-        // Files that are not in the backup have not moved.
+        // A folder above restored files may lack others, which a mirroring command would delete.
         let moved = format!("{}{}", found.to, path_within(path, &found.from)?);
-        let has_files = self.restored.iter().any(|it| overlap(it, &moved));
+        let has_files = self.restored.iter().any(|it| path_within(&moved, it).is_some());
         has_files.then(|| word.replacen(path, &moved, 1))
     }
 }
@@ -100,10 +100,10 @@ mod tests {
         let paths = MovedPaths { moves: moves.iter().collect(), restored: &restored };
 
         assert_eq!(
-            paths.adapt("cd /wiki; x --in='/wiki/db/' -v /wiki/db:/wiki/db >/wiki/db/log"),
-            "cd /new/wiki; x --in='/new/wiki/db/' -v /new/wiki/db:/wiki/db >/new/wiki/db/log"
+            paths.adapt("cd /wiki/db; x --in='/wiki/db/' -v /wiki/db:/wiki/db >/wiki/db/log"),
+            "cd /new/wiki/db; x --in='/new/wiki/db/' -v /new/wiki/db:/wiki/db >/new/wiki/db/log"
         );
-        let others = "/wiki/run.sh /wiki2 nas:/wiki \"$HOME\"/wiki /films";
+        let others = "/wiki /wiki/run.sh /wiki2 nas:/wiki \"$HOME\"/wiki /films";
         assert_eq!(paths.adapt(others), others);
     }
 }

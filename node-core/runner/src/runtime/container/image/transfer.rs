@@ -73,8 +73,8 @@ impl ImageStore {
             self.mark(id, &image.name).await;
         }
 
-        // Only its name leads to an unpinned image.
-        if image.hash().is_none() {
+        // Only its name leads to an unpinned image. A name that is taken may serve other containers.
+        if image.hash().is_none() && !self.has(image).await? {
             self.engine.add_tag(id, &image.name).await?;
         }
 

@@ -130,6 +130,8 @@ impl RestoreExecution {
                 if former == text.as_bytes() {
                     continue;
                 }
+                Box::pin(refuse_link(node, Path::new(&path))).await.map_err(refused)?;
+
                 // A person may have edited the file since.
                 let copy = format!("{path}.before-{}", random_id()?);
                 self.journal.add_path(name, &copy);
@@ -143,6 +145,14 @@ impl RestoreExecution {
         }
         Ok(paths)
     }
+}
+
+/// Fails if `file` is a link, which a container may have planted to get a copy of any other file.
+async fn refuse_link(node: &NodeHandle, file: &Path) -> io::Result<()> {
+    let host = &node.parts.host;
+    let folder = host.probe_path(file.parent().unwrap_or(file), 0).await?.path;
+    let place = folder.join(file.file_name().unwrap_or_default());
+    host.check_links(&folder, &place).await
 }
 
 /// Writes a file, which is private if it is new: any text may contain a password.
