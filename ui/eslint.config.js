@@ -14,6 +14,7 @@ const never = (message, ...patterns) => ({
 const NAVIGATION = /^(go|inspect|setQuery|onclose|closeSheet|open(Sheet|Add|Create|Model))$/;
 
 const features = [
+  "address",
   "agents",
   "assistants",
   "conflicts",

@@ -41,6 +41,10 @@ const EXCLUDED_PAGES: &[(&str, &str)] = &[
     ("how-to/back-up.md", REASON_NEW_CLUSTER),
     ("how-to/restore-backup.md", REASON_NEW_CLUSTER),
     ("how-to/restore-with-restic.md", REASON_NEW_CLUSTER),
+    ("how-to/floating-ip.md", REASON_ADDRESS),
+    ("how-to/stack-address.md", REASON_ADDRESS),
+    ("how-to/own-domain.md", REASON_ADDRESS),
+    ("how-to/open-to-internet.md", REASON_ADDRESS),
 ];
 
 /// Substitutions in the documented commands: documented text, replacement, and reason.
@@ -124,6 +128,7 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
         REASON_PRINTED_NUMBER,
     ),
 ];
+const REASON_ADDRESS: &str = "the tests of addresses and domains have the helper and the servers";
 const REASON_BACKUP: &str = "the test of backups runs it, with a clock that it can move";
 const REASON_ENDLESS: &str = "it goes on until it is stopped";
 const REASON_INSTALLS: &str = "it would install Covey on the machine of the test";

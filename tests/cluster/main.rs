@@ -3,6 +3,8 @@
 //! The tests need network namespaces; the crate documentation of `covey_cluster` has the details.
 
 #[cfg(test)]
+mod address;
+#[cfg(test)]
 mod approvals;
 #[cfg(test)]
 mod availability;
@@ -58,6 +60,8 @@ mod docker;
 mod doctor;
 #[cfg(test)]
 mod documents;
+#[cfg(test)]
+mod domain;
 #[cfg(test)]
 mod end_to_end;
 #[cfg(test)]

@@ -4,6 +4,8 @@ source "$(dirname "$0")/assertions.sh"
 
 as_ann() { runuser --login ann --command "$*"; }
 node_process() { systemctl show --value --property MainPID covey; }
+helper_process() { systemctl show --value --property MainPID covey-address; }
+is_helper_serving() { grep -q "^CapPrm:.0*3400$" "/proc/$(helper_process)/status"; }
 has_kept_everything() {
   [ "$(node_id covey)" = "$(cat ~/id)" ] && prints milk covey exec notes -- sh -c "cat \$COVEY_DATA/list"
 }
@@ -37,12 +39,26 @@ first_boot() {
   prints "systemctl start covey" covey node
   prints "ordinary user" covey --profile other autostart install
 
+  step "one command starts the address helper, with three capabilities"
+  covey-address-helper allow 192.168.1.5 --user covey
+  eventually is_helper_serving
+
+  step "the helper raises an address from within its sandbox"
+  ip link add lan up type veth peer name switch
+  ip link set switch up
+  ip address add 192.168.1.2/24 dev lan
+  eventually covey address set 192.168.1.5
+  eventually prints 192.168.1.5/32 ip address show lan
+
   step "an upgrade restarts the node, and so does a crash"
-  local process
+  local process helper
+  helper=$(helper_process)
   process=$(node_process)
   dpkg --install /packages/covey-headless_2_amd64.deb
   eventually has_kept_everything
   [ "$(node_process)" != "$process" ]
+  [ "$(helper_process)" != "$helper" ]
+  eventually prints 192.168.1.5/32 ip address show lan
   kill -KILL "$(node_process)"
   eventually has_kept_everything
 
@@ -57,6 +73,7 @@ second_boot() {
   step "both nodes start with the computer, before any login"
   local folder=/home/ann/.local/share/covey/own
   eventually has_kept_everything
+  eventually is_helper_serving
   eventually covey --data $folder node show
   prints "starts with the computer" as_ann covey --profile own autostart status
 

@@ -1,6 +1,8 @@
 //! A member that lies: it changes nothing beyond its role, and no program runs where it is refused.
 
 mod backup;
+mod devices;
+mod domain;
 mod limits;
 mod random;
 mod secrets;

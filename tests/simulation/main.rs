@@ -5,6 +5,8 @@
 //! `COVEY_SEED=1000..9000` runs further seeds than the default.
 
 #[cfg(test)]
+mod address;
+#[cfg(test)]
 mod clocks;
 #[cfg(test)]
 mod crdt;

@@ -25,7 +25,7 @@ cargo xtask bundle linux-x64 | linux-arm64   static archive and headless .deb; o
 cargo xtask bundle windows                   installer for Windows; on Debian or Ubuntu";
 
 /// Executables of a node without a window.
-const PROGRAMS: [&str; 2] = ["covey", "covey-guard"];
+const PROGRAMS: [&str; 3] = ["covey", "covey-guard", "covey-address-helper"];
 
 /// Packages of the app and the command line, as arguments of cargo.
 const DESKTOP_PACKAGES: &str = "-p covey-cli -p covey-desktop";
@@ -114,6 +114,7 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     // bundler would compile the dependencies again.
     cargo()
         .words("build --workspace --bin covey --bin covey-guard --bin covey-desktop")
+        .words("--bin covey-address-helper")
         .args(release)
         .run()?;
     stage(profile)?;
@@ -143,7 +144,7 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     Ok(package_paths)
 }
 
-/// Puts the command line, the guard and the generated files where the bundler expects them.
+/// Puts the command line, its helpers and the generated files where the bundler expects them.
 fn stage(profile: Profile) -> Result<(), Failure> {
     let folder = places::root().join("src-tauri/bundle");
     fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;

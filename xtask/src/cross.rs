@@ -15,9 +15,9 @@ use crate::{
 
 const USAGE: &str = "cargo xtask cross windows | linux-arm64 | macos [CARGO ARGUMENT…]";
 
-/// Packages of the command line and of the runner, as arguments of cargo. Commands that select at
+/// Packages of the command line and of its helpers, as arguments of cargo. Commands that select at
 /// least these packages share the compiled dependencies.
-pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-runner";
+pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-runner -p covey-vip";
 
 /// Shortens debug builds, whose programs run only in emulators.
 const CHEAP_PROFILE: &str = "--config profile.dev.incremental=false \
@@ -34,7 +34,7 @@ pub(crate) enum Target {
 }
 
 /// Runs cargo for the system that the first argument names. Without further arguments, builds
-/// `covey` and `covey-guard`, or checks them if they cannot be linked.
+/// `covey` and its helpers, or checks them if they cannot be linked.
 pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
     let Some((system, cargo_arguments)) = arguments.split_first() else {
         return Err(Failure::Usage(USAGE.to_owned()));

@@ -12,8 +12,9 @@ use crate::{
 };
 
 /// Files that the package installs, besides icons.
-const EXPECTED_FILES: [&str; 10] = [
+const EXPECTED_FILES: [&str; 11] = [
     "usr/bin/covey",
+    "usr/bin/covey-address-helper",
     "usr/bin/covey-guard",
     "usr/bin/covey-desktop",
     "usr/share/applications/Covey.desktop",

@@ -71,7 +71,7 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
 
     let dependencies = places::target().join("debug/deps");
     let mut flags = vec![format!("-Ldependency={}", dependencies.display())];
-    for name in ["covey_cli", "covey_runner"] {
+    for name in ["covey_cli", "covey_runner", "covey_vip"] {
         // Cargo reports the hashed file name only for the `.rmeta`; the `.rlib` has the same stem.
         let start = format!("/lib{name}-");
         let stem = messages
@@ -85,6 +85,7 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
     for (name, inputs) in [
         ("covey", "node-core/cli/src/main.rs -Clink-arg=node-core/cli/static_resolver.c"),
         ("covey-guard", "node-core/runner/src/bin/covey-guard.rs"),
+        ("covey-address-helper", "node-core/vip/src/bin/covey-address-helper.rs"),
     ] {
         cmd("rustc")
             .words("--edition=2024 -Cstrip=symbols")
@@ -167,7 +168,7 @@ fn debian_template() -> Result<PathBuf, Failure> {
     // In a mount namespace of its own, an interrupted run leaves no mounts behind.
     cmd("unshare")
         .words("--mount debootstrap --variant=minbase")
-        .arg("--include=ca-certificates,dbus,libnss-myhostname,libpam-systemd,systemd")
+        .arg("--include=ca-certificates,dbus,iproute2,libnss-myhostname,libpam-systemd,systemd")
         .arg("bookworm")
         .arg(&partial)
         .run()?;

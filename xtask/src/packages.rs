@@ -49,6 +49,10 @@ pub(crate) const NETWORKS: &[&str] = &[
     "python3-dbusmock",
 ];
 
+/// A DNS provider, a certificate authority, and the tools that use them.
+pub(crate) const DOMAIN: &[&str] =
+    &["bind9", "bind9-dnsutils", "dnsmasq-base", "libnss3-tools", "pebble"];
+
 /// Packages for the tests of the panel.
 pub(crate) const BROWSER: &[&str] = &["chromium-headless-shell", "faketime", "fonts-dejavu-core"];
 
@@ -68,6 +72,7 @@ pub(crate) const DISPLAY: &[&str] = &[
 /// Docker, a registry, and the content of the test image.
 pub(crate) const DOCKER: &[&str] = &[
     "busybox-static",
+    "dnsmasq-base",
     "docker-compose",
     "docker-registry",
     "docker.io",
@@ -122,7 +127,7 @@ pub(crate) const MODELS: &[&str] = &["python3-venv"];
 
 /// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.
 pub(crate) const PEERS: &[&str] =
-    &["caddy", "nginx", "openssl", "parallel", "python3-venv", "restic"];
+    &["caddy", "keepalived", "nginx", "openssl", "parallel", "python3-venv", "restic"];
 
 /// Packages for rendering the icons.
 pub(crate) const ICONS: &[&str] = &["librsvg2-bin"];

@@ -25,7 +25,8 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
 
     // With all crates selected, `cargo xtask test` reuses this build. Only the dependencies of the
     // named programs are compiled.
-    let build = cargo().words("build --workspace --bin covey --bin covey-guard");
+    let build =
+        cargo().words("build --workspace --bin covey --bin covey-guard --bin covey-address-helper");
     if headless {
         print_line("no display: a headless node, with the panel in any browser of this machine");
         build.run()?;

@@ -32,28 +32,33 @@ const QUICK: &[Stage] = &[UI, SIMULATION, LOGIC];
 
 /// Stages of the standard check. Their tests start in this order: the long ones first, so that the
 /// short ones fill the gaps at the end.
-const STANDARD: &[Stage] = &[
-    Stage::step("build", "the panel, the programs and the tests", |_| build().map(drop))
-        .needs(&[COMPILER, NODE_JS]),
-    Stage::tests("cluster", "real nodes in test networks", |depth| cluster("cluster", depth))
-        .needs(&[NETWORKS, PYTHON, BROWSER]),
-    Stage::tests("docker", "real nodes with Docker", |depth| cluster("docker", depth))
-        .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER]),
-    Stage::tests("panel", "the panel in a browser", panel).needs(&[PYTHON, BROWSER]),
-    Stage::tests("window", "the app on a virtual display", window).needs(&[WINDOW, DISPLAY]),
-    UI,
-    Stage::tests("cli", "the command line", command_line).needs(&[PYTHON, SHELLS]),
-    Stage::tests("node", "the crates that perform I/O", node).needs(&[PYTHON, packages::RESTIC]),
-    SIMULATION,
-    LOGIC,
-];
+const STANDARD: &[Stage] =
+    &[
+        Stage::step("build", "the panel, the programs and the tests", |_| build().map(drop))
+            .needs(&[COMPILER, NODE_JS]),
+        Stage::tests("cluster", "real nodes in test networks", |depth| cluster("cluster", depth))
+            .needs(&[NETWORKS, PYTHON, BROWSER, packages::DOMAIN]),
+        Stage::tests("docker", "real nodes with Docker", |depth| cluster("docker", depth))
+            .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER, packages::DOMAIN]),
+        Stage::tests("panel", "the panel in a browser", panel).needs(&[PYTHON, BROWSER]),
+        Stage::tests("window", "the app on a virtual display", window).needs(&[WINDOW, DISPLAY]),
+        UI,
+        Stage::tests("cli", "the command line", command_line).needs(&[PYTHON, SHELLS]),
+        Stage::tests("node", "the crates that perform I/O", node)
+            .needs(&[PYTHON, packages::RESTIC]),
+        SIMULATION,
+        LOGIC,
+    ];
 
 /// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
 const DEEP: &[Stage] = &[
     Stage::tests("podman", "real nodes with Podman", |depth| cluster_as_root("podman", depth))
         .needs(&[NETWORKS, PYTHON, DOCKER, PODMAN]),
-    Stage::tests("compose", "stacks beside current Compose, and behind Traefik", compose)
-        .needs(&[NETWORKS, DOCKER]),
+    Stage::tests("compose", "stacks beside current Compose, and behind Traefik", compose).needs(&[
+        NETWORKS,
+        DOCKER,
+        packages::DOMAIN,
+    ]),
     Stage::tests("servers", "servers of other projects", |depth| cluster_as_root("servers", depth))
         .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, SERVERS]),
     Stage::tests("storage", "backups to OpenSSH, S3 and rclone", storage)
@@ -159,6 +164,8 @@ fn node(depth: Depth) -> Result<Vec<Job>, Failure> {
         "node-core/database",
         "node-core/blobs",
         "node-core/restic",
+        "node-core/acme",
+        "node-core/vip",
         "node-core/runner",
         "node-core/import",
         "node-core/os",

@@ -326,19 +326,20 @@ pub(super) async fn status(client: &Client, out: &Out, name: &Name) -> CliResult
     }
 }
 
-/// Prints the addresses at which this computer reaches the agent, one per line.
+/// Prints the best address of an agent, or else all of them, one per line.
 async fn url(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
-    let addresses = addresses(client, name).await?;
+    let (agent, addresses) = addresses(client, name).await?;
     let reply = serde_json::json!({ "url": addresses.first(), "addresses": addresses });
-    out.result(&reply, || addresses.join("\n"));
+    out.result(&reply, || agent.address.clone().unwrap_or_else(|| addresses.join("\n")));
     Ok(())
 }
 
 /// Returns the address that a browser opens.
 pub(super) async fn web_address(client: &Client, name: &Name) -> CliResult<String> {
-    let mut addresses = addresses(client, name).await?.into_iter();
+    let (_, addresses) = addresses(client, name).await?;
     addresses
-        .find(|address| address.starts_with("http://"))
+        .into_iter()
+        .find(|address| address.starts_with("http://") || address.starts_with("https://"))
         .ok_or_else(|| {
             CliError::Failed(format!(
                 "{name} has no port for HTTP; `covey url {name}` prints the others"
@@ -346,8 +347,8 @@ pub(super) async fn web_address(client: &Client, name: &Name) -> CliResult<Strin
         })
 }
 
-/// Returns the addresses of an agent, at least one.
-async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
+/// Returns the first instance of an agent, and its addresses, of which there is at least one.
+async fn addresses(client: &Client, name: &Name) -> CliResult<(AgentView, Vec<String>)> {
     let agents = instances(client, name).await?;
     let Some(agent) = agents.first() else {
         return Err(CliError::Failed(format!("there is no agent {name}")));
@@ -358,7 +359,7 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
         return Err(CliError::Failed(no_address_reason(name, agent)));
     }
 
-    Ok(addresses)
+    Ok((agent.clone(), addresses))
 }
 
 /// Explains why this computer has no address for an agent.
@@ -382,9 +383,9 @@ fn no_address_reason(name: &Name, agent: &AgentView) -> String {
     }
 }
 
-/// Returns the addresses of an agent's ports, starting with `http://NAME.localhost`.
+/// Returns the addresses of an agent's ports, the best first.
 fn addresses_at(client: &Client, name: &Name, agent: &AgentView) -> CliResult<Vec<String>> {
-    let mut addresses = Vec::new();
+    let mut addresses = Vec::from_iter(agent.address.clone());
     if Port::first_http(&agent.ports).is_some() {
         addresses.push(client.url_of(name)?);
     }
@@ -422,7 +423,7 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
         ]);
     }
 
-    let header = [
+    let mut header = vec![
         "NAME",
         "STATE",
         "COMPUTER",
@@ -433,6 +434,14 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
         "TRAFFIC",
         "LAST EXIT",
     ];
+    if agents.iter().any(|agent| agent.address.is_some()) {
+        // The last exit can be long, so it stays the last column.
+        let column = header.len() - 1;
+        header.insert(column, "ADDRESS");
+        for (row, agent) in rows.iter_mut().zip(agents) {
+            row.insert(column, text::or_dash(agent.address.as_ref()));
+        }
+    }
     table(&header, &rows)
 }
 
@@ -556,7 +565,7 @@ async fn print_started(
     } else {
         let colon = if addresses.is_empty() { "" } else { ": " };
         let node_name = node_names.of(node);
-        let addresses = addresses.join(", ");
+        let addresses = agent.address.clone().unwrap_or_else(|| addresses.join(", "));
         out.result(&reply, || format!("{} runs on {node_name}{colon}{addresses}", agent.id));
     }
     Ok(())

@@ -31,10 +31,12 @@ struct PlanRow<'a> {
     outcome: &'static str,
 }
 
-fn rows(plan: &JoinPlan) -> [PlanRow<'_>; 10] {
+fn rows(plan: &JoinPlan) -> [PlanRow<'_>; 11] {
     const MOVES: &str = "move with this computer";
     const STAYS: &str = "stay in the cluster";
     const ARCHIVED: &str = "are archived";
+    const ENDS: &str =
+        "stop working, unless this computer joins as an admin and the other cluster has none";
     const COPIED: &str = "are copied, so both clusters have them";
 
     // If other members stay behind, the old cluster lives on and keeps its agents and secrets.
@@ -50,6 +52,7 @@ fn rows(plan: &JoinPlan) -> [PlanRow<'_>; 10] {
     [
         PlanRow { label: "Your agents", items: &plan.agents, outcome: agents_outcome },
         PlanRow { label: "Your secrets", items: &plan.secrets, outcome: secrets_outcome },
+        PlanRow { label: "Addresses", items: &plan.addresses, outcome: ENDS },
         PlanRow { label: "Local variables", items: &plan.locals, outcome: MOVES },
         PlanRow { label: "Agents of other users", items: &plan.foreign_agents, outcome: STAYS },
         PlanRow { label: "Settings", items: &plan.settings, outcome: ARCHIVED },

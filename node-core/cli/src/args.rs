@@ -18,6 +18,7 @@ use covey_types::{Name, certificate::Role};
 use self::choices::{ROLES, choice};
 use super::{CliResult, client::Client, package};
 
+mod address;
 mod adopt;
 mod agent;
 mod auction;
@@ -53,6 +54,7 @@ mod stack_text;
 mod task;
 mod trace;
 mod workflow;
+pub(super) use address::{AddressVerb, DomainArgs};
 pub(super) use adopt::{AdoptArgs, ReleaseArgs};
 pub(super) use agent::{
     AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, ImagesArgs, LogsArgs, MoveArgs, PortArg,
@@ -434,12 +436,19 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: RegistryVerb,
     },
+    /// Set up an IP address that fails over, and your own domain
+    ///
+    /// Without a command, this shows your addresses, and the next step of the set-up.
+    Address {
+        #[command(subcommand)]
+        verb: Option<AddressVerb>,
+    },
     /// Set up HTTPS in your network, or show its certificates
     Https {
         #[command(subcommand)]
         verb: Option<HttpsVerb>,
     },
-    /// Let a phone or tablet open this computer's panel
+    /// Let a phone or tablet open the panel
     Device {
         #[command(subcommand)]
         verb: DeviceVerb,

@@ -247,7 +247,7 @@ async fn forget(client: &Client, out: &Out, name: Name, yes: bool) -> CliResult<
 }
 
 /// Fails unless the user agrees, with `--yes` or in a terminal.
-fn confirm(out: &Out, yes: bool, question: &str) -> CliResult<()> {
+pub(super) fn confirm(out: &Out, yes: bool, question: &str) -> CliResult<()> {
     if yes {
         return Ok(());
     }

@@ -72,6 +72,8 @@ pub(super) struct Client {
 /// Timeout of ordinary requests, which don't wait for an agent or a person. It is a little longer
 /// than the node's own limit, so that the node's more specific error arrives first.
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Timeout of requests for which the node probes the network or asks DNS servers.
+pub(super) const PROBE_TIMEOUT: Duration = Duration::from_mins(1);
 /// Timeout of requests that may wait as long as the node permits: an hour, plus a margin.
 pub(super) const MAX_TIMEOUT: Duration = Duration::from_hours(1).saturating_add(RESPONSE_TIMEOUT);
 /// Time for the node to prove that it knows the access token. It can be short, because the node

@@ -2,7 +2,7 @@
 //!
 //! `covey completion` prints a script that makes the shell call `covey` at each Tab, with the
 //! environment variable [`REQUEST_VARIABLE`] set. Arguments whose placeholder in the help is
-//! `AGENT` or `NODE` are completed with names from the running node.
+//! `AGENT`, `STACK`, `NODE` or `PROVIDER` are completed with names from the running node.
 
 use std::{env, ffi::OsString, time::Duration};
 
@@ -11,7 +11,7 @@ use clap_complete::{
     ArgValueCandidates, CompleteEnv, CompletionCandidate,
     env::{Bash, EnvCompleter, Fish, Zsh},
 };
-use covey_node::control::{CommandRequest, ListAgents, ListNodes};
+use covey_node::control::{CommandRequest, ListAgents, ListDnsProviders, ListNodes};
 use tokio::runtime::Builder;
 
 use super::{
@@ -69,8 +69,9 @@ fn with_name_candidates(command: Command) -> Command {
 fn attach_candidates(argument: Arg) -> Arg {
     let value_name = argument.get_value_names().and_then(|names| names.first());
     match value_name.map(|name| name.as_str()) {
-        Some("AGENT") => argument.add(ArgValueCandidates::new(agents)),
+        Some("AGENT" | "STACK") => argument.add(ArgValueCandidates::new(agents)),
         Some("NODE") => argument.add(ArgValueCandidates::new(nodes)),
+        Some("PROVIDER") => argument.add(ArgValueCandidates::new(dns_providers)),
         _ => argument,
     }
 }
@@ -99,6 +100,11 @@ fn nodes() -> Vec<CompletionCandidate> {
     }
 
     candidates(names)
+}
+
+fn dns_providers() -> Vec<CompletionCandidate> {
+    let providers = request(&ListDnsProviders {}).unwrap_or_default();
+    candidates(providers.into_iter().map(|provider| provider.id).collect())
 }
 
 fn candidates(mut names: Vec<String>) -> Vec<CompletionCandidate> {

@@ -8,13 +8,13 @@ use covey_node::{
 
 use super::{
     CliError, CliResult,
-    client::Client,
+    client::{Client, PROBE_TIMEOUT},
     out::{Out, table},
 };
 
 pub(super) async fn doctor(client: &Client, out: &Out) -> CliResult<()> {
     out.note("checking interfaces, multicast, ports and connections …");
-    let report = client.request(&RunDoctor {}).await?;
+    let report = client.request_within(&RunDoctor {}, PROBE_TIMEOUT).await?;
     out.result(&report, || text(&report));
 
     let has_failed = report

@@ -26,6 +26,7 @@ Manage agents (the containers, stacks and programs that Covey keeps running):
 Use the cluster:
   status, top        Show problems; show the load
   nodes, move        List your computers; move an agent to one of them
+  address            Set up an IP address that fails over, and your domain
   run, schedule      Run a command once, or at set times
   session, auction   Let people or models vote; bid for a computer's time
 
@@ -48,7 +49,7 @@ Exit codes:
   2  invalid arguments or settings
   3  Covey isn't running on this computer
   4  timed out
-  5  `covey status` or `covey doctor` found a problem
+  5  `covey status`, `covey doctor` or `covey address check` found a problem
   `covey run`, `covey exec` and `covey job wait` return their command's code.
   `covey map` returns the number of failed jobs.";
 
@@ -66,7 +67,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Cluster", &["demo", "status", "nodes", "doctor", "join", "accept", "node", "autostart"]),
     ("Jobs", &["run", "map", "job", "schedule", "workflow"]),
     ("Data and settings", &["data", "backup", "secret", "registry", "setting"]),
-    ("Other devices", &["https", "device"]),
+    ("Other devices", &["address", "https", "device"]),
     ("Monitoring", &["top", "uptime", "problem", "event", "metric", "trace"]),
     ("Models and assistants", &["ask", "model", "mcp", "assistant", "question"]),
     ("Sessions and auctions", &["session", "auction", "reserve", "reservation", "ledger"]),

@@ -18,7 +18,7 @@ use covey_node::{
     serve::https::DeviceRole,
 };
 use covey_os::clock;
-use covey_types::secret::SecretValue;
+use covey_types::{Name, secret::SecretValue};
 use qrcodegen::{QrCode, QrCodeEcc};
 
 use super::{
@@ -77,16 +77,32 @@ pub(super) async fn run_device(client: &Client, out: &Out, verb: DeviceVerb) -> 
                 .await
         }
         DeviceVerb::Revoke { name } => {
-            let text = format!("revoked {name}");
-            client.change(out, &RevokeDevice { name }, &text).await
+            let request = RevokeDevice { name };
+            client
+                .show(out, &request, |reply| describe_revocation(&request.name, &reply.unconfirmed))
+                .await
         }
     }
 }
 
 fn describe_link(pairing: &DeviceLink) -> String {
-    let advice = "Open this link on the device within ten minutes; it works once. The \
-                  device needs the certificate that `covey https` shows.";
+    let mut advice = "Open this link on the device within ten minutes; it works once.".to_owned();
+    if pairing.needs_certificate {
+        advice.push_str(" The device needs the certificate that `covey https` shows.");
+    }
     format!("{advice}\n{}", with_qr_code(&pairing.link))
+}
+
+fn describe_revocation(name: &Name, unconfirmed: &[String]) -> String {
+    if unconfirmed.is_empty() {
+        return format!("revoked {name}");
+    }
+
+    format!(
+        "revoked {name}, but not yet on {}\nA computer that is off or unreachable can still let \
+         the device in, until it reconnects to this one. To check, run this command again.",
+        unconfirmed.join(", ")
+    )
 }
 
 /// Joins PEM files into one value, which is a secret because it includes the private key.
@@ -147,10 +163,14 @@ fn device_table(devices: &[DeviceView]) -> String {
             DeviceRole::Operator => "operator",
         };
         let paired = text::ago(clock::wall(), device.paired);
-        rows.push(vec![device.name.to_string(), role.to_owned(), paired]);
+        let panel = match &device.fault {
+            Some(fault) => format!("{} (pair it again: {fault})", device.url),
+            None => device.url.clone(),
+        };
+        rows.push(vec![device.name.to_string(), role.to_owned(), paired, panel]);
     }
 
-    table(&["NAME", "ROLE", ">PAIRED"], &rows)
+    table(&["NAME", "ROLE", ">PAIRED", "PANEL"], &rows)
 }
 
 /// Returns `link`, preceded by its QR code if the output is a terminal.

@@ -5,6 +5,7 @@
 //! folder and calls its control endpoint. Results go to standard output, as tables for people or,
 //! with `--json`, as JSON for programs; progress and errors go to standard error.
 
+mod address;
 mod agent;
 mod archive;
 mod args;
@@ -184,6 +185,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         }
         Verb::Secret { verb } => secret::run(&selector.client()?, out, verb).await,
         Verb::Registry { verb } => registry::run(&selector.client()?, out, verb).await,
+        Verb::Address { verb } => Box::pin(address::run(&selector.client()?, out, verb)).await,
         Verb::Https { verb } => https::run(&selector.client()?, out, verb).await,
         Verb::Device { verb } => https::run_device(&selector.client()?, out, verb).await,
         Verb::Coordination { verb } => coordination::run(&selector.client()?, out, verb).await,

@@ -48,6 +48,13 @@ pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
         if let Some(verb) = command.find_subcommand(word) {
             command = verb;
             path.push(verb.get_name());
+        } else if path.is_empty()
+            && root.get_subcommands().any(|verb| verb.get_name().starts_with(word))
+            && let Some(tip) = listed_tip("", word)
+        {
+            // Clap took the word for an abbreviation, such as `add` for `address`.
+            set_tip(error, tip);
+            return;
         }
     }
 

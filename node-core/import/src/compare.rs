@@ -6,7 +6,10 @@
 
 mod text;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
+};
 
 use covey_types::{
     Name, NodeId,
@@ -39,6 +42,8 @@ pub struct ClusterContents {
     pub texts: BTreeMap<Name, StackSources>,
     /// The node that makes the comparison, and that has the file.
     pub node: Option<NodeId>,
+    /// Virtual addresses of the stacks that have their own.
+    pub addresses: BTreeMap<Name, IpAddr>,
 }
 
 /// Agent of a cluster.

@@ -32,7 +32,8 @@ use crate::{
     access::{self, VariableOrigins},
     extension::Extension,
     plan::{
-        ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent, agent_name,
+        ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent,
+        PINNED_NOTE, agent_name,
     },
     source::{ImportError, ImportSource},
     stack::StackSources,
@@ -211,14 +212,21 @@ fn project_agent(
     // A stack that needs something from this computer is pinned to it, unless `x-covey` declares
     // that all computers have the same folders. Pinning is only a default, so `x-covey` is applied
     // again afterwards and may override it.
-    if !ties.is_empty() && !extension.project(&spec)?.spec.placement.shared_folders {
+    let declared = extension.project(&spec)?.spec.placement;
+    if !ties.is_empty() && !declared.shared_folders {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
     let mut agent = ImportedAgent { secrets, taken_over, ..extension.project(&spec)? };
 
+    // Only the cluster knows whether an address is the stack's own, and so moves with it.
+    if ties.len() == 1 && agent.spec.placement.strategy != declared.strategy {
+        let mut addresses = spec.bindings().filter_map(|binding| binding.address);
+        agent.pinning_address = addresses.find(|ip| !ip.is_unspecified() && !ip.is_loopback());
+    }
+
     if !ties.is_empty() {
         let restriction = if agent.spec.placement.strategy == PlacementStrategy::Pinned {
-            "stays on one computer"
+            PINNED_NOTE
         } else {
             "needs on each computer"
         };

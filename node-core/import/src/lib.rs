@@ -21,6 +21,7 @@ mod format;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod mounts;
+mod own_address;
 mod passwords;
 mod plain_text;
 mod plan;

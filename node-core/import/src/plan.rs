@@ -8,6 +8,7 @@ mod adoption;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::IpAddr,
     time::Duration,
 };
 
@@ -29,6 +30,9 @@ pub const SERVER_START_MS: u64 = 60_000;
 
 /// Field of an agent's metadata that identifies the file which describes the agent.
 pub(crate) const ORIGIN_FIELD: &str = "file";
+
+/// Words that follow the name of a pinned stack in the note of its plan.
+pub(crate) const PINNED_NOTE: &str = "stays on one computer";
 
 /// Agents that an import starts, and their differences from the file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -86,6 +90,10 @@ pub struct ImportedAgent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub adoption: Option<Adoption>,
+    /// The address in the stack's `ports`, if it is the only reason why the stack is pinned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub pinning_address: Option<IpAddr>,
 }
 
 /// Mount of a planned stack.
@@ -209,6 +217,7 @@ impl ImportedAgent {
             ends_first: false,
             taken_over: BTreeSet::new(),
             adoption: None,
+            pinning_address: None,
             access: Vec::new(),
             secrets: Vec::new(),
             mount_choices: BTreeMap::new(),

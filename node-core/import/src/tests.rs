@@ -470,6 +470,7 @@ pub(crate) fn cluster_of(plan: &ImportPlan) -> ClusterContents {
         computers: Vec::new(),
         texts: plan.agents.iter().filter_map(text).collect(),
         node: None,
+        addresses: [].into(),
         secrets: secrets.map(|secret| (secret.name, Some(secret.value))).collect(),
     }
 }

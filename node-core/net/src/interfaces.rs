@@ -3,6 +3,10 @@
 //! Discovery uses this module to find the links on which it can multicast, and the listeners use it
 //! to tell a peer on the local network from a peer on the internet. Nothing is cached, so a change
 //! of network takes effect at once.
+//!
+//! A *virtual address* moves between computers, so it says nothing about this one. It is recognised
+//! by its form, a /32 with a lifetime inside the subnet of another address of its interface,
+//! because it may already be raised when the node starts. A user's own alias has no lifetime.
 
 use std::{collections::BTreeSet, io, net::IpAddr};
 
@@ -22,7 +26,7 @@ pub(super) struct MulticastLink {
 /// Maximum number of links.
 const MAX_LINKS: usize = 64;
 
-/// Returns every address of this machine except loopback.
+/// Returns every address of this machine except loopback and virtual addresses.
 ///
 /// # Errors
 ///
@@ -39,7 +43,8 @@ pub(super) fn addresses() -> io::Result<Vec<InterfaceAddress>> {
         .collect())
 }
 
-/// Returns the IPv4 addresses of this machine except loopback, including those of VPN interfaces.
+/// Returns the IPv4 addresses of this machine, including those of VPN interfaces. Loopback and
+/// virtual addresses are left out.
 #[must_use]
 pub fn ipv4_addresses() -> Vec<IpAddr> {
     let addresses = addresses().unwrap_or_default();
@@ -59,9 +64,44 @@ pub(super) fn links() -> io::Result<Vec<MulticastLink>> {
     Ok(links_of(interfaces()?))
 }
 
-/// Lists the interfaces, with one entry per address. Unneeded link-local addresses are left out.
-fn interfaces() -> io::Result<Vec<Interface>> {
-    Ok(without_unneeded_link_local(if_addrs::get_if_addrs()?))
+/// Lists the interfaces, with one entry per address. Virtual addresses and unneeded link-local
+/// addresses are left out.
+pub(super) fn interfaces() -> io::Result<Vec<Interface>> {
+    Ok(without_unneeded_link_local(without_virtual(&if_addrs::get_if_addrs()?, is_alias)))
+}
+
+fn without_virtual(all: &[Interface], is_alias: impl Fn(IpAddr) -> bool) -> Vec<Interface> {
+    all.iter()
+        .filter(|entry| covering_address(all, entry.ip()).is_none() || is_alias(entry.ip()))
+        .cloned()
+        .collect()
+}
+
+/// Returns `true` if `ip` is a virtual address that this machine holds.
+pub(super) fn is_virtual(ip: IpAddr) -> bool {
+    covering_address(&if_addrs::get_if_addrs().unwrap_or_default(), ip).is_some() && !is_alias(ip)
+}
+
+/// Returns `true` if the /32 `ip` is the user's own. If the kernel does not say, it counts as such.
+#[cfg(target_os = "linux")]
+fn is_alias(ip: IpAddr) -> bool {
+    super::permanent_addresses::contains(ip).unwrap_or(true)
+}
+
+/// Returns `true`, because only Linux holds virtual addresses.
+#[cfg(not(target_os = "linux"))]
+fn is_alias(_: IpAddr) -> bool {
+    true
+}
+
+/// Returns the machine's own address in the subnet of `ip`; `None` unless `ip` is a /32.
+fn covering_address(all: &[Interface], ip: IpAddr) -> Option<IpAddr> {
+    let is_single = |entry: &Interface| matches!(&entry.addr, IfAddr::V4(v4) if v4.prefixlen == 32);
+    let single = all.iter().find(|entry| entry.ip() == ip && is_single(entry))?;
+
+    all.iter()
+        .find(|entry| entry.index == single.index && !is_single(entry) && is_in_subnet(entry, ip))
+        .map(Interface::ip)
 }
 
 /// Removes the link-local IPv6 addresses, unless the machine has no other usable address. That
@@ -81,13 +121,15 @@ fn without_unneeded_link_local(mut interfaces: Vec<Interface>) -> Vec<Interface>
 }
 
 /// Returns `true` if `peer` is on the same LAN as this machine's IPv4 address `own_ip`, and so is
-/// neither behind a router nor at the other end of a VPN.
+/// neither behind a router nor at the other end of a VPN. `own_ip` may be a virtual address.
 #[must_use]
 pub fn is_on_link(own_ip: IpAddr, peer: IpAddr) -> bool {
-    interfaces()
-        .unwrap_or_default()
-        .iter()
-        .any(|interface| contains(interface, own_ip, peer))
+    is_on_link_of(&if_addrs::get_if_addrs().unwrap_or_default(), own_ip, peer)
+}
+
+fn is_on_link_of(all: &[Interface], own_ip: IpAddr, peer: IpAddr) -> bool {
+    let own_ip = covering_address(all, own_ip).unwrap_or(own_ip);
+    all.iter().any(|interface| contains(interface, own_ip, peer))
 }
 
 /// Returns `true` if `interface` is a LAN interface with `own_ip`, and its subnet contains `peer`.
@@ -127,7 +169,7 @@ fn is_private(ip: IpAddr) -> bool {
 }
 
 /// Returns `true` if `peer` is in the subnet of an interface. A prefix of length 0 matches nothing.
-fn is_in_subnet(interface: &Interface, peer: IpAddr) -> bool {
+pub(super) fn is_in_subnet(interface: &Interface, peer: IpAddr) -> bool {
     let (common_bits, prefix_len) = match (&interface.addr, peer) {
         (IfAddr::V4(own), IpAddr::V4(peer)) => {
             ((own.ip.to_bits() ^ peer.to_bits()).leading_zeros(), own.prefixlen)
@@ -233,6 +275,32 @@ mod tests {
         let ip = ip.parse().unwrap();
         let netmask = Ipv6Addr::UNSPECIFIED;
         interface(index, IfAddr::V6(Ifv6Addr { ip, netmask, prefixlen: 64, broadcast: None }))
+    }
+
+    fn single(index: u32, ip: [u8; 4]) -> Interface {
+        let (ip, netmask) = (Ipv4Addr::from(ip), Ipv4Addr::BROADCAST);
+        interface(index, IfAddr::V4(Ifv4Addr { ip, netmask, prefixlen: 32, broadcast: None }))
+    }
+
+    #[test]
+    fn single_address_is_virtual_only_inside_a_subnet_of_its_interface() {
+        let all = [
+            single(1, [10, 0, 0, 200]),
+            v4(1, [10, 0, 0, 1]),
+            single(1, [198, 51, 100, 1]),
+            single(2, [10, 0, 0, 9]),
+        ];
+
+        assert_eq!(without_virtual(&all, |_| false), all[1..]);
+        assert_eq!(without_virtual(&all, |_| true), all, "a permanent alias stays");
+    }
+
+    #[test]
+    fn neighbour_is_on_link_at_a_virtual_address() {
+        let all = [v4(1, [10, 0, 0, 1]), single(1, [10, 0, 0, 200])];
+
+        assert!(is_on_link_of(&all, all[1].ip(), [10, 0, 0, 7].into()));
+        assert!(!is_on_link_of(&all, all[1].ip(), [10, 0, 1, 7].into()));
     }
 
     #[test]

@@ -38,6 +38,8 @@ mod multicast;
 mod networks;
 mod outbox;
 mod peer_id;
+#[cfg(target_os = "linux")]
+mod permanent_addresses;
 mod rate_limit;
 mod same_machine;
 mod start;
@@ -56,6 +58,6 @@ pub use event::{ByteStream, FrameSink, NetEvent, TrafficClass, Tunnel};
 pub use handle::Net;
 pub use interfaces::{ipv4_addresses, is_on_link};
 pub use limits::MAX_FRAME;
-pub use networks::local_networks;
+pub use networks::{is_guest, local_networks};
 pub use start::{PendingFabric, StartedNet, start};
-pub use uplink::probe_uplink;
+pub use uplink::{is_address_in_use, probe_uplink, routers};

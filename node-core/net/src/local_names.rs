@@ -3,8 +3,10 @@
 use std::{future::pending, time::Duration};
 
 use covey_types::{Name, agent::Port};
-use mdns_sd::{DaemonEvent, IfKind, Receiver, ServiceDaemon, ServiceInfo};
+use mdns_sd::{DaemonEvent, IfKind, IfPredicate, Receiver, ServiceDaemon, ServiceInfo};
 use tokio::time::sleep;
+
+use super::interfaces::is_virtual;
 
 /// DNS-SD service type under which devices browse for web servers (RFC 6763, section 7).
 const WEB_SERVICE: &str = "_http._tcp.local.";
@@ -53,7 +55,9 @@ impl Responder {
         let properties = &[("path", "/")][..];
         let kind = if port == Port::LAN { WEB_SERVICE } else { TCP_SERVICE };
         // `()` means no fixed addresses: with `enable_addr_auto`, the daemon uses this machine's.
-        let service = ServiceInfo::new(kind, name, &responder.host, (), port, properties)?;
+        let mut service = ServiceInfo::new(kind, name, &responder.host, (), port, properties)?;
+        let is_own = IfPredicate::new(|interface| !is_virtual(interface.ip()));
+        service.set_interfaces(vec![IfKind::Predicate(is_own)]);
         responder.daemon.register(service.enable_addr_auto())?;
 
         Ok(responder)

@@ -3,13 +3,16 @@
 //! A portable computer uses them to tell its home networks from foreign ones. The address range
 //! alone would not do, because many networks use the same private range.
 
-use std::{fs, net::Ipv4Addr};
+use std::{
+    fs,
+    net::{IpAddr, Ipv4Addr},
+};
 
 use covey_types::network::NetworkId;
 use if_addrs::{IfAddr, Interface};
 
 use super::{
-    interfaces::is_usable,
+    interfaces::{self, is_usable},
     uplink::{default_gateway, is_guest_bridge, parse_mac},
 };
 
@@ -21,11 +24,19 @@ use super::{
 /// `probe_uplink`. Routers are found only on Linux.
 #[must_use]
 pub fn local_networks() -> Vec<NetworkId> {
-    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    let interfaces = interfaces::interfaces().unwrap_or_default();
     let routes = fs::read_to_string("/proc/net/route").unwrap_or_default();
     let neighbours = fs::read_to_string("/proc/net/arp").unwrap_or_default();
 
     networks_of(&interfaces, &routes, &neighbours)
+}
+
+/// Returns `true` if `peer` is the address of a container or a virtual machine of this computer.
+#[must_use]
+pub fn is_guest(peer: IpAddr) -> bool {
+    let all = interfaces::interfaces().unwrap_or_default();
+    all.iter()
+        .any(|bridge| is_guest_bridge(&bridge.name) && interfaces::is_in_subnet(bridge, peer))
 }
 
 /// Derives the networks from the interfaces and the text of the routing and ARP tables.

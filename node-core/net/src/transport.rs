@@ -4,10 +4,12 @@
 //! bounds the TCP connection, and `DIAL_TIMEOUT` also includes the handshakes.
 
 use std::{
+    collections::HashSet,
     io,
+    net::Ipv4Addr,
     num::NonZeroU8,
     pin::Pin,
-    task::{Context, Poll},
+    task::{Context, Poll, ready},
 };
 
 use futures::FutureExt as _;
@@ -22,6 +24,7 @@ use libp2p::{
         upgrade::Version,
     },
     identity::Keypair,
+    multiaddr::Protocol,
     noise,
     swarm::{Config as SwarmConfig, NetworkBehaviour},
     tcp, yamux,
@@ -30,6 +33,7 @@ use libp2p::{
 use super::{
     address,
     hedged_dial::Hedged,
+    interfaces,
     limits::{CONNECT_TIMEOUT, DIAL_TIMEOUT, MAX_DIAL_ADDRESSES},
 };
 
@@ -79,11 +83,42 @@ fn tcp(
 
 /// TCP transport that also dials link-local IPv6 addresses. libp2p's transport cannot, because it
 /// drops their *zone*, the interface through which they are reached.
-struct ZonedTransport(tcp::tokio::Transport);
+///
+/// It also hides virtual addresses from the swarm, so that no protocol advertises them.
+struct ZonedTransport {
+    tcp: tcp::tokio::Transport,
+    /// Listeners at `0.0.0.0`. Any other has an address that the user chose, which is not hidden.
+    wildcards: HashSet<ListenerId>,
+    /// Listening addresses of which the swarm was not told.
+    hidden: HashSet<Multiaddr>,
+}
 
 impl ZonedTransport {
     fn new() -> Self {
-        Self(tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
+        let tcp = tcp::tokio::Transport::new(tcp::Config::default().nodelay(true));
+        Self { tcp, wildcards: HashSet::new(), hidden: HashSet::new() }
+    }
+
+    /// Returns `true` if `event` reports that a virtual address has come or gone.
+    fn hides<U>(&mut self, event: &TransportEvent<U, io::Error>) -> bool {
+        match event {
+            TransportEvent::NewAddress { listener_id, listen_addr }
+                if self.wildcards.contains(listener_id)
+                    && ipv4_of(listen_addr).is_some_and(|ip| interfaces::is_virtual(ip.into())) =>
+            {
+                self.hidden.insert(listen_addr.clone());
+                true
+            }
+            TransportEvent::AddressExpired { listen_addr, .. } => self.hidden.remove(listen_addr),
+            _ => false,
+        }
+    }
+}
+
+fn ipv4_of(address: &Multiaddr) -> Option<Ipv4Addr> {
+    match address.iter().next()? {
+        Protocol::Ip4(ip) => Some(ip),
+        _ => None,
     }
 }
 
@@ -98,11 +133,15 @@ impl Transport for ZonedTransport {
         id: ListenerId,
         address: Multiaddr,
     ) -> Result<(), TransportError<io::Error>> {
-        self.0.listen_on(id, address)
+        if ipv4_of(&address) == Some(Ipv4Addr::UNSPECIFIED) {
+            self.wildcards.insert(id);
+        }
+        self.tcp.listen_on(id, address)
     }
 
     fn remove_listener(&mut self, id: ListenerId) -> bool {
-        self.0.remove_listener(id)
+        self.wildcards.remove(&id);
+        self.tcp.remove_listener(id)
     }
 
     fn dial(
@@ -111,7 +150,7 @@ impl Transport for ZonedTransport {
         opts: DialOpts,
     ) -> Result<Self::Dial, TransportError<io::Error>> {
         let Some(socket) = address::zoned_socket_addr(&address) else {
-            return self.0.dial(address, opts);
+            return self.tcp.dial(address, opts);
         };
 
         Ok(async move {
@@ -126,6 +165,11 @@ impl Transport for ZonedTransport {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<TransportEvent<Self::ListenerUpgrade, io::Error>> {
-        Pin::new(&mut self.0).poll(cx)
+        loop {
+            let event = ready!(Pin::new(&mut self.tcp).poll(cx));
+            if !self.hides(&event) {
+                return Poll::Ready(event);
+            }
+        }
     }
 }

@@ -29,6 +29,9 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 /// Delay before the next kind of probe is sent. A router usually replies sooner, so that one packet
 /// suffices.
 const HEDGE_DELAY: Duration = Duration::from_millis(100);
+/// Time in which Linux drops a stale ARP entry that is used: a delay of 5 s, three requests at
+/// intervals of 1 s (arp(7)), and a margin.
+const STALE_ENTRY_TIMEOUT: Duration = Duration::from_secs(10);
 /// ICMP echo request; the kernel fills in identifier and checksum.
 const ECHO_REQUEST: [u8; 8] = [8, 0, 0, 0, 0, 0, 0, 0];
 /// Non-recursive DNS query for the root name servers. The router answers it without forwarding it.
@@ -71,7 +74,7 @@ pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
     };
 
     // The probe comes first, because it makes the system resolve the router's hardware address.
-    let has_replied = probe_router(ip).await;
+    let has_replied = probe_neighbour(ip).await;
     let neighbours = spawn_blocking(|| fs::read_to_string("/proc/net/arp").unwrap_or_default());
     let router = Router { ip, mac: mac_of(ip, &neighbours.await.unwrap_or_default()) };
 
@@ -134,6 +137,38 @@ pub(super) fn default_gateway(routes: &str, is_up: impl Fn(&str) -> bool) -> Opt
         .map(|route| route.gateway)
 }
 
+/// Returns the gateways of all default routes; none on systems other than Linux.
+#[must_use]
+pub fn routers() -> Vec<Ipv4Addr> {
+    let routes = fs::read_to_string("/proc/net/route").unwrap_or_default();
+    routes
+        .lines()
+        .filter_map(parse_default_route)
+        .map(|route| route.gateway)
+        .filter(|gateway| !gateway.is_unspecified())
+        .collect()
+}
+
+/// Returns `true` if a machine in the local network has the address `ip`. Needs no privileges, and
+/// takes two seconds for a free address, or ten if a machine had it recently.
+///
+/// A firewall may drop all probes, but its machine still answers the ARP requests that they cause.
+/// Only Linux shows those answers.
+pub async fn is_address_in_use(ip: Ipv4Addr) -> bool {
+    let is_resolved =
+        || mac_of(ip, &fs::read_to_string("/proc/net/arp").unwrap_or_default()).is_some();
+
+    let may_be_stale = is_resolved();
+    if probe_neighbour(ip).await {
+        return true;
+    }
+
+    if may_be_stale {
+        sleep(STALE_ENTRY_TIMEOUT.saturating_sub(REPLY_TIMEOUT)).await;
+    }
+    is_resolved()
+}
+
 /// Route whose destination and mask are both zero.
 struct DefaultRoute<'a> {
     interface: &'a str,
@@ -180,7 +215,7 @@ pub(super) fn parse_mac(text: &str) -> Option<[u8; 6]> {
 }
 
 /// Returns `true` if the machine at `ip` replies to an echo request, a connection or a DNS query.
-async fn probe_router(ip: Ipv4Addr) -> bool {
+async fn probe_neighbour(ip: Ipv4Addr) -> bool {
     let echo = async { exchange(echo_socket()?, ip, &ECHO_REQUEST).await };
     let reset = async {
         sleep(HEDGE_DELAY).await;

@@ -32,6 +32,7 @@
 
 mod anti_entropy;
 mod apply;
+mod domain;
 mod hash;
 mod machine;
 mod node_copy;

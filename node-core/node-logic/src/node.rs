@@ -10,6 +10,8 @@
 //! `gossip`, `membership`, `pairing`, `name_registry`, `supervision`, `data_folders`, `migration`,
 //! `crdt`, `secrets`, `routes`, `event_store`, until no event is left.
 
+mod address;
+mod admins;
 mod authority;
 mod availability;
 mod backup;
@@ -19,6 +21,8 @@ mod command;
 mod confirm;
 mod crdt;
 mod default_names;
+mod devices;
+mod domain;
 mod drain;
 mod event_limit;
 mod exec;
@@ -42,6 +46,7 @@ mod replacement;
 mod requirements;
 mod restore;
 mod secrets;
+mod service_addresses;
 mod settings;
 mod succession;
 mod takeovers;
@@ -57,12 +62,15 @@ mod writes;
 pub use availability::{Evidence, Observation, OutageCause, ServiceState, Sighting};
 pub use backup::BackupCommand;
 pub use command::Command;
+pub use devices::{DeviceCommand, DeviceFault, DomainDevice};
+pub use domain::DomainCommand;
 pub use exposure::{Exposure, HeldCopy};
 pub use images::{ImageState, ImagesView, ServiceImageView, UndoView, WatchedImages};
 pub use input::Input;
 pub use machine::Node;
 pub use model_keys::{ModelKeyCommand, ModelKeyState};
 pub use restore::{Machine, Restore, StoredState};
+pub use service_addresses::{ServiceAccessError, ServiceAddressView};
 pub use succession::SuccessionView;
 pub use versions::{SpecVersionState, SpecVersionView};
 pub use view::{

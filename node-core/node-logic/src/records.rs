@@ -4,11 +4,14 @@
 //! cluster: it is stored on every disk, and the latest write wins. These types make no decisions:
 //! `gossip` replicates them, and each service interprets its own.
 
+mod address;
 mod alert;
 mod amendment;
 mod backup;
 mod clock;
 mod data;
+mod device;
+mod domain;
 mod images;
 mod invite;
 mod item;
@@ -16,6 +19,7 @@ mod migration;
 mod model_key;
 mod profile;
 mod secret;
+mod service_access;
 mod tally;
 mod tls;
 mod update;
@@ -24,6 +28,7 @@ mod views;
 mod write;
 mod writer;
 
+pub use address::AddressRecord;
 pub use alert::{
     Alert, AlertState, Breach, Dismissal, ProblemReceipt, QuestionReceipt, ReceiverId,
 };
@@ -34,6 +39,8 @@ pub use backup::{
 };
 pub use clock::{Causality, VectorClock};
 pub use data::{DataRecord, Discarded, ReplacementOrder, ReplacementRecord};
+pub use device::{DeviceId, DeviceRecord, DeviceRole};
+pub use domain::{DomainAttempts, DomainCertificate, DomainConfig, DomainRound};
 pub use images::{ImageCheck, ImageFinding, ImagePresence, ImageReport};
 pub use invite::{InviteId, InviteKey, InviteRecord};
 pub use item::{
@@ -47,6 +54,7 @@ pub use migration::{
 pub use model_key::{KeyUsage, KeyUsageRecord, ModelKeyRecord, UsageDate};
 pub use profile::{Profile, Whereabouts};
 pub use secret::{Envelope, SealedKey, SealedSecret, WrappedKey};
+pub use service_access::{ServiceAccess, ServiceAccessRecord};
 pub use tally::{CounterEntry, CounterTotal};
 pub use tls::TlsAuthority;
 pub use update::{SpecVersion, UpdateFailure, UpdateRecord};

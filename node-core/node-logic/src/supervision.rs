@@ -102,6 +102,7 @@ mod tcp_ports;
 mod tests;
 mod update;
 mod versions;
+mod virtual_addresses;
 
 pub use agent_leases::AgentLeases;
 pub use command::AgentOrder;
@@ -127,9 +128,10 @@ pub(crate) use stack_lease::{holder_loss, lease_hold};
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use stopped_services::{record_first_stopped, stopped_services};
-pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off};
+pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off, sites};
 pub use update::{TRIAL_TIME, needs_restart};
 pub(crate) use update::{Update, is_data_final};
 pub(crate) use versions::{KnownVersion, overwritten_edit, versions_of};
+pub(crate) use virtual_addresses::{stored_addresses, virtual_address, virtual_addresses};
 
 pub use crate::membership::Loss;

@@ -22,6 +22,7 @@ pub mod bindings;
 pub mod endpoint;
 
 pub(crate) mod access;
+mod address;
 mod agent;
 mod agent_api;
 mod agent_files;
@@ -39,6 +40,9 @@ mod data;
 mod demo;
 pub(crate) mod device;
 mod dispatch;
+mod doctor;
+mod domain;
+mod domain_service;
 mod error;
 mod event;
 mod exec;
@@ -105,6 +109,7 @@ pub use viewport::Viewport;
 
 // Arguments and replies of the commands.
 pub use access::{MetricsToken, TokenReplaced};
+pub use address::*;
 pub use agent::*;
 pub use agent_files::*;
 pub use archive::*;
@@ -117,6 +122,8 @@ pub use coordination::*;
 pub use data::*;
 pub use demo::*;
 pub use device::*;
+pub use domain::*;
+pub use domain_service::*;
 pub use event::*;
 pub use exec::*;
 pub use exposure::*;

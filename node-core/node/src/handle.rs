@@ -280,6 +280,7 @@ impl NodeHandle {
     pub async fn doctor(&self) -> Result<DoctorReport, AskError> {
         let evidence = self.parts.net.evidence().await;
         let views = self.view_now().await?;
+        let addresses = self.read(doctor::AddressFacts::read).await?;
 
         // Inspect this machine for the causes of what the network probes found, such as the program
         // that occupies one of our ports.
@@ -300,7 +301,7 @@ impl NodeHandle {
             config: &self.doctor_config,
             machine: &machine,
         };
-        Ok(doctor::examine(&facts))
+        Ok(doctor::examine(&facts).with_checks(addresses.examine(&facts)))
     }
 
     /// Timeout for passing this node's vote and leadership to other members.

@@ -1,7 +1,9 @@
 //! Access to agents from outside: the gateway, HTTPS, language models, MCP, metrics, and wake on
 //! LAN. This layer also sends notifications to people's devices.
 
+pub(crate) mod address;
 pub(crate) mod client_keys;
+pub(crate) mod domain;
 pub(crate) mod gateway;
 pub mod https;
 pub mod mcp;

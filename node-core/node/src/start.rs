@@ -42,7 +42,8 @@ use crate::{
     operations::backup,
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
     serve::{
-        gateway, https, mcp, model_copies, models, notifications, scrape, wake_on_lan::WakeOnLan,
+        address, domain, gateway, https, mcp, model_copies, models, notifications, scrape,
+        wake_on_lan::WakeOnLan,
     },
     settings::{self, NodeSettings, SettingsFile},
     work::{
@@ -220,6 +221,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let model_copies = model_copies::start(&base, &rpc, &options.data_dir);
     scrape::start(&base, &rpc, monitor.clone(), models.clone());
     let wake = WakeOnLan::new(base.requests.clone());
+    let addresses = address::start(&base, &options.data_dir);
     let gateway = gateway::start(
         &base,
         rpc.clone(),
@@ -228,13 +230,15 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         wake.clone(),
         settings.clone(),
         monitor.traffic().clone(),
+        &addresses,
     );
     let https =
         https::start(&base, rpc.clone(), options.path("https"), options.path("devices.json"));
     // A local node listens only on loopback, so it does not serve other devices.
     if !options.is_local() {
-        https.listen(&base, gateway.with_own_connections());
+        https.listen(&base, gateway.with_own_connections(), &addresses);
     }
+    let domain = domain::start(&base);
     notifications::start(&base, &rpc, &settings, https.devices().clone());
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
@@ -289,8 +293,10 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         workload,
         execs,
         stacks,
+        addresses,
         gateway,
         https,
+        domain,
         mcp,
         mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),
         messages,

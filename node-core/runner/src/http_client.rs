@@ -174,7 +174,7 @@ impl Transport {
 
     #[expect(
         deprecated,
-        reason = "`ring` lacks post-quantum key exchange, but needs no further C library"
+        reason = "`ring` lacks post-quantum key exchange, but is built for every system"
     )]
     fn build(self) -> reqwest::Result<Client> {
         // Fails only if a crypto provider is installed already, and that one works as well.
@@ -193,7 +193,10 @@ impl Transport {
 
     /// Returns a builder with the common settings, and with the proxy rule of this transport.
     fn builder(self) -> ClientBuilder {
+        // Bodies are passed on unchanged, although `dns-update` turns on decompression in reqwest.
         let builder = Client::builder()
+            .no_gzip()
+            .no_deflate()
             .user_agent(USER_AGENT)
             .redirect(Policy::none())
             .connect_timeout(CONNECT_TIMEOUT);

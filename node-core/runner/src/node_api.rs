@@ -39,6 +39,13 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// Returns the services of a stack that a person has stopped, on any node.
     fn stopped_services(&self, stack: Name) -> BoxFuture<'_, Vec<String>>;
 
+    /// Waits a few seconds at most until this computer holds the stack's own address, if it has
+    /// one, and until the node has closed port 80 or 443 if the stack needs it. Returns `false` if
+    /// the address is still missing.
+    fn await_address(&self, _stack: Name) -> BoxFuture<'_, bool> {
+        Box::pin(async { true })
+    }
+
     /// Returns the newest snapshot of an agent's data that a reachable member has, and the nodes
     /// from which it can be fetched.
     fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>>;

@@ -13,7 +13,7 @@ mod report;
 mod subject;
 pub mod text;
 
-use std::borrow::Cow;
+use std::{borrow::Cow, net::Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -33,6 +33,7 @@ use crate::{
     backup::BackupOutcome,
     certificate::Role,
     credits::Credits,
+    domain::DomainName,
     hlc::Stamp,
     ids::{Name, NodeId},
     lease::{LeaseHolder, LockKey},
@@ -328,6 +329,22 @@ pub enum EventKind {
     /// A paired device sent the reporting node a command that changes something. `action` is the
     /// title of the command, and `target` the name or number of its object.
     DeviceRequested { device: Name, action: String, target: Option<Excerpt> },
+    /// An admin set the domain, or changed its settings.
+    DomainSet { domain: DomainName },
+    /// An admin removed the domain.
+    DomainRemoved { domain: DomainName },
+    /// The reporting node obtained a wildcard certificate.
+    DomainCertified { domain: DomainName },
+    /// An admin set the virtual address of a stack or, without `stack`, of the cluster.
+    AddressSet { ip: Ipv4Addr, stack: Option<Name> },
+    /// An admin removed a virtual address, or its only computer joined another cluster without it.
+    AddressRemoved { ip: Ipv4Addr, stack: Option<Name> },
+    /// The reporting node began to hold a virtual address.
+    AddressRaised { ip: Ipv4Addr, stack: Option<Name> },
+    /// An admin opened a service, or another port of it, to the internet.
+    InternetOpened { name: Name },
+    /// An admin closed a service to the internet.
+    InternetClosed { name: Name },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]

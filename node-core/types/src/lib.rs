@@ -20,6 +20,7 @@
 //! ```
 
 pub mod account;
+pub mod address;
 pub mod agent;
 pub mod alert;
 pub mod ansi;
@@ -29,6 +30,7 @@ pub mod backup;
 pub mod certificate;
 pub mod content;
 pub mod credits;
+pub mod domain;
 pub mod event;
 mod excerpt;
 pub mod exec;

@@ -6,6 +6,7 @@ use crate::{
     agent::SnapshotId,
     backup::target::RepositoryAddress,
     content::ContentId,
+    domain::DomainName,
     event::{EventId, EventType},
     ids::{ClusterId, Epoch, Name, NodeId, SpanId, TraceId},
     metadata::MetadataValues,
@@ -36,6 +37,7 @@ macro_rules! typescript {
 typescript! {
     ClusterId => "string",
     ContentId => "string",
+    DomainName => "string",
     Epoch => "string",
     EventId => "string",
     EventType => "string",

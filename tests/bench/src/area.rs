@@ -1,5 +1,6 @@
 //! Areas of the benchmark.
 
+mod address;
 mod backup;
 mod balancer;
 mod comms;
@@ -65,6 +66,8 @@ pub(crate) enum Area {
     Balancer,
     /// HTTP through the gateway, beside nginx: rate, latency, large bodies, open connections
     Gateway,
+    /// Virtual IP: gap for a client when the holder stops or fails, beside keepalived
+    Address,
     /// Jobs: duration of one, and rate of many beside GNU parallel
     Jobs,
     /// Snapshots: pause of the program, age, traffic, gap of a move, first snapshot beside restic
@@ -80,7 +83,7 @@ pub(crate) enum Area {
 }
 
 impl Area {
-    pub(crate) const ALL: [Self; 19] = [
+    pub(crate) const ALL: [Self; 20] = [
         Self::Start,
         Self::Idle,
         Self::Join,
@@ -94,6 +97,7 @@ impl Area {
         Self::Panel,
         Self::Balancer,
         Self::Gateway,
+        Self::Address,
         Self::Jobs,
         Self::Data,
         Self::Backup,
@@ -117,6 +121,7 @@ impl Area {
             Self::Panel => "panel",
             Self::Balancer => "balancer",
             Self::Gateway => "gateway",
+            Self::Address => "address",
             Self::Jobs => "jobs",
             Self::Data => "data",
             Self::Backup => "backup",
@@ -150,6 +155,7 @@ impl Area {
             Self::Panel => panel::measure(report).await,
             Self::Balancer => Box::pin(balancer::measure(report)).await,
             Self::Gateway => gateway::measure(report, peers.is_some()).await,
+            Self::Address => address::measure(report, peers.is_some()).await,
             Self::Jobs => jobs::measure(report, peers.is_some()).await,
             Self::Data => data::measure(report, private, peers).await,
             Self::Backup => backup::measure(report, peers.is_some()).await,

@@ -44,7 +44,7 @@ struct Arguments {
     /// Print one JSON object per line: area, name, value, unit, n, min, max
     #[arg(long)]
     json: bool,
-    /// Also measure comparable tools (nginx, Caddy, restic, GNU parallel, `LiteLLM`), alternating with
+    /// Also measure comparable tools (such as nginx, keepalived and `LiteLLM`), alternating with
     /// Covey. FOLDER is the Python virtual environment in which `LiteLLM` is installed
     #[arg(long, value_name = "FOLDER")]
     peers: Option<PathBuf>,

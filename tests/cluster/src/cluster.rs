@@ -4,8 +4,11 @@ use std::sync::Arc;
 
 use crate::{
     AgentProcess, Lan, Node, TestAgent,
-    api::{Accept, ConfirmCode, NodeId, NodeState, OwnRequestPhase, RaftRole, RequestJoin, Role},
-    await_ok, await_state, processes_of,
+    api::{
+        Accept, ConfirmCode, NodeId, NodeState, OwnRequestPhase, RaftRole, RequestJoin, Role,
+        Witness,
+    },
+    await_ok, await_state, move_agent, processes_of, require_root,
 };
 
 /// Members of one cluster on one network.
@@ -40,11 +43,32 @@ impl Cluster {
         Some(Self::with_role(Role::Admin, size, Lan::with_router(size)?))
     }
 
+    /// Returns a cluster of `size` admins that run without root, on a network with a router and
+    /// `strangers` additional hosts.
+    #[must_use]
+    pub fn without_root(size: u8, strangers: u8) -> Option<Self> {
+        require_root()?;
+        let lan = Lan::with_router(size + strangers)?;
+        let cluster =
+            Self::prepared(Role::Admin, size, lan, |node| node.prepare_without_root(None));
+
+        for node in &cluster.nodes {
+            node.await_witness(Witness::Router);
+        }
+        Some(cluster)
+    }
+
     fn with_role(role: Role, size: u8, lan: Arc<Lan>) -> Self {
+        Self::prepared(role, size, lan, |_| {})
+    }
+
+    /// Starts and pairs the nodes; `prepare` is called with each node before its start.
+    fn prepared(role: Role, size: u8, lan: Arc<Lan>, prepare: impl Fn(&mut Node)) -> Self {
         let mut nodes: Vec<_> = (1..=size)
             .zip('a'..)
             .map(|(host, name)| Node::new(&lan, host, &name.to_string(), "programs = \"cluster\""))
             .collect();
+        nodes.iter_mut().for_each(prepare);
         start_all(&mut nodes);
         if let Some((first, others)) = nodes.split_first() {
             for other in others {
@@ -117,6 +141,18 @@ impl Cluster {
         }
     }
 
+    /// Moves an agent to the node after the one at `index`, and waits until all nodes know that.
+    pub fn move_away_from(&self, index: usize, agent: &str) {
+        let target = self.nodes.get(index + 1).unwrap_or_else(|| self.first());
+        if target.await_running(agent).node != Some(target.id()) {
+            target.await_reply(&move_agent(agent, Some(target)));
+        }
+
+        for node in &self.nodes {
+            node.await_running_on(agent, target);
+        }
+    }
+
     /// Returns the index of the node that runs an agent, once all running nodes agree.
     #[must_use]
     pub fn host_index(&self, agent: &str) -> usize {
@@ -162,7 +198,7 @@ impl Cluster {
         }
     }
 
-    fn first(&self) -> &Node {
+    pub(crate) fn first(&self) -> &Node {
         self.nodes
             .first()
             .unwrap_or_else(|| panic!("the cluster has no node"))

@@ -1,17 +1,18 @@
 //! A real engine on the host of a node, with the commands `docker` and `docker compose`.
 
 use std::{
-    env,
-    fs::{self, File},
+    env, fs,
     path::{Path, PathBuf},
-    process::{Child, Command, Stdio},
+    process::{Child, Command},
     time::Duration,
 };
 
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::{Lan, Node, busybox, cleanup::ENGINE_FOLDER, eventually, podman, privileges};
+use crate::{
+    Lan, Node, busybox, cleanup::ENGINE_FOLDER, eventually, podman, privileges, processes::spawn,
+};
 
 /// Host of the registry from which Podman pulls without TLS. Docker does so from any host.
 pub(crate) const REGISTRY_HOST: u8 = 3;
@@ -102,7 +103,7 @@ impl Docker {
             }
         };
 
-        let mut command = Command::new("unshare");
+        let mut command = node.command_with_resolver("unshare");
         // The proxy of the machine cannot be reached from a test network.
         command.env_clear().env("PATH", "/usr/sbin:/usr/bin:/usr/local/bin");
         command.args(NAMESPACES).args(["--propagation", "slave"]);
@@ -289,14 +290,4 @@ impl Drop for Docker {
 pub(crate) fn create_folder() -> TempDir {
     let folder = tempfile::Builder::new().prefix(ENGINE_FOLDER).tempdir();
     folder.unwrap_or_else(|error| panic!("cannot create a folder: {error}"))
-}
-
-/// Starts a server on a host, with its errors in the file `log` of `folder`.
-pub(crate) fn spawn(lan: &Lan, host: u8, mut command: Command, folder: &Path) -> Child {
-    let log = File::options().create(true).append(true).open(folder.join("log"));
-    let log = log.unwrap_or_else(|error| panic!("{command:?} has no log: {error}"));
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
-
-    let process = lan.inside(host, || command.spawn());
-    process.unwrap_or_else(|error| panic!("{command:?} does not start: {error}"))
 }

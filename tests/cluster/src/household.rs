@@ -13,6 +13,7 @@
 
 use std::{
     fs::{self, Permissions},
+    net::Ipv4Addr,
     os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
     process::Command,
@@ -37,6 +38,7 @@ pub struct Household {
     /// Network with a router. The computers are its hosts 1 and 2.
     pub lan: Arc<Lan>,
     kind: EngineKind,
+    resolver: Option<Ipv4Addr>,
     files: TempDir,
 }
 
@@ -46,12 +48,18 @@ impl Household {
 
     /// Creates a household with its first computer, `desk`. Returns `None` and reports the test as
     /// skipped if this machine cannot run an engine.
+    #[must_use]
+    pub fn new(kind: EngineKind) -> Option<(Self, Computer)> {
+        Self::with_resolver(kind, None)
+    }
+
+    /// Like [`Self::new`], with `resolver` as the DNS server of all nodes and engines.
     ///
     /// # Panics
     ///
     /// If the folder for the user's files cannot be created.
     #[must_use]
-    pub fn new(kind: EngineKind) -> Option<(Self, Computer)> {
+    pub fn with_resolver(kind: EngineKind, resolver: Option<Ipv4Addr>) -> Option<(Self, Computer)> {
         require_root()?;
         let lan = Lan::with_router(Self::DEVICE)?;
 
@@ -65,7 +73,7 @@ impl Household {
             .and_then(|()| mount.status());
         assert!(status.is_ok_and(|status| status.success()), "{mount:?} has failed");
 
-        let home = Self { registry: Registry::on(&lan, Self::DEVICE), lan, kind, files };
+        let home = Self { registry: Registry::on(&lan, Self::DEVICE), lan, kind, resolver, files };
         let desk = home.start_computer(1, "desk", None)?;
         Some((home, desk))
     }
@@ -131,6 +139,9 @@ impl Household {
 
     fn start_computer(&self, host: u8, name: &str, hidden: Option<&Path>) -> Option<Computer> {
         let mut node = Node::new(&self.lan, host, name, "programs = \"cluster\"");
+        if let Some(resolver) = self.resolver {
+            node.set_resolver(resolver);
+        }
         node.prepare_without_root(hidden);
         let engine = Docker::of_kind(self.kind, &node, hidden)?;
         node.start();
@@ -173,21 +184,17 @@ impl Computer {
 
     /// Ends the node, the engine and all containers at once. Unsynced writes stay on the disk.
     pub fn pull_plug(&mut self) {
-        let (lan, host) = (Arc::clone(self.node.lan()), self.node.host());
         self.node.unplug();
-        drop(lan.freeze(host));
+        drop(self.node.lan().freeze(self.node.host()));
 
         self.engine.cut_power();
-        if self.node.is_running() {
-            self.node.kill();
-        }
-        lan.kill_all(host);
+        self.node.pull_plug();
     }
 
     /// Starts the engine, and then the node, after [`Self::pull_plug`].
     pub fn power_on(&mut self) {
         self.node.plug();
         self.engine.start(&self.node);
-        self.node.start();
+        self.node.power_on();
     }
 }

@@ -5,11 +5,13 @@ use std::{
     process::{Command, Stdio},
 };
 
-pub(crate) fn ip(args: &[&str]) {
+/// Runs `ip`, and returns its output.
+pub(crate) fn ip(args: &[&str]) -> String {
     let output = Command::new("ip").args(args).output();
     let output = output.unwrap_or_else(|error| panic!("cannot run `ip`: {error}"));
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "`ip {}` failed: {stderr}", args.join(" "));
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
 /// Runs `ip` commands, one per line, in a namespace.

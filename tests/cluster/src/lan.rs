@@ -24,7 +24,7 @@ use crate::{
 #[derive(Debug)]
 pub struct Lan {
     name: String,
-    hosts: u8,
+    pub(crate) hosts: u8,
 }
 
 impl Lan {

@@ -39,6 +39,8 @@
 
 pub mod api;
 
+mod address_helper;
+mod addresses;
 mod agent;
 pub mod busybox;
 mod capture;
@@ -48,7 +50,9 @@ mod cluster;
 mod commands;
 mod control_client;
 mod docker;
+mod domain_servers;
 mod expect;
+mod fault;
 mod gateway;
 mod household;
 mod ip;
@@ -63,11 +67,13 @@ mod privileges;
 mod processes;
 mod registry;
 mod requests;
+mod resolver;
 mod slow;
 mod spec;
 mod views;
 mod volume;
 mod wait;
+mod watcher;
 mod writer;
 
 pub use agent::{
@@ -79,17 +85,19 @@ pub use census::{AgentProcess, all_processes, processes_of};
 pub use cluster::{Cluster, pair, pair_as, start_all};
 pub use control_client::{Caller, ErrorResponse};
 pub use docker::{Docker, EngineKind};
+pub use domain_servers::DomainServers;
 pub use expect::{TIMEOUT, await_eq, await_ok, await_some, await_state, until};
+pub use fault::Fault;
 pub use gateway::{Address, read_to_end};
 pub use household::{Computer, Household};
 pub use json::{field, from_json};
 pub use lan::Lan;
 pub use model_servers::{ModelSoftware, RealServer};
-pub use node::{CliOutput, Node, executable};
+pub use node::{CliOutput, Node};
 pub use panel::{Panel, PanelPage};
 pub use podman::Podman;
 pub use privileges::{require_root, skip};
-pub use processes::FrozenHost;
+pub use processes::{FrozenHost, executable};
 pub use registry::{Image, Registry};
 pub use requests::{
     acquire_lock, add_to_counter, agent_call, append_event, ask_model, broadcast_to, get_counter,
@@ -101,4 +109,5 @@ pub use spec::{TestAgent, lan_port, tcp_port};
 pub use views::AgentViewExt;
 pub use volume::Volume;
 pub use wait::{StopOnDrop, eventually, hold, is_sampled, rounds, rounds_or};
+pub use watcher::Watcher;
 pub use writer::{Site, Writer, Writes};

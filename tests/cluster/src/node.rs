@@ -16,10 +16,11 @@ use tempfile::TempDir;
 
 use crate::{
     Lan, TIMEOUT,
+    address_helper::AddressHelper,
     api::NodeId,
     cleanup::{NODE_FOLDER, remove_folder},
     control_client::{Caller, ControlEndpoint},
-    eventually, field,
+    eventually, executable, field,
 };
 
 /// Number of log lines that a failed test prints.
@@ -39,6 +40,7 @@ pub struct Node {
     process: Option<Child>,
     endpoint: Option<ControlEndpoint>,
     id: Option<NodeId>,
+    pub(crate) address_helper: AddressHelper,
 }
 
 /// Result of a command line call.
@@ -78,6 +80,7 @@ impl Node {
             name: name.to_owned(),
             program: executable(),
             preparation: String::new(),
+            address_helper: AddressHelper::new(lan, host, folder.path().with_extension("address")),
             folder,
             process: None,
             endpoint: None,
@@ -201,7 +204,7 @@ impl Node {
         assert!(self.process.is_none(), "{} runs already", self.name);
         // A soft limit of 512 open files is too low for hundreds of agents, which tests that the
         // node raises the limit itself.
-        let mut shell = Command::new("sh");
+        let mut shell = self.command_with_resolver("sh");
         let script = format!("{}\nulimit -Sn 512; exec \"$0\" \"$@\"", self.preparation);
         shell.args(["-c", &script]).arg(&self.program);
         let mut command = self.with_data(shell);
@@ -477,6 +480,7 @@ impl Node {
         command
             .arg("--data")
             .arg(self.data())
+            .env("COVEY_ADDRESS_SOCKET", self.address_socket())
             .env("COVEY_LOG", "info,covey=debug,openraft=off")
             .env("DBUS_SYSTEM_BUS_ADDRESS", self.system_bus())
             .env("XDG_RUNTIME_DIR", self.folder.path());
@@ -528,23 +532,4 @@ impl Drop for Node {
             }
         }
     }
-}
-
-/// The `covey` that was built beside the test.
-///
-/// # Panics
-///
-/// If it has not been built.
-#[must_use]
-pub fn executable() -> PathBuf {
-    let test = std::env::current_exe();
-    let test = test.unwrap_or_else(|error| panic!("cannot find the test executable: {error}"));
-    let candidate = test
-        .parent()
-        .and_then(Path::parent)
-        .map(|target| target.join("covey"));
-    let covey = candidate.filter(|path| path.is_file());
-    covey.unwrap_or_else(|| {
-        panic!("no covey was built beside {}; run `cargo build --workspace`", test.display())
-    })
 }

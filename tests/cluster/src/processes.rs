@@ -1,6 +1,10 @@
-//! Signals to all processes of a host: its node, its agents and its commands.
+//! Processes of a host: finding and starting their programs, and signals to all of them.
 
-use std::fs;
+use std::{
+    fs::{self, File},
+    path::{Path, PathBuf},
+    process::{Child, Command, Stdio},
+};
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -52,4 +56,31 @@ fn signal(pids: &[Pid], signal: Signal) {
 fn is_stopped(pid: Pid) -> bool {
     let status = fs::read_to_string(format!("/proc/{}/status", pid.as_raw_nonzero()));
     status.is_ok_and(|status| status.contains("State:\tT"))
+}
+
+/// Starts a server on a host, with its errors in the file `log` of `folder`.
+pub(crate) fn spawn(lan: &Lan, host: u8, mut command: Command, folder: &Path) -> Child {
+    let log = File::options().create(true).append(true).open(folder.join("log"));
+    let log = log.unwrap_or_else(|error| panic!("{command:?} has no log: {error}"));
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
+
+    let process = lan.inside(host, || command.spawn());
+    process.unwrap_or_else(|error| panic!("{command:?} does not start: {error}"))
+}
+
+/// The `covey` that was built beside the test.
+///
+/// # Panics
+///
+/// If it has not been built.
+#[must_use]
+pub fn executable() -> PathBuf {
+    let test = std::env::current_exe();
+    let test = test.unwrap_or_else(|error| panic!("cannot find the test executable: {error}"));
+    // The benchmark is in the same folder, and a test in a subfolder.
+    let mut candidates = test.ancestors().take(2).map(|path| path.with_file_name("covey"));
+    let covey = candidates.find(|path| path.is_file());
+    covey.unwrap_or_else(|| {
+        panic!("no covey was built beside {}; run `cargo build --workspace`", test.display())
+    })
 }

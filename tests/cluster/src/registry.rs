@@ -1,4 +1,4 @@
-//! A real image registry, and images made from Debian's busybox and PostgreSQL.
+//! A real image registry, and images made from Debian's busybox, PostgreSQL and dnsmasq.
 
 use std::{
     fs,
@@ -10,10 +10,7 @@ use std::{
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::{
-    Lan, await_ok,
-    docker::{create_folder, spawn},
-};
+use crate::{Lan, await_ok, docker::create_folder, processes::spawn};
 
 const OPEN_PORT: u16 = 5_000;
 const PRIVATE_PORT: u16 = 5_001;
@@ -30,6 +27,8 @@ pub enum Image {
     WebApp,
     /// PostgreSQL as the user 999, without passwords. Declares the volume `/var/lib/postgresql/data`.
     Postgres,
+    /// dnsmasq without upstream servers. The command of a container is its further options.
+    Dnsmasq,
 }
 
 impl Image {
@@ -52,6 +51,10 @@ impl Image {
             Self::Busybox | Self::WebApp => {
                 json!({ "Env": env, "Cmd": ["sh", "/serve"], "ExposedPorts": { "80/tcp": {} } })
             }
+            Self::Dnsmasq => json!({
+                "Env": env,
+                "Entrypoint": ["/usr/sbin/dnsmasq", "-k", "--no-resolv", "--log-facility=-"],
+            }),
             Self::Postgres => json!({
                 "Env": env,
                 "Cmd": ["sh", "/database"],
@@ -111,7 +114,11 @@ impl Registry {
     /// If the packages with the files of the image are missing.
     pub fn publish_version(&self, name: &str, image: Image, version: &str, on_start: &str) {
         let (repository, tag) = name.split_once(':').unwrap_or((name, "latest"));
-        let layer = if image == Image::Busybox { "busybox" } else { "postgres" };
+        let layer = match image {
+            Image::Busybox => "busybox",
+            Image::WebApp | Image::Postgres => "postgres",
+            Image::Dnsmasq => "dnsmasq",
+        };
 
         let mut script = Command::new("sh");
         script.args(["-c", include_str!("registry/publish.sh"), "sh", layer, repository, tag]);

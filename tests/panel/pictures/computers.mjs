@@ -41,6 +41,7 @@ class Computer {
       XDG_RUNTIME_DIR: this.home,
       COVEY_HOME: `${this.home}/covey`,
       COVEY_BIN: resolve(BINARY),
+      COVEY_ADDRESS_SOCKET: `${this.home}/address/socket`,
       DOCKER_HOST: this.socket,
     };
   }
@@ -106,6 +107,12 @@ class Computer {
   async cutPower() {
     await execute("ip", ["-n", "router", "link", "set", this.name, "down"]);
     this.#host.kill("SIGKILL");
+  }
+
+  /** Undoes `cutPower`, if it was called. */
+  async restorePower() {
+    await execute("ip", ["-n", "router", "link", "set", this.name, "up"]);
+    if (this.#host.killed) await this.start();
   }
 }
 

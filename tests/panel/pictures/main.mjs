@@ -1,11 +1,13 @@
 // `npm run pictures` makes all pictures in `docs/pictures/`; `npm run pictures home load` makes two.
 // It needs root, Docker with `docker-compose`, a static `busybox`, `tini`, `ffmpeg`, and an idle machine.
+// The picture `address` also needs `pebble`, BIND and `nsupdate`.
 //
 // The nodes, their network and Docker are real. The services, images and models are stand-ins.
 
 import { launch, open } from "../support/browser.mjs";
 import { photograph, SCALE } from "./camera.mjs";
 import { COMPUTERS, kitchen } from "./computers.mjs";
+import * as address from "./scenes/address.mjs";
 import * as alone from "./scenes/alone.mjs";
 import * as backup from "./scenes/backup.mjs";
 import * as compose from "./scenes/compose.mjs";
@@ -28,6 +30,7 @@ const SCENES = [
   overview,
   decisions,
   trouble,
+  address,
 ];
 
 const names = SCENES.flatMap(({ pictures }) => Object.keys(pictures));

@@ -15,9 +15,16 @@ fi
 chmod 755 "$1"
 mount --bind "$1" /srv
 shift
+# The DNS server of the picture `address` runs on attic.
+echo nameserver 192.168.1.21 >/srv/resolv.conf
+resolver=$(readlink -m /etc/resolv.conf)
 for hidden in /run /etc/docker /mnt; do
     [ ! -d $hidden ] || mount -t tmpfs tmpfs $hidden
 done
+case $resolver in
+    /run/*) install -D /srv/resolv.conf "$resolver" ;;
+    *) mount --bind /srv/resolv.conf "$resolver" ;;
+esac
 mkdir /mnt/usb
 mount -t tmpfs tmpfs /mnt/usb
 

@@ -45,7 +45,7 @@ const READS = [
   ...["guard.get", "map.list", "ledger.accounts", "ledger.costs"],
   ...["metrics.now", "model.list", "node.links", "rebalance.get"],
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
-  ...["allowance.list", "reservation.list"],
+  ...["address.status", "allowance.list", "reservation.list"],
   ...["backup.status", "backup.restore_status"],
   ...["assistant.keys", "model.copies", "model.keys", "secret.list"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],

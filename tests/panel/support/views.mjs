@@ -84,6 +84,7 @@ export const VIEWS = {
     "#/settings?tab=secrets",
     "#/settings?tab=data",
     "#/settings?tab=network",
+    "#/settings?tab=address",
     "#/settings?tab=keyboard",
     "#/settings?tab=changes",
     "#/settings?tab=about",

@@ -208,10 +208,14 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
             BackupCommand::SetPlan(_) => vec![SharedKey::BackupPlan],
             _ => Vec::new(),
         },
+        Command::SetAddress { usage, .. } | Command::RemoveAddress { usage } => {
+            vec![SharedKey::Address(usage.clone())]
+        }
         Command::SetTlsAuthority { .. } => vec![SharedKey::TlsAuthority],
         Command::AddTlsKeyHolder { authority, node } => {
             vec![SharedKey::TlsKeyHolder(*authority, *node)]
         }
+        Command::SetServiceAccess { name, .. } => vec![SharedKey::ServiceAccess(name.clone())],
         Command::Revoke { node } => vec![SharedKey::Revoked(*node)],
         Command::Problem { key, .. } => {
             vec![SharedKey::Dismissal(key.rule, key.subject.clone())]
@@ -239,6 +243,8 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::DismissDataFailure { .. }
         | Command::FixImages { .. }
         | Command::ModelKey(_)
+        | Command::Domain(_)
+        | Command::Device(_)
         | Command::Report { .. }
         | Command::Register { .. }
         | Command::Deregister { .. }

@@ -1,13 +1,20 @@
 <!-- @component Settings for other devices: certificates, addresses with HTTPS, and pairing. -->
 <script lang="ts">
+  import Note from "$design/Note.svelte";
   import QrCode from "$design/QrCode.svelte";
   import Section from "$design/Section.svelte";
   import ClusterCertificate from "$features/devices/ClusterCertificate.svelte";
   import OwnCertificates from "$features/devices/OwnCertificates.svelte";
   import PairedDevices from "$features/devices/PairedDevices.svelte";
   import { https } from "$lib/state/https.svelte";
+  import { pageHref } from "$lib/state/route.svelte";
+  import { virtualAddresses } from "$lib/state/virtualAddresses.svelte";
+
+  const domain = $derived(virtualAddresses.status?.domain?.certificate?.domain);
+  const hasDomain = $derived(domain !== undefined);
 
   $effect(() => https.follow());
+  $effect(() => virtualAddresses.follow());
 </script>
 
 {#if https.view === undefined}
@@ -16,10 +23,21 @@
   <p class="quiet" role="status">{https.view.text}</p>
 {:else}
   {@const { authority, certificates, addresses, uncovered } = https.view.value}
-  <Section title="Certificate of the cluster" card><ClusterCertificate {authority} /></Section>
+  <Note tone="idle">
+    {#if hasDomain}
+      Names under {domain} don't need the certificate of the cluster. Check their certificate and port
+      443 under
+    {:else}
+      If you own a domain, you can have HTTPS without installing anything on your devices. See
+    {/if}
+    <a href={pageHref("settings", { tab: "address" })}>Address and domain</a>.
+  </Note>
+  <Section title="Certificate of the cluster" card
+    ><ClusterCertificate {authority} {hasDomain} /></Section
+  >
   <Section title="Panel on other devices" card>
     {#if https.devices?.ok}
-      <PairedDevices devices={https.devices.value} hasAuthority={authority !== null} />
+      <PairedDevices devices={https.devices.value} hasHttps={authority !== null || hasDomain} />
     {:else}
       <p class="quiet" role="status">{https.devices?.text}</p>
     {/if}

@@ -19,6 +19,7 @@
   import { pageHref, route, setQuery } from "$lib/state/route.svelte";
   import { settings } from "$lib/state/settings.svelte";
 
+  import AddressSettings from "./AddressSettings.svelte";
   import Appearance from "./Appearance.svelte";
   import DeveloperTools from "./DeveloperTools.svelte";
   import DeviceSettings from "./DeviceSettings.svelte";
@@ -34,6 +35,7 @@
     { value: "secrets", label: "Secrets" },
     { value: "data", label: "Data and history" },
     { value: "network", label: "Network" },
+    { value: "address", label: "Address and domain" },
     { value: "devices", label: "Devices" },
     { value: "keyboard", label: "Keyboard" },
     { value: "changes", label: "Changes" },
@@ -126,6 +128,8 @@
       />
     {:else if tab.value === "secrets"}
       <Secrets />
+    {:else if tab.value === "address"}
+      <AddressSettings />
     {:else if tab.value === "devices"}
       <DeviceSettings />
     {:else if tab.value === "keyboard"}

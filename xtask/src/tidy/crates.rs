@@ -14,6 +14,12 @@ const RULES: &[(&str, &[&str])] = &[
         "restic",
         &["covey-net", "covey-database", "covey-raft", "covey-runner", "covey-blobs", "covey-node"],
     ),
+    (
+        "acme",
+        &["covey-net", "covey-database", "covey-raft", "covey-runner", "covey-blobs", "covey-node"],
+    ),
+    // Code that runs as root can be audited without the rest of Covey.
+    ("vip", &["covey-"]),
     ("node", &["libp2p", "sqlx", "openraft", "rustic_core", "russh", "object_store"]),
 ];
 

@@ -19,7 +19,7 @@ pub(crate) enum HttpsVerb {
         #[arg(long)]
         replace: bool,
     },
-    /// Permanently remove your cluster's certificate. Paired devices can no longer open the panel
+    /// Permanently remove your cluster's certificate. Devices that use it can't open the panel
     Off {
         /// Don't ask for confirmation
         #[arg(long, short)]
@@ -38,7 +38,7 @@ pub(crate) enum HttpsVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeviceVerb {
-    /// Show a QR code that lets one browser open this computer's panel
+    /// Show a QR code that lets one browser open the panel
     #[command(after_help = "Examples:\n  covey device pair phone\n  \
         covey device pair hallway --role observer")]
     Pair {
@@ -50,7 +50,7 @@ pub(crate) enum DeviceVerb {
     },
     /// List the paired devices
     Ls,
-    /// Lock a device out at once
+    /// Lock a device out of the panel
     #[command(visible_alias = "rm")]
     Revoke {
         /// Name of the device
@@ -65,7 +65,7 @@ pub(crate) enum DeviceRoleChoice {
     Observer,
     /// Also answer questions, dismiss problems, and stop and start agents that exist
     Responder,
-    /// Also run any program, with all of your rights on this computer
+    /// Also run any program, with all of your rights on the computer that serves the panel
     Operator,
 }
 

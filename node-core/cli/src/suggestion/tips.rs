@@ -124,6 +124,27 @@ pub(super) const TIPS: &[(&str, &[&str], &str)] = &[
         &["image", "images"],
         "`covey agent images AGENT` lists an agent's images, and `covey pull AGENT` updates them; `covey start NAME --image IMAGE` runs a new one",
     ),
+    (
+        "",
+        &["addresses", "ip", "vip", "keepalived"],
+        "`covey address` sets up an IP address that fails over, step by step",
+    ),
+    (
+        "",
+        &["domain", "dns", "acme", "letsencrypt", "certbot", "cert", "certificate", "ssl", "tls"],
+        "`covey address domain DOMAIN --provider PROVIDER` gets a certificate for your domain; `covey https on` works without a domain",
+    ),
+    (
+        "address",
+        &["ls", "list", "show", "status"],
+        "`covey address` shows the addresses, the domain and the next step",
+    ),
+    ("address", &["add", "create"], "`covey address set IP` gives your cluster an address"),
+    (
+        "address domain",
+        &["--token", "--secret", "--key", "--api-key", "--password"],
+        "leave the secret out: Covey asks for it, or reads it from standard input",
+    ),
     ("", &["port", "ports"], "`covey url AGENT` prints the addresses of an agent"),
     (
         "",
@@ -273,6 +294,7 @@ pub(super) const TIPS: &[(&str, &[&str], &str)] = &[
 
 /// Tips for a missing or invalid value, as `(command, argument as clap prints it, tip)`.
 pub(super) const VALUE_TIPS: &[(&str, &str, &str)] = &[
+    ("address", "--provider <PROVIDER>", "`covey address providers` lists the DNS providers"),
     (
         "start",
         "<AGENT>",

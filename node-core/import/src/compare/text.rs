@@ -45,6 +45,7 @@ impl ClusterContents {
         let Some(mut original) = self.texts.get(&spec.name).and_then(StackSources::stack) else {
             return Vec::new();
         };
+        self.unpin(&mut original);
         if let Runtime::Project(stored) = &spec.runtime {
             original.keep_adopted_volumes(stored);
             original.classify_mounts(Some(stored), &ComputerFacts::default());
@@ -69,10 +70,12 @@ impl ClusterContents {
     /// Carries the changes made outside the text over to the `edited` stack. If the edit changes
     /// the same field, the edit wins, and the comparison lists that field.
     pub fn keep_outside_changes(&self, edited: &mut ImportedAgent) {
+        self.unpin(edited);
         let name = &edited.spec.name;
-        let Some(original) = self.texts.get(name).and_then(StackSources::stack) else {
+        let Some(mut original) = self.texts.get(name).and_then(StackSources::stack) else {
             return;
         };
+        self.unpin(&mut original);
         let Some(current) = self.agent(name) else { return };
 
         // A secret that the edit has not touched keeps the value that the cluster has.

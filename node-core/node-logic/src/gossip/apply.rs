@@ -177,6 +177,7 @@ fn observe_record(now: Now, origin: NodeId, record: &NodeRecord, out: &mut Outbo
         | NodeRecord::Later(_)
         | NodeRecord::StartFailure(_)
         | NodeRecord::Unmet(_)
+        | NodeRecord::Addresses(_)
         | NodeRecord::Images(_)
         | NodeRecord::Forwarding(_) => {}
     }

@@ -7,7 +7,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::RangeInclusive,
+    ops::RangeBounds,
     sync::Arc,
 };
 
@@ -106,7 +106,7 @@ impl SharedValues {
     /// Iterates over the values in a range of keys, without deleted ones.
     pub fn range(
         &self,
-        keys: RangeInclusive<SharedKey>,
+        keys: impl RangeBounds<SharedKey>,
     ) -> impl Iterator<Item = (&SharedKey, &SharedValue)> {
         self.entries
             .range(keys)

@@ -276,8 +276,29 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
             SharedValue::Invite(invite) if invite.creator != node => return None,
             _ => Role::Admin,
         },
+        SharedKey::Device(_) => match value {
+            // The same holds for a pairing code.
+            SharedValue::Device(device) if !device.is_paired && device.creator != node => {
+                return None;
+            }
+            _ => Role::Admin,
+        },
+        SharedKey::DeviceRevoked(_, admin) => match value {
+            SharedValue::DeviceRevoked if *admin == node => Role::Admin,
+            _ => return None,
+        },
         // Devices install the certificate of the authority, and then believe all that it signs.
         SharedKey::TlsAuthority | SharedKey::TlsKeyHolder(..) => Role::Admin,
+        // The settings decide where the DNS provider's token is sent.
+        SharedKey::DomainConfig
+        | SharedKey::DomainAccess(..)
+        | SharedKey::DomainCertificate
+        | SharedKey::DomainKey(..)
+        | SharedKey::DomainAttempts => Role::Admin,
+        // The holder of an address receives the traffic of all its clients.
+        SharedKey::Address(_) => Role::Admin,
+        // The value can open a service to the internet.
+        SharedKey::ServiceAccess(_) => Role::Admin,
         // A backup holds every secret, and a forged result would hide that it has stopped.
         SharedKey::FormerBackup(subject) if *subject == node => Role::Observer,
         SharedKey::BackupConfig

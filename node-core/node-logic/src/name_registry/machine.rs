@@ -265,6 +265,7 @@ impl Registry {
             | NodeRecordKey::Later(_)
             | NodeRecordKey::StartFailure(_)
             | NodeRecordKey::Unmet
+            | NodeRecordKey::Addresses
             | NodeRecordKey::Images(_)
             | NodeRecordKey::Spare(_)
             | NodeRecordKey::Forwarding(_)

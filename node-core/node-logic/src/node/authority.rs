@@ -81,9 +81,14 @@ impl Command {
             | Self::UninviteAll
             | Self::Revoke { .. }
             | Self::SetRole { .. }
+            | Self::SetAddress { .. }
+            | Self::RemoveAddress { .. }
             | Self::SetTlsAuthority { .. }
             | Self::AddTlsKeyHolder { .. }
+            | Self::SetServiceAccess { .. }
             | Self::Backup(_)
+            | Self::Domain(_)
+            | Self::Device(_)
             | Self::BeginGeneration { .. } => RequiredRole::Role(Role::Admin),
             Self::Ask { .. }
             | Self::Withdraw
@@ -348,12 +353,19 @@ impl Node {
             Command::RemoveSecret { name } => {
                 secrets::remove(actor, name, local_view!(self), &mut self.out)?;
             }
+            Command::SetAddress { usage, ip } => self.set_address(actor, usage, ip)?,
+            Command::RemoveAddress { usage } => self.remove_address(actor, usage)?,
             Command::SetTlsAuthority { authority } => self.set_tls_authority(now, authority),
             Command::AddTlsKeyHolder { authority, node } => {
                 self.add_tls_key_holder(now, authority, node);
             }
+            Command::Device(command) => self.change_devices(now, command)?,
+            Command::SetServiceAccess { name, access } => {
+                self.set_service_access(actor, name, access)?;
+            }
             Command::ModelKey(command) => self.change_model_keys(now, command)?,
             Command::Backup(command) => self.on_backup_command(actor, *command),
+            Command::Domain(command) => self.on_domain_command(actor, *command)?,
 
             Command::UninviteAll => self.revoke_all_invites(now),
             Command::Ask { .. }
@@ -404,6 +416,10 @@ impl Node {
             {
                 return Err(CommandError::NameTaken { name, owner: owner.node });
             }
+        }
+
+        if order.replace {
+            self.check_edit_keeps_address(&order.spec)?;
         }
 
         self.run_supervision(actor, order, Supervision::start_agent)

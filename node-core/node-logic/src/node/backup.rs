@@ -1,8 +1,7 @@
 //! Configuration and results of the cluster's backup.
 //!
 //! A backup holds every secret, so only admins write these shared values. The password and the
-//! credentials (the *access*) are not a secret of agents, which any operator could replace. Each
-//! admin has an envelope with them, which an admin that is online seals for a new one.
+//! credentials (the *access*) are a secret of the admins: see `admins`.
 //!
 //! # Not here
 //!
@@ -12,7 +11,7 @@ mod exposure;
 mod problems;
 mod view;
 
-use std::{collections::BTreeSet, ops::RangeInclusive, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc};
 
 use covey_types::{
     Name, NodeId, Now,
@@ -24,17 +23,15 @@ use covey_types::{
     event::{EventKind, Excerpt},
     hlc::Stamp,
     secret::SecretValue,
-    wire,
 };
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    node::Node,
+    node::{Node, admins::AdminSecret},
     records::{
         AgentBackup, BackupConfig, BackupHistory, BackupPlan, BackupReport, BackupWork,
         RunningBackup, SharedKey, SharedValue, SpareFiles,
     },
-    secrets::Envelope,
 };
 
 /// Change of the backup's configuration or results, by an admin.
@@ -120,18 +117,7 @@ impl Node {
     }
 
     fn open_backup_access(&self) -> Option<BackupAccess> {
-        if !self.is_admin(self.me) {
-            return None;
-        }
-
-        let version = self.last_backup_config()?.version;
-        let key = SharedKey::BackupAccess(version, self.me);
-        let SharedValue::BackupAccess(envelope) = self.gossip.shared().get(&key)? else {
-            return None;
-        };
-
-        let text = self.open_envelope(envelope, &access_context(version))?;
-        wire::decode(&text).ok()
+        self.open_admin_secret(AdminSecret::BackupAccess, self.last_backup_config()?.version)
     }
 
     /// Returns the results so far. The work of an admin that is gone counts as interrupted.
@@ -215,39 +201,10 @@ impl Node {
 
     /// Returns the nodes that were given the current access, including former admins.
     fn backup_readers(&self) -> Vec<NodeId> {
-        let current = self.last_backup_config().map(|config| config.version);
-        let envelopes = self.backup_envelopes().into_iter();
-        envelopes
-            .filter(|(version, _)| Some(*version) == current)
-            .map(|(_, node)| node)
-            .collect()
-    }
-
-    /// Returns the version and the reader of each envelope.
-    fn backup_envelopes(&self) -> Vec<(u64, NodeId)> {
-        let mut envelopes = Vec::new();
-        for entry in self.gossip.shared().range(access_keys()) {
-            if let (SharedKey::BackupAccess(version, node), SharedValue::BackupAccess(_)) = entry {
-                envelopes.push((*version, *node));
-            }
-        }
-        envelopes
-    }
-
-    fn is_admin(&self, node: NodeId) -> bool {
-        self.roster.role(node) == Some(Role::Admin)
-    }
-
-    fn is_present_admin(&self, node: NodeId) -> bool {
-        self.is_admin(node) && self.membership.is_present(node)
-    }
-
-    fn admins(&self) -> Vec<NodeId> {
-        self.roster
-            .iter()
-            .map(|(node, _)| node)
-            .filter(|node| self.is_admin(*node))
-            .collect()
+        let Some(config) = self.last_backup_config() else {
+            return Vec::new();
+        };
+        self.admin_secret_readers(AdminSecret::BackupAccess, config.version)
     }
 
     /// Executes [`Command::Backup`](crate::Command::Backup).
@@ -258,7 +215,7 @@ impl Node {
 
                 let RecoveryCode { target, password } = *access;
                 let access = BackupAccess { target, password, spare_files, password_holders };
-                self.seal_backup_access(config.version, &access, self.admins());
+                self.seal_admin_secret(AdminSecret::BackupAccess, config.version, &access);
                 self.share_backup(
                     SharedKey::BackupConfig,
                     SharedValue::BackupConfig(Arc::new(config)),
@@ -273,7 +230,7 @@ impl Node {
                     && let Some(mut access) = self.open_backup_access()
                 {
                     access.target = *target;
-                    self.seal_backup_access(version, &access, self.admins());
+                    self.seal_admin_secret(AdminSecret::BackupAccess, version, &access);
                 }
             }
             BackupCommand::Begin(work) => self.begin_backup_work(work),
@@ -362,31 +319,8 @@ impl Node {
 
     /// Gives the access to the admins that lack it, if this node is the first that can.
     pub(super) fn distribute_backup_access(&mut self) {
-        let Some(config) = self.last_backup_config() else {
-            return;
-        };
-        let readers = self.backup_readers();
-        let mut new_admins = self.admins();
-        new_admins.retain(|node| !readers.contains(node));
-
-        if !new_admins.is_empty()
-            && self.backup_admins().first() == Some(&self.me)
-            && let Some(access) = self.open_backup_access()
-        {
-            self.seal_backup_access(config.version, &access, new_admins);
-        }
-    }
-
-    fn seal_backup_access(&mut self, version: u64, access: &BackupAccess, readers: Vec<NodeId>) {
-        let text = wire::encode(access);
-        let context = access_context(version);
-
-        for reader in readers {
-            let entropy = [self.out.seed(), self.out.seed()];
-            if let Some(envelope) = Envelope::seal(entropy, reader, &context, &text) {
-                let value = SharedValue::BackupAccess(Arc::new(envelope));
-                self.share_backup(SharedKey::BackupAccess(version, reader), value);
-            }
+        if let Some(config) = self.last_backup_config() {
+            self.distribute_admin_secret(AdminSecret::BackupAccess, config.version);
         }
     }
 
@@ -448,15 +382,4 @@ impl Node {
         }
         backups
     }
-}
-
-fn access_keys() -> RangeInclusive<SharedKey> {
-    let first = SharedKey::BackupAccess(0, NodeId([0; 32]));
-    let last = SharedKey::BackupAccess(u64::MAX, NodeId([u8::MAX; 32]));
-    first..=last
-}
-
-/// Returns the context of an envelope, which keeps other features from opening it.
-fn access_context(version: u64) -> Vec<u8> {
-    format!("backup access {version}").into_bytes()
 }

@@ -5,10 +5,12 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
     time::Duration,
 };
 
 use covey_types::{
+    address::AddressUse,
     agent::{AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ServiceImages},
     audience::Audience,
     certificate::Role,
@@ -22,9 +24,9 @@ use crate::{
     crdt::CrdtCommand,
     migration::{HandOverReason, Rebalance},
     name_registry::NameCommand,
-    node::{BackupCommand, ModelKeyCommand},
+    node::{BackupCommand, DeviceCommand, DomainCommand, ModelKeyCommand},
     problems::{ProblemCommand, ProblemKey},
-    records::{InviteKey, TlsAuthority},
+    records::{InviteKey, ServiceAccess, TlsAuthority},
     supervision::DetachReason,
 };
 
@@ -210,8 +212,18 @@ pub enum Command {
     SetTlsAuthority { authority: Option<Box<TlsAuthority>> },
     /// Records that `node` gets the key of the certificate authority with the id `authority`.
     AddTlsKeyHolder { authority: u64, node: NodeId },
+    /// Sets or changes the virtual address of the cluster or of a stack.
+    SetAddress { usage: AddressUse, ip: Ipv4Addr },
+    /// Removes a virtual address.
+    RemoveAddress { usage: AddressUse },
+    /// Stores the clients and the port of a service under the domain.
+    SetServiceAccess { name: Name, access: ServiceAccess },
     /// Changes the API keys for the language models, or counts their usage.
     ModelKey(ModelKeyCommand),
     /// Changes the configuration of the backup, or records its results.
     Backup(Box<BackupCommand>),
+    /// Changes the domain or its certificate.
+    Domain(Box<DomainCommand>),
+    /// Pairs a device for the cluster's domain, or revokes it.
+    Device(DeviceCommand),
 }

@@ -160,8 +160,8 @@ impl Node {
         }
     }
 
-    /// Completes the leave once all members are synchronized and the data is backed up, or at the
-    /// deadline.
+    /// Completes the leave once all members are synchronized, the data is backed up and the
+    /// cluster's address has moved, or at the deadline.
     pub(super) fn finish_leave_if_synced(&mut self, now: Now) {
         if self.graceful_leave.is_none() {
             return;
@@ -179,7 +179,7 @@ impl Node {
 
         let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());
         let Some(leave) = &self.graceful_leave else { return };
-        let is_synced = leave.pending.is_empty() && is_backed_up;
+        let is_synced = leave.pending.is_empty() && is_backed_up && !self.is_handing_over_address();
         if !is_synced && now.at < leave.until {
             return;
         }

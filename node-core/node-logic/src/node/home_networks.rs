@@ -31,7 +31,7 @@ impl Whereabouts {
     /// Maximum number of home networks; a further one replaces the oldest.
     const MAX_HOMES: usize = 16;
 
-    fn is_home(&self, network: &NetworkId) -> bool {
+    pub(super) fn is_home(&self, network: &NetworkId) -> bool {
         self.homes.as_ref().is_some_and(|homes| homes.contains(network))
     }
 

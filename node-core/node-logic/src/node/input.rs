@@ -14,7 +14,9 @@ use covey_cluster_logic::{
 };
 use covey_types::{
     ContentId,
+    address::AddressReport,
     agent::{AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements},
+    domain::RecordFinding,
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
     lease::LockKey,
@@ -186,6 +188,10 @@ pub enum Input {
     },
     /// LAN addresses of this machine, at least one; repeated on change.
     LanAddresses(Vec<LanAddress>),
+    /// State of the virtual addresses on this machine; reported on change.
+    Addresses(Box<AddressReport>),
+    /// Result of a lookup of the domain's DNS record on this machine.
+    DomainRecord(Box<RecordFinding>),
     /// The [`Node::requirements`](crate::Node::requirements) that this machine does not meet;
     /// reported on change.
     Unmet(UnmetRequirements),

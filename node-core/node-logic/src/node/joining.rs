@@ -150,6 +150,8 @@ impl Node {
     ) {
         // Whatever this node keeps must be read before the old state is reset.
         let state = self.exported_state();
+        let addresses = self.export_addresses();
+        let domain = self.export_domain();
         let may_start_agents = own_agents == OwnAgents::Transferred
             && certificate.role().is_some_and(|role| role >= Role::Operator);
         let secrets = if may_start_agents {
@@ -189,6 +191,8 @@ impl Node {
         self.share_own_certificate(now);
         self.import_agents(now);
         self.import_secrets(now, &secrets);
+        self.import_addresses(now, addresses);
+        self.import_domain(domain);
         self.import_backup(now, backup);
 
         self.on_roster(now);

@@ -37,6 +37,7 @@ use crate::{
     name_registry::Registry,
     node::{
         Command, Input, Machine,
+        address::VirtualAddresses,
         drain::PendingHandOver,
         graceful_leave::GracefulLeave,
         joining::{ImportedAgents, PendingDeparture},
@@ -110,6 +111,7 @@ pub struct Node {
     /// Current local networks; empty before the first report, and from a sleep until the next
     /// report.
     pub(super) networks: Vec<NetworkId>,
+    pub(super) virtual_addresses: VirtualAddresses,
 
     pub(super) gossip: GossipState,
     pub(super) verifier: WriteVerifier,
@@ -286,6 +288,8 @@ impl Node {
             Input::Problems(problems) => self.shell_problems = problems,
             Input::DamagedContent(damaged) => self.data.on_damage(&damaged),
             Input::Disk(disk) => self.on_disk(disk),
+            Input::Addresses(report) => self.virtual_addresses.report = Some(*report),
+            Input::DomainRecord(finding) => self.virtual_addresses.dns_record = Some(*finding),
             Input::Unmet(unmet) => self.on_unmet(unmet),
             Input::Images { name, finding } => self.on_images(name, finding),
             Input::ProjectHealth { name, epoch, health } => {

@@ -74,7 +74,9 @@ impl Node {
         problems.extend(self.secret_problem());
         problems.extend(addresses::problems(self.specs().map(AsRef::as_ref).collect()));
         problems.extend(self.tls_problem());
+        problems.extend(self.virtual_address_problems());
         problems.extend(self.backup_problems());
+        problems.extend(self.domain_problems());
         problems.extend(self.data_problems(nodes));
         problems.extend(self.unprotected_notices());
         problems.extend(nodes.iter().filter_map(|node| self.space_problem(node)));

@@ -450,6 +450,7 @@ impl Node {
             runtime: without_file_contents(&spec.runtime),
             ports: spec.ports.clone(),
             remote_ports: if is_remote { spec.privileged_ports() } else { Vec::new() },
+            address: self.best_address(spec),
             capabilities: spec.capabilities.clone(),
             restart: spec.restart,
             stop_ms: spec.stop_grace().saturating_millis(),

@@ -142,6 +142,9 @@ impl Node {
 
     /// Publishes the unmet requirements, if they have changed.
     pub(super) fn on_unmet(&mut self, mut unmet: UnmetRequirements) {
+        unmet.retain(|requirement, _| !matches!(requirement, Requirement::Address(_)));
+        unmet.extend(self.virtual_addresses.unmet.clone());
+
         // The record must fit into one gossip message.
         let mut room = MAX_UNMET_LEN;
         unmet.retain(|requirement, cause| {

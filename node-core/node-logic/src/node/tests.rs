@@ -10,6 +10,7 @@ mod repeated_events;
 mod secrets;
 mod sensors;
 mod settings;
+mod sites;
 mod tcp_ports;
 
 use std::{collections::BTreeMap, sync::Arc};

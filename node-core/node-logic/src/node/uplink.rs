@@ -70,7 +70,7 @@ impl Node {
     }
 
     /// Returns `true` if an interface or a listening address of a member matches `router`.
-    fn has_router_address(&self, node: NodeId, router: Router) -> bool {
+    pub(super) fn has_router_address(&self, node: NodeId, router: Router) -> bool {
         let lan_addresses = self.gossip.shared().get(&SharedKey::LanAddresses(node));
         if let Some(SharedValue::LanAddresses(interfaces)) = lan_addresses {
             for interface in interfaces.iter() {

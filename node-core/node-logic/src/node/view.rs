@@ -273,6 +273,11 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<u16>>")]
     pub remote_ports: Vec<u16>,
+    /// Best address under the domain or at a virtual IP address: a URL, or `HOST:PORT` for other
+    /// protocols. If present, it is the one address to show.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub address: Option<String>,
     pub capabilities: Vec<String>,
     pub restart: RestartRule,
     /// Stop timeout in effect, in milliseconds.

@@ -13,6 +13,7 @@ use std::{
 
 use covey_cluster_logic::name_leases;
 use covey_types::{
+    address::AddressPlan,
     agent::{AgentSpec, AgentState, DataOperation},
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
@@ -158,6 +159,9 @@ pub enum Effect {
     /// Sets the networks to which the agents of `Serve` are served: the current networks that
     /// are home networks.
     AdmitNetworks(Vec<NetworkId>),
+    /// Sets the virtual addresses that this computer should hold; ends in
+    /// [`Input::Addresses`](crate::Input::Addresses).
+    HoldAddresses(Box<AddressPlan>),
     /// Answers a command.
     Reply { ticket: Ticket, result: Result<CommandOutcome, CommandError> },
 }

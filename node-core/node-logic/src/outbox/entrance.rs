@@ -27,13 +27,62 @@ pub struct Entrance {
     pub lan_published: BTreeMap<u16, Name>,
     /// Agents whose TCP ports are open to devices, by port number.
     pub lan_tcp: BTreeMap<u16, Name>,
+    /// Domain under which the sites have their names.
+    pub domain: Option<String>,
+    /// Agents that have a name under the domain, including stopped ones.
+    pub sites: BTreeMap<Name, Site>,
+    /// Use of the ports 80 and 443 by the agents of this node.
+    pub web_ports: BTreeMap<u16, WebPortUse>,
+}
+
+/// Web service that answers at `https://NAME.DOMAIN`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Site {
+    /// `NAME.DOMAIN`.
+    pub host: String,
+    /// TCP port of the agent that gets the requests; `None` for its first HTTP port.
+    pub tcp_port: Option<u16>,
+    /// `true` if clients outside the home network are admitted.
+    pub is_on_internet: bool,
+}
+
+/// Use of port 80 or 443 by an agent of this node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WebPortUse {
+    /// The agent needs the port at the cluster's address, or at all addresses.
+    TakenBy(Name),
+    /// A container has the port at another address, which leaves the cluster's address free.
+    AtOtherAddress,
 }
 
 impl Entrance {
+    /// First label of the panel's name under the domain.
+    pub const PANEL_LABEL: &str = "covey";
+
+    /// Returns `true` if `host`, in lower case and without a port, is the panel under `domain`.
+    #[must_use]
+    pub fn is_panel_host(host: &str, domain: &str) -> bool {
+        host.split_once('.') == Some((Self::PANEL_LABEL, domain))
+    }
+
+    /// Adds a site, and takes its name from any agent that lists it as a host name.
+    pub fn add_site(&mut self, agent: Name, site: Site) {
+        self.hosts.insert(site.host.clone(), agent.clone());
+        self.sites.insert(agent, site);
+    }
+
     /// Returns the agent that has the host name `name`, which is in lower case and has no port. An
     /// exact name wins over a wildcard, and a longer wildcard over a shorter one.
     #[must_use]
     pub fn owner_of(&self, name: &str) -> Option<&Name> {
+        // A browser sends the panel's cookie to every port of the panel's name.
+        if self
+            .domain
+            .as_ref()
+            .is_some_and(|domain| Self::is_panel_host(name, domain))
+        {
+            return None;
+        }
         if let Some(owner) = self.hosts.get(name) {
             return Some(owner);
         }

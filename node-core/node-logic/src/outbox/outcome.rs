@@ -5,6 +5,7 @@
 
 use covey_cluster_logic::coordination;
 use covey_types::{
+    address::AddressError,
     agent::SpecError,
     certificate::Role,
     event::ReportError,
@@ -110,6 +111,9 @@ pub enum CommandError {
     /// Refused command about the data of an agent.
     #[error(transparent)]
     Data(#[from] super::DataError),
+    /// Refused change of a virtual address, or of a stack that has one.
+    #[error(transparent)]
+    Address(#[from] AddressError),
     /// Invalid event report.
     #[error(transparent)]
     Report(#[from] ReportError),

@@ -169,6 +169,12 @@ impl Remedy {
         Self::open("View certificates", "https", "settings?tab=devices")
     }
 
+    /// Shows the virtual addresses and the domain.
+    #[must_use]
+    pub fn view_address() -> Self {
+        Self::open("View addresses", "address", "settings?tab=address")
+    }
+
     /// Shows the state of the backup.
     #[must_use]
     pub fn view_backup() -> Self {

@@ -103,8 +103,8 @@ impl ProblemView {
     /// update.
     pub(crate) fn fingerprint(&self) -> u64 {
         use ProblemKind::{
-            BackupDamaged, BackupExposed, DataConflict, OperationFailed, SecretExposed,
-            UpdateFailed,
+            BackupDamaged, BackupExposed, DataConflict, DomainExposed, OperationFailed,
+            SecretExposed, UpdateFailed,
         };
 
         // An incident is a single event, so a new text or time means a new incident. A lasting
@@ -115,6 +115,7 @@ impl ProblemView {
             BackupDamaged
                 | BackupExposed
                 | DataConflict
+                | DomainExposed
                 | OperationFailed
                 | SecretExposed
                 | UpdateFailed

@@ -8,6 +8,7 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use covey_types::{
+    address::{AddressUse, VirtualAddress},
     agent::{AgentSpec, AgentStatus, DataSetId, Intent, UnmetRequirements},
     alert::{AlertRule, Subject},
     audience::Audience,
@@ -24,11 +25,13 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    AgentBackup, Alert, Amendment, BackupConfig, BackupHistory, BackupPlan, CounterEntry,
-    DataRecord, Discarded, Dismissal, Envelope, Freeze, ImageReport, InviteId, InviteRecord,
+    AddressRecord, AgentBackup, Alert, Amendment, BackupConfig, BackupHistory, BackupPlan,
+    CounterEntry, DataRecord, DeviceId, DeviceRecord, Discarded, Dismissal, DomainAttempts,
+    DomainCertificate, DomainConfig, Envelope, Freeze, ImageReport, InviteId, InviteRecord,
     KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, ProblemReceipt, QuestionReceipt,
-    RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret, SnapshotVersion, SpecVersion,
-    TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
+    RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret, ServiceAccessRecord,
+    SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry,
+    WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -63,6 +66,8 @@ pub enum NodeRecordKey {
     Spare(Name),
     /// Images of a project on the node, by the name of its specification.
     Images(Name),
+    /// Virtual addresses on the node.
+    Addresses,
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -119,6 +124,8 @@ pub enum NodeRecord {
     Spare(Epoch),
     /// Images of a project on the node.
     Images(Arc<ImageReport>),
+    /// Virtual addresses on the node.
+    Addresses(Arc<AddressRecord>),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -273,6 +280,24 @@ pub enum SharedKey {
     AgentBackup(Name),
     /// Mark of a node that had a backup in its former cluster.
     FormerBackup(NodeId),
+    /// Pairing of a device for the cluster's domain.
+    Device(DeviceId),
+    /// Revocation of a pairing, as the given admin has made or repeated it. Never deleted.
+    DeviceRevoked(DeviceId, NodeId),
+    /// Settings of the domain.
+    DomainConfig,
+    /// Credentials of this [`DomainConfig::version`], for one admin.
+    DomainAccess(u64, NodeId),
+    /// Validity of the domain's certificate.
+    DomainCertificate,
+    /// Chain and private key of this [`DomainCertificate::id`], for one admin.
+    DomainKey(u64, NodeId),
+    /// Attempts to obtain the domain's next certificate.
+    DomainAttempts,
+    /// Virtual address of the cluster or of a stack.
+    Address(AddressUse),
+    /// Clients and port of a service under the domain.
+    ServiceAccess(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -402,14 +427,28 @@ pub enum SharedValue {
     BackupConfig(Arc<BackupConfig>),
     /// Switch and options of the backup.
     BackupPlan(Arc<BackupPlan>),
-    /// Password and credentials of the backup, for one admin.
-    BackupAccess(Arc<Envelope>),
+    /// Secret of the admins, for one of them.
+    AdminEnvelope(Arc<Envelope>),
     /// Results of backups and checks.
     BackupHistory(Arc<BackupHistory>),
     /// Result of the backups of an agent or a replica.
     AgentBackup(Arc<AgentBackup>),
     /// Id of the repository that a node's former cluster used, or that its former access opened.
     FormerBackup(String),
+    /// Pairing of a device for the cluster's domain.
+    Device(Arc<DeviceRecord>),
+    /// Mark of a revoked pairing.
+    DeviceRevoked,
+    /// Settings of the domain.
+    DomainConfig(Arc<DomainConfig>),
+    /// Validity of the domain's certificate.
+    DomainCertificate(Arc<DomainCertificate>),
+    /// Attempts to obtain the domain's next certificate.
+    DomainAttempts(Arc<DomainAttempts>),
+    /// Virtual address of the cluster or of a stack.
+    Address(Arc<VirtualAddress>),
+    /// Clients and port of a service under the domain.
+    ServiceAccess(Arc<ServiceAccessRecord>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -449,7 +488,9 @@ impl NodeRecordKey {
     #[must_use]
     pub fn kind(&self) -> RecordKind {
         match self {
-            Self::Summary | Self::Views | Self::Unmet | Self::Later(_) => RecordKind::Node,
+            Self::Summary | Self::Views | Self::Unmet | Self::Addresses | Self::Later(_) => {
+                RecordKind::Node
+            }
             // These keys share a shard so that they arrive in the order of publication: a node
             // announces that it leaves before it releases its agents.
             Self::Agent(_)

@@ -46,6 +46,10 @@ impl Secrets {
                         | SharedKey::WrappedKey(..)
                         | SharedKey::BackupConfig
                         | SharedKey::BackupAccess(..)
+                        | SharedKey::DomainConfig
+                        | SharedKey::DomainAccess(..)
+                        | SharedKey::DomainCertificate
+                        | SharedKey::DomainKey(..)
                 )
         );
     }

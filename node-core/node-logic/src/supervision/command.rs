@@ -16,8 +16,8 @@ use std::sync::Arc;
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, DataSetId, Intent, PartitionClass, PlacementStrategy, RuntimeKind,
-        SpecError,
+        AgentPhase, AgentSpec, DataSetId, Intent, PartitionClass, PlacementStrategy, Requirement,
+        RuntimeKind, SpecError,
     },
     event::EventKind,
     ids::{Name, NodeId},
@@ -35,7 +35,7 @@ use crate::{
         start_failure::data_exclusion,
         stored_agent,
         tcp_ports::{choose_numbers, moves_by_hand_off},
-        versions,
+        unmet_of, versions,
     },
 };
 
@@ -253,6 +253,15 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
+        // Other requirements are settled by an attempt, but a stack starts without its address.
+        if let Some(node) = to
+            && self.holder(&name, view).is_none_or(|(host, _)| host != node)
+            && let Some(unmet) = unmet_of(view.gossip, node)
+            && let Some(cause) = unmet.get(&Requirement::Address(name.clone()))
+        {
+            return Err(CommandError::CannotPlace { name, node, reasons: vec![cause.clone()] });
+        }
+
         self.pin(name.clone(), to, view, out)?;
 
         if let Some(to) = to {

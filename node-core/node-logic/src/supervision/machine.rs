@@ -304,6 +304,11 @@ impl Supervision {
                 | SharedKey::Update(name)
                 | SharedKey::UpdateFailure(name),
             ) => self.on_spec(name, view, out),
+            InternalEvent::SharedChanged(
+                SharedKey::ServiceAccess(_)
+                | SharedKey::DomainConfig
+                | SharedKey::DomainCertificate,
+            ) => self.schedule_port_update(view.gossip),
             InternalEvent::SharedChanged(SharedKey::UpdatePass(instance)) => {
                 self.on_pass(instance, view, out);
             }

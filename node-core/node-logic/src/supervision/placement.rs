@@ -16,7 +16,7 @@ pub use secret_rights::SecretRights;
 pub use system::{SystemLimit, system_limit};
 
 use covey_types::{
-    agent::{AgentSpec, Intent, UnmetRequirements},
+    agent::{AgentSpec, Intent, Requirement, UnmetRequirements},
     certificate::Role,
     ids::{Name, NodeId},
     node_summary::NodeSummary,
@@ -79,13 +79,14 @@ impl PlacementCandidate<'_> {
         intent.owner != self.node && self.summary.is_some_and(|summary| summary.portable)
     }
 
-    /// Describes the first program, folder or image that the agent needs and the node lacks.
+    /// Describes the first program, folder, image or address that the node lacks for the agent.
     #[must_use]
     pub fn lacks(&self, spec: &AgentSpec) -> Option<&str> {
         let unmet = self.unmet?;
         spec.requirements()
             .iter()
             .find_map(|requirement| unmet.get(requirement))
+            .or_else(|| unmet.get(&Requirement::Address(spec.name.clone())))
             .map(String::as_str)
     }
 

@@ -13,6 +13,7 @@
 //! publishes (its *bindings*), so the node leaves those numbers alone.
 
 mod entrance;
+pub(crate) mod sites;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,12 +95,7 @@ pub(super) struct TcpPorts {
 impl TcpPorts {
     /// Records a specification, or its removal.
     pub(super) fn record_spec(&mut self, name: &Name, spec: Option<&AgentSpec>) {
-        if let Some(spec) = spec
-            && spec
-                .ports
-                .iter()
-                .any(|port| has_further_address(port) || port.tcp_number().is_some())
-        {
+        if spec.is_some_and(concerns_gateway) {
             self.specs.insert(name.clone());
         } else {
             self.specs.remove(name);
@@ -189,7 +185,7 @@ impl TcpPorts {
             self.for_containers.clone_from(&for_containers);
             out.effect(Effect::ListenForContainers(for_containers));
         }
-        self.update_entrance(site, holders, view, out);
+        self.update_entrance(site, hosted, holders, view, out);
     }
 
     /// Returns the ports of the agents that should run and have no instance on this computer.
@@ -231,6 +227,14 @@ impl TcpPorts {
 
         ports
     }
+}
+
+/// Returns `true` if an agent may need a listener, or an entry in the [`Entrance`].
+fn concerns_gateway(spec: &AgentSpec) -> bool {
+    let is_stack = spec.compose_project().is_some();
+    let has_entry =
+        |port: &Port| is_stack || has_further_address(port) || port.tcp_number().is_some();
+    spec.ports.iter().any(has_entry) || Port::WEB.iter().any(|number| spec.binds(*number))
 }
 
 /// Removes the ports whose numbers are taken. Returns `true` if there were any.
@@ -404,6 +408,7 @@ pub(super) fn choose_numbers(
     old_spec: Option<&AgentSpec>,
     gossip: &GossipState,
 ) -> Result<(), SpecError> {
+    sites::check_hosts(spec, gossip)?;
     let published_numbers = check_claims(spec, gossip)?;
     if !spec.ports.iter().any(|port| port.number.is_some() || is_tcp(port)) {
         return Ok(());

@@ -17,6 +17,7 @@ use covey_runner::{
 };
 use covey_types::{
     ContentId, Name, NodeId,
+    address::AddressUse,
     agent::DataStart,
     secret::{SecretName, SecretValue},
     trace::TraceContext,
@@ -28,6 +29,7 @@ use crate::{
     NodeHandle,
     blob_transfer::{Content, ContentFetchError},
     call_limits::Guard,
+    serve::address::Addresses,
 };
 
 /// Serves agents the commands of the control interface, under the same names.
@@ -38,6 +40,8 @@ pub(crate) struct AgentApi {
     /// Caller for the node's user, set before the first agent runs. It cannot be passed to `new`,
     /// because it needs the host, and the host needs this API.
     user: OnceLock<Caller>,
+    /// Set together with `user`.
+    addresses: OnceLock<Addresses>,
     /// Background tasks that withdraw an agent's question to people once it stops waiting.
     tasks: TaskSet,
 }
@@ -66,6 +70,28 @@ impl NodeApi for AgentApi {
                 .read(move |node: &Node| node.stopped_services(&stack))
                 .await
                 .unwrap_or_default()
+        })
+    }
+
+    fn await_address(&self, stack: Name) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let (Some(user), Some(addresses)) = (self.user.get(), self.addresses.get()) else {
+                return true;
+            };
+
+            let requests = user.messages().request_queue();
+            let name = stack.clone();
+            let ports = requests.read(move |node: &Node| node.web_ports_of(&name)).await;
+            for port in ports.unwrap_or_default() {
+                addresses.await_port_closed(port).await;
+            }
+
+            // The read follows the step that started the stack, so its address is in the plan.
+            let usage = AddressUse::Stack(stack);
+            match requests.read(move |node: &Node| node.virtual_ip(&usage)).await {
+                Ok(Some(ip)) => addresses.await_held(ip).await,
+                Ok(None) | Err(_) => true,
+            }
         })
     }
 
@@ -124,12 +150,14 @@ impl NodeApi for AgentApi {
 
 impl AgentApi {
     pub(crate) fn new(guard: Guard, content: Content) -> Self {
-        Self { guard, content, user: OnceLock::new(), tasks: TaskSet::default() }
+        let (user, addresses) = (OnceLock::new(), OnceLock::new());
+        Self { guard, content, user, addresses, tasks: TaskSet::default() }
     }
 
     /// Connects the API to `node`, so that it can serve requests. Later calls have no effect.
     pub(crate) fn open(&self, node: &NodeHandle) {
         self.user.get_or_init(|| Caller::user(node));
+        self.addresses.get_or_init(|| node.parts.addresses.clone());
     }
 
     async fn write_files(&self, tree: ContentId, folder: PathBuf) -> Result<(), String> {

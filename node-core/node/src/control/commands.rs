@@ -35,8 +35,8 @@ use covey_node_logic::{
     migration::{PlanView, RebalancePreview},
     name_registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     node::{
-        AgentView, FailoverTargetView, ImagesView, NodeView, PlacementView, SpecVersionView,
-        StatusView, SuccessionView,
+        AgentView, FailoverTargetView, ImagesView, NodeView, PlacementView, ServiceAddressView,
+        SpecVersionView, StatusView, SuccessionView,
     },
     pairing::PairingView,
     secrets::SecretView,
@@ -46,6 +46,7 @@ use covey_types::{
     agent::{AgentSpec, difference::FieldChange},
     backup::{BackupView, target::SshKeyPair},
     certificate::Role,
+    domain::DomainView,
     exec::ExecOutput,
 };
 use serde_json::Value;
@@ -380,7 +381,7 @@ commands! {
     "status.get" views::status: GetStatus => StatusView,
         Observer Read "Show the status" "Summarize this computer and its cluster."
         ["overview", "health", "problems"] => Programs;
-    "doctor.run" views::doctor: RunDoctor => DoctorReport,
+    "doctor.run" doctor::run: RunDoctor => DoctorReport,
         Observer Read "Run the doctor" "Explain why computers are not found or not reachable, and \
         how to fix it." ["diagnose", "problems", "firewall", "multicast", "discovery", "network"];
 
@@ -967,6 +968,15 @@ commands! {
     "model.revoke_key" model_key::revoke: RevokeModelKey => (),
         Operator T1 "Revoke a key for models" "End the access of a key on all computers."
         ["api key", "delete", "lost", "llm"];
+    "address.status" address::status: GetAddressStatus => AddressStatus,
+        Observer Read "Show the addresses" "Show which computer holds each virtual IP address, \
+        and the address of each service." ["vip", "floating", "ip", "domain"];
+    "address.set" address::set: SetAddress => AddressStatus,
+        Admin T1 "Set an address" "Give the cluster or a stack an IP address that moves to \
+        another computer after a failure." ["vip", "virtual", "floating", "keepalived"];
+    "address.remove" address::remove: RemoveAddress => AddressStatus,
+        Admin T1 "Remove an address" "Stop answering at the virtual IP address of the cluster or \
+        of a stack." ["vip", "floating", "delete"];
     "https.get" https::get: GetHttps => HttpsView,
         Observer Read "Show the certificates" "Show the certificates for HTTPS, and the addresses \
         that they cover." ["https", "tls", "ssl", "authority"];
@@ -979,14 +989,32 @@ commands! {
     "https.add" https::add: AddCertificate => OwnCertificateView,
         Operator T0 "Add your own certificate" "Serve HTTPS with a certificate that you have for a \
         host name." ["tls", "ssl", "pem", "renew"];
+    "domain.service" domain_service::set: SetServiceAddress => ServiceAddressView,
+        Admin T1 "Choose who reaches a service" "Open the name of a service under your domain to \
+        the internet, close it, or choose its port." ["public", "expose", "port forwarding"];
+    "domain.providers" domain::providers: ListDnsProviders => Vec<DnsProviderView>,
+        Observer Read "List DNS providers" "List the DNS providers through which Covey can get a \
+        certificate." ["acme", "cloudflare", "domain"];
+    "domain.set" domain::set: SetDomain => DomainView,
+        Admin T0 "Use your own domain" "Give services names under your domain, with a certificate \
+        that every browser trusts." ["https", "acme", "letsencrypt", "dns", "token"];
+    "domain.renew" domain::renew: RenewDomain => DomainView,
+        Admin T0 "Renew the domain's certificate" "Request a new certificate now."
+        ["https", "acme", "retry", "expired"];
+    "domain.check" domain::check: CheckDomain => DomainCheck,
+        Observer Read "Check the DNS record" "Check that names under your domain point to the \
+        cluster's address." ["dns", "wildcard", "rebind", "router"];
+    "domain.remove" domain::remove: RemoveDomain => (),
+        Admin T1 "Remove the domain" "Stop serving names under your domain, and delete its token \
+        and certificate." ["https", "acme", "off"];
     "device.list" device::list: ListDevices => Vec<DeviceView>,
         Observer Read "List paired devices" "List the devices that may open the panel of this \
         computer." ["phone", "tablet", "browser"];
     "device.pair" device::pair: PairDevice => DeviceLink,
-        Observer T0 "Pair a device" "Create a QR code with which a phone or tablet opens the panel \
-        of this computer." ["phone", "tablet", "remote", "mobile"];
-    "device.revoke" device::revoke: RevokeDevice => (),
-        Observer T1 "Revoke a device" "End the access of a device to the panel at once."
+        Observer T0 "Pair a device" "Create a QR code with which a phone or tablet opens the \
+        panel." ["phone", "tablet", "remote", "mobile"];
+    "device.revoke" device::revoke: RevokeDevice => DeviceRevocation,
+        Observer T1 "Revoke a device" "End the access of a device to the panel."
         ["phone", "lost", "sign out", "unpair"];
     "workflow.start" workflow::start: StartWorkflow => (),
         Worker T0 "Start a workflow" "Run commands and tasks that depend on each other, and undo \

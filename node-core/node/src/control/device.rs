@@ -1,11 +1,22 @@
 //! Commands about paired devices, and the rights of these devices.
 //!
-//! A device is a browser, typically on a phone, that may open the panel of this node over HTTPS.
+//! A device is a browser, typically on a phone, that may open the panel over HTTPS: under the
+//! cluster's domain if an admin pairs it and that domain works, or else under this node's name.
+//!
 //! `pair` creates a link with a code, which the browser exchanges for a key in `finish_pairing`.
 //! From then on its commands go through `call_as_device`, which checks the role of the device and
 //! records each requested change as an event.
 
-use covey_node_logic::Command;
+mod panel;
+
+use std::time::Duration;
+
+use covey_node_logic::{
+    Command, CommandError, Node,
+    node::{DeviceCommand, DomainDevice},
+    outbox::Entrance,
+    records::DeviceRecord,
+};
 use covey_os::clock;
 use covey_types::{
     Name, Wall,
@@ -15,14 +26,25 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::task::spawn_blocking;
+use tokio::{
+    task::spawn_blocking,
+    time::{Instant, sleep},
+};
 use ts_rs::TS;
 
 use super::{ApiResult, COMMANDS, ConfirmationLevel, Control, ErrorCode, ListDevices};
 use crate::serve::{
-    client_keys::KeyFileError,
-    https::{DeviceKey, DeviceRole, Devices, panel_host},
+    client_keys::{KeyFileError, KeyScope as _},
+    https::{DeviceRole, Devices, panel_host},
+    reservations::member_name,
 };
+
+pub(crate) use panel::{AdmittedDevice, DevicePanel};
+
+/// Time for the other admins to confirm a revocation; enough for gossip there and back.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(3);
+/// Interval of the checks for these confirmations.
+const CONFIRMATION_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The changes that a device with the role `Responder` may make. They all act on things that exist
 /// already, so such a device can't make the cluster run a new program.
@@ -43,11 +65,11 @@ const RESPONDER_COMMANDS: [&str; 9] = [
 const TARGET_POINTERS: [&str; 7] =
     ["/name", "/spec/name", "/question", "/session", "/auction", "/map", "/changes/0/key"];
 
-/// Creates a link that pairs one browser with this node, within ten minutes.
+/// Creates a link that pairs one browser, within ten minutes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct PairDevice {
-    /// Name of the device, unique on this node.
+    /// Name of the device, unique among those that this node lists.
     pub name: Name,
     pub role: DeviceRole,
 }
@@ -62,8 +84,10 @@ pub struct RevokeDevice {
 /// A link that pairs a device. It is shown only this once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DeviceLink {
-    /// Address of the panel, with the code in the fragment: `https://HOST:4704/#pair=CODE`.
+    /// Address of the panel, with the code in the fragment: `https://HOST/#pair=CODE`.
     pub link: String,
+    /// `true` if the device has to install the cluster's certificate first.
+    pub needs_certificate: bool,
     /// End of the validity, in milliseconds since the Unix epoch.
     pub expires: Wall,
 }
@@ -75,55 +99,197 @@ pub struct DeviceView {
     pub role: DeviceRole,
     /// Time of the pairing, in milliseconds since the Unix epoch.
     pub paired: Wall,
+    /// Address at which the device opens the panel.
+    pub url: String,
+    /// Reason why the device has to be paired again; `None` if its key is valid.
+    pub fault: Option<String>,
+}
+
+/// Result of a revocation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct DeviceRevocation {
+    /// Names of the admins that have not confirmed it. They may admit the device until they reach
+    /// a computer that knows of the revocation.
+    pub unconfirmed: Vec<String>,
 }
 
 pub(super) async fn list(control: &Control, _: ListDevices) -> ApiResult<Vec<DeviceView>> {
-    let keys = with_devices(control, |devices| devices.keys.list()).await?;
-    let views = keys
-        .into_iter()
-        .map(|key| DeviceView { name: key.name, role: key.scope, paired: key.created })
-        .collect();
+    let mut views = control.node.read(domain_device_views).await?;
+    for key in with_devices(control, |devices| devices.keys.list()).await? {
+        views.push(DeviceView {
+            name: key.name,
+            role: key.scope,
+            paired: key.created,
+            url: own_panel_url(control),
+            fault: None,
+        });
+    }
+
+    views.sort_by(|left, right| left.name.cmp(&right.name));
     Ok(views)
 }
 
+/// Returns the devices that are paired for a domain, if `node` is one of the admins that serve them.
+fn domain_device_views(node: &Node) -> Vec<DeviceView> {
+    if !is_admin(node) {
+        return Vec::new();
+    }
+
+    node.domain_devices()
+        .map(|DomainDevice { record, fault, .. }| DeviceView {
+            name: record.name.clone(),
+            role: record.role,
+            paired: record.created,
+            url: format!("https://{}.{}", Entrance::PANEL_LABEL, record.domain),
+            fault: fault.map(|fault| fault.to_string()),
+        })
+        .collect()
+}
+
 pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<DeviceLink> {
+    let PairDevice { name, role } = request;
+    let (panel, url) = best_panel(control).await?;
+
+    let devices = list(control, ListDevices {}).await?;
+    if devices
+        .iter()
+        .any(|device| device.name == name && device.fault.is_none())
+    {
+        return Err(KeyFileError::Exists(DeviceRole::HOLDER, name).into());
+    }
+
+    // The pairing replaces an unused link or an invalid key with this name.
+    revoke_all(control, &name).await?;
+    let code = panel.begin_pairing(control, name, role).await?;
+    Ok(DeviceLink {
+        link: format!("{url}/#pair={code}"),
+        needs_certificate: panel == DevicePanel::Computer,
+        expires: clock::wall() + DeviceRecord::PAIRING_TIME,
+    })
+}
+
+/// Returns the panel for a device that is paired on this node now, and its address.
+async fn best_panel(control: &Control) -> ApiResult<(DevicePanel, String)> {
     let https = &control.node.parts.https;
     https.renew().await;
 
-    // The link works only if this node can serve its panel over HTTPS.
-    let host = panel_host(control.node.id());
-    let certificates = https.certificates();
-    if certificates.for_host(&host, clock::wall()).is_none() {
-        let reason = if certificates.authority.is_some() {
-            "this computer has no certificate yet, and gets one when an admin is on"
-        } else {
-            "the cluster has no certificate: an admin has to turn on HTTPS first"
-        };
-        return Err(ErrorCode::BadArguments { reason: reason.to_owned() }.into());
+    let (may_use_domain, has_domain, domain_url) = control
+        .node
+        .read(|node| (is_admin(node), node.domain().is_some(), node.domain_panel_url()))
+        .await?;
+    if may_use_domain && let Some(url) = domain_url {
+        return Ok((DevicePanel::Domain, url));
     }
 
-    let PairDevice { name, role } = request;
-    let code = with_devices(control, move |devices| devices.begin_pairing(name, role)).await?;
-    let link = format!("https://{host}:{}/#pair={code}", Port::HTTPS);
-    Ok(DeviceLink { link, expires: clock::wall() + Devices::PAIRING_TIME })
+    let certificates = https.certificates();
+    if certificates
+        .for_host(&panel_host(control.node.id()), clock::wall())
+        .is_some()
+    {
+        return Ok((DevicePanel::Computer, own_panel_url(control)));
+    }
+
+    let reason = if certificates.authority.is_some() {
+        "this computer has no certificate yet, and gets one when an admin is on"
+    } else if !has_domain {
+        "the cluster has no certificate: an admin has to turn on HTTPS first"
+    } else if may_use_domain {
+        "the panel can't be opened under your domain yet: `covey address` shows what is missing"
+    } else {
+        "only an admin can pair a device for your domain: pair it on an admin's computer"
+    };
+    Err(ErrorCode::BadArguments { reason: reason.to_owned() }.into())
 }
 
-pub(super) async fn revoke(control: &Control, request: RevokeDevice) -> ApiResult<()> {
-    let device = request.name.clone();
-    with_devices(control, move |devices| devices.revoke(&request.name)).await?;
-    record_event(control, EventKind::DeviceRevoked { device }).await;
-    Ok(())
+pub(super) async fn revoke(
+    control: &Control,
+    request: RevokeDevice,
+) -> ApiResult<DeviceRevocation> {
+    let name = request.name;
+    let was_revoked = revoke_all(control, &name).await?;
+    if was_revoked {
+        record_event(control, EventKind::DeviceRevoked { device: name.clone() }).await;
+    }
+
+    // Repeating a revocation for the domain is no error, because it shows who has confirmed it.
+    let is_for_domain = unconfirmed_admins(control, &name).await?.is_some();
+    if is_for_domain && control.node.read(is_admin).await? {
+        await_confirmations(control, &name).await
+    } else if was_revoked {
+        Ok(DeviceRevocation { unconfirmed: Vec::new() })
+    } else if is_for_domain {
+        Err(CommandError::Forbidden { required_role: Role::Admin }.into())
+    } else {
+        Err(KeyFileError::Unknown(DeviceRole::HOLDER, name).into())
+    }
+}
+
+/// Revokes the keys and codes with this name that this node may revoke; `true` if there was one.
+async fn revoke_all(control: &Control, name: &Name) -> ApiResult<bool> {
+    let device = name.clone();
+    let admins = control
+        .node
+        .read(move |node| node.admins_yet_to_revoke(&device))
+        .await?;
+    let is_for_domain = admins.is_some_and(|admins| admins.contains(&control.node.id()));
+    if is_for_domain {
+        control
+            .execute(Command::Device(DeviceCommand::Revoke { name: name.clone() }))
+            .await?;
+    }
+
+    let device = name.clone();
+    with_devices(control, move |devices| match devices.revoke(&device) {
+        Ok(()) => Ok(true),
+        Err(KeyFileError::Unknown(..)) => Ok(is_for_domain),
+        Err(error) => Err(error),
+    })
+    .await
+}
+
+/// Waits until all admins have confirmed a revocation, or until the timeout.
+async fn await_confirmations(control: &Control, name: &Name) -> ApiResult<DeviceRevocation> {
+    let deadline = Instant::now() + CONFIRMATION_TIMEOUT;
+    loop {
+        let unconfirmed = unconfirmed_admins(control, name).await?.unwrap_or_default();
+        if unconfirmed.is_empty() || Instant::now() >= deadline {
+            return Ok(DeviceRevocation { unconfirmed });
+        }
+        sleep(CONFIRMATION_INTERVAL).await;
+    }
+}
+
+/// Returns the names of [`Node::admins_yet_to_revoke`].
+async fn unconfirmed_admins(control: &Control, name: &Name) -> ApiResult<Option<Vec<String>>> {
+    let name = name.clone();
+    let names = control.node.read(move |node| {
+        let admins = node.admins_yet_to_revoke(&name)?;
+        let members = node.nodes();
+        Some(admins.into_iter().map(|admin| member_name(admin, &members)).collect())
+    });
+    Ok(names.await?)
+}
+
+fn is_admin(node: &Node) -> bool {
+    node.role_of(node.id()) == Some(Role::Admin)
+}
+
+fn own_panel_url(control: &Control) -> String {
+    format!("https://{}:{}", panel_host(control.node.id()), Port::HTTPS)
 }
 
 /// Exchanges a pairing code for the secret key of its device.
-pub(crate) async fn finish_pairing(control: Control, code: String) -> ApiResult<String> {
-    let secret = with_devices(&control, move |devices| devices.finish_pairing(&code)).await?;
+pub(crate) async fn finish_pairing(
+    control: &Control,
+    panel: DevicePanel,
+    code: String,
+) -> ApiResult<String> {
+    let secret = panel.exchange_code(control, code).await?;
     let secret = secret.ok_or(ErrorCode::Unauthorized)?;
-    let devices = control.node.parts.https.devices();
-    let key = devices.keys.find(&secret).ok_or(ErrorCode::Unauthorized)?;
+    let device = panel.admit(control, &secret).await?;
 
-    let role = format!("{:?}", key.scope).to_lowercase();
-    record_event(&control, EventKind::DevicePaired { device: key.name, role }).await;
+    let role = format!("{:?}", device.role).to_lowercase();
+    record_event(control, EventKind::DevicePaired { device: device.name, role }).await;
     Ok(secret)
 }
 
@@ -133,16 +299,16 @@ pub(crate) async fn finish_pairing(control: Control, code: String) -> ApiResult<
 /// moment, and make the change without leaving a trace.
 pub(crate) async fn call_as_device(
     mut control: Control,
-    key: DeviceKey,
+    device: AdmittedDevice,
     command: &str,
     arguments: Value,
 ) -> ApiResult<Value> {
-    check_command(key.scope, command)?;
-    if let Some(event) = request_event(&key.name, command, &arguments) {
+    check_command(device.role, command)?;
+    if let Some(event) = request_event(&device.name, command, &arguments) {
         record_event(&control, event).await;
     }
 
-    control.caller.device = Some(key.name);
+    control.caller.device = Some(device.name);
     control.call(command, arguments).await
 }
 

@@ -158,6 +158,8 @@ pub enum ErrorCode {
     RecoveryImpossible { reason: String },
     /// The attempt to appoint a new admin, after all admins were lost, was rejected.
     SuccessionRejected { reason: String },
+    /// A change of a virtual address, or of a stack that has one, was rejected.
+    AddressRejected { reason: String },
     /// A coordination command was rejected.
     CoordinationRejected { reason: Box<CoordinationError> },
     /// A rate limit, circuit breaker or bulkhead rejected the request.

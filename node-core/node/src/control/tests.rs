@@ -6,6 +6,7 @@ mod backup_contents;
 mod bindings;
 mod commands;
 mod content;
+mod devices;
 mod effects;
 mod endpoints;
 mod errors;

@@ -6,10 +6,7 @@ use covey_node_logic::{
 };
 use covey_types::agent::{Program, ProjectService, Runtime};
 
-use super::{
-    ApiResult, Control, GetPairing, GetStatus, ListAgents, ListNodes, RunDoctor, caller::Caller,
-};
-use crate::observe::doctor::DoctorReport;
+use super::{ApiResult, Control, GetPairing, GetStatus, ListAgents, ListNodes, caller::Caller};
 
 pub(super) async fn status(control: &Control, _: GetStatus) -> ApiResult<StatusView> {
     Ok(control.view_now().await?.status.clone())
@@ -53,10 +50,6 @@ fn remove_private(agent: &mut AgentView) {
     if let Some(exit) = &mut agent.last_exit {
         exit.tail.clear();
     }
-}
-
-pub(super) async fn doctor(control: &Control, _: RunDoctor) -> ApiResult<DoctorReport> {
-    Ok(control.node.doctor().await?)
 }
 
 pub(super) async fn pairing(control: &Control, _: GetPairing) -> ApiResult<PairingView> {

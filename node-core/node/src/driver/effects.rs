@@ -133,6 +133,7 @@ impl Driver {
             Effect::Listen(ports) => self.listeners.set(ports).await,
             Effect::ListenForContainers(ports) => self.container_listeners.set(ports).await,
             Effect::Serve(entrance) => self.lan_services.set(*entrance).await,
+            Effect::HoldAddresses(plan) => self.parts.addresses.renew(&plan),
             Effect::ProbeUplink => self.uplink_probes.start(&self.parts.listen, &self.results),
             Effect::AdmitNetworks(networks) => self.lan_services.admit(networks),
 

@@ -533,7 +533,12 @@ impl Driver {
     /// the components to the state machine.
     async fn sample(&mut self) {
         // A watchdog process stops this node's container stacks if their leases are not renewed.
-        self.parts.host.renew_stack_leases(&self.node.stack_leases());
+        let leases = self.node.stack_leases();
+        self.parts.host.renew_stack_leases(&leases);
+        if leases.is_decided {
+            self.parts.addresses.settle();
+        }
+        self.parts.addresses.renew(self.node.address_plan());
         self.set_roles();
 
         let messages_per_s = self
@@ -542,6 +547,7 @@ impl Driver {
         let loads = self.parts.monitor.traffic().loads(std::time::Instant::now());
         self.views.set_traffic(loads, self.parts.mcp.tool_counts());
 
+        self.parts.domain.update(&self.node);
         self.save_addresses().await;
         self.report_problems().await;
 

@@ -85,6 +85,7 @@ impl Driver {
 /// Runs the event loop until its end, then cleans up.
 async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Command>) -> StopCause {
     let result = catch_panic("event loop", driver.run(inputs, commands)).await;
+    driver.parts.addresses.close().await;
 
     // Close the ports at which this node serves agents, by giving each listener an empty
     // configuration.

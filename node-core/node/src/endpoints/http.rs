@@ -527,6 +527,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::OwnNode
         | ErrorCode::RecoveryImpossible { .. }
         | ErrorCode::SuccessionRejected { .. }
+        | ErrorCode::AddressRejected { .. }
         | ErrorCode::NoOpenProblem
         | ErrorCode::NoActiveRebalance
         | ErrorCode::HandOverIncomplete { .. }

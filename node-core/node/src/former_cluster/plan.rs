@@ -42,6 +42,9 @@ pub struct JoinPlan {
     /// Secrets of this node's user; kept or archived like the agents. In the new cluster, any
     /// member that accepts agents from other nodes can read them.
     pub secrets: Listed,
+    /// Virtual addresses and the domain of a single computer; kept only if it joins as an admin,
+    /// and the new cluster has none for the same purpose.
+    pub addresses: Listed,
 }
 
 /// Count of items, with the names of the first few.
@@ -69,9 +72,9 @@ impl Listed {
 }
 
 impl JoinPlan {
-    /// Creates the plan from the node's own `state` and from its copy of the Raft state, `group`.
+    /// Creates the plan from the node's `state` and `addresses`, and its Raft state, `group`.
     #[must_use]
-    pub fn new(state: &ExportedState, group: &ArchivedGroup) -> Self {
+    pub fn new(state: &ExportedState, addresses: &[String], group: &ArchivedGroup) -> Self {
         // A counter or variable is replicated either through Raft or by gossip, so list both kinds.
         let counters = group.counters.iter().chain(&state.counters);
         let variables = group.variables.iter().chain(&state.variables);
@@ -90,6 +93,7 @@ impl JoinPlan {
             variables: Listed::from_names(variables.map(|variable| &variable.name)),
             decisions: Listed::from_names(group.decisions.iter().map(|view| &view.question)),
             secrets: Listed::from_names(state.secrets.iter()),
+            addresses: Listed::from_names(addresses.iter()),
         }
     }
 }

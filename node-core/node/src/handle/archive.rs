@@ -17,11 +17,12 @@ impl NodeHandle {
     /// [`AskError::Stopped`].
     pub async fn join_plan(&self) -> Result<JoinPlan, AskError> {
         let state = self.read(Node::exported_state).await?;
+        let addresses = self.read(Node::exported_address_names).await?;
         let Some(group) = self.parts.consensus.group() else {
-            return Ok(JoinPlan::new(&state, &ArchivedGroup::default()));
+            return Ok(JoinPlan::new(&state, &addresses, &ArchivedGroup::default()));
         };
 
         let (archived_group, _revision) = group.read_local(|cluster| ArchivedGroup::from(cluster));
-        Ok(JoinPlan::new(&state, &archived_group))
+        Ok(JoinPlan::new(&state, &addresses, &archived_group))
     }
 }

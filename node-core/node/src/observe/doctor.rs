@@ -6,6 +6,7 @@
 //!
 //! Verdicts require evidence: a port that no other node has tried is `unknown`, not `ok`.
 
+mod address;
 mod backup;
 mod clusters;
 mod facts;
@@ -18,6 +19,7 @@ mod tests;
 
 pub use report::{CheckKind, CheckView, DoctorReport, Verdict};
 
+pub(crate) use address::AddressFacts;
 pub(crate) use facts::{DoctorConfig, DoctorFacts};
 #[cfg(test)]
 pub(crate) use machine::MachineEvidence;
@@ -41,11 +43,6 @@ pub(crate) fn examine(facts: &DoctorFacts<'_>) -> DoctorReport {
     ];
     checks.extend(backup::problems(facts));
 
-    let worst_verdict = checks
-        .iter()
-        .map(|check| check.verdict)
-        .filter(|verdict| *verdict != Verdict::Unknown)
-        .max()
-        .unwrap_or(Verdict::Ok);
-    DoctorReport { verdict: worst_verdict, checks, sources: facts.sources() }
+    DoctorReport { verdict: Verdict::Ok, checks: Vec::new(), sources: facts.sources() }
+        .with_checks(checks)
 }

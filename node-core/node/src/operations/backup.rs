@@ -7,12 +7,12 @@
 mod access;
 mod activity;
 pub(crate) mod browse;
-mod contents;
+pub(crate) mod contents;
 mod error;
 pub(crate) mod first_password;
 mod folder_checks;
 mod layout;
-mod manifest;
+pub(crate) mod manifest;
 pub(crate) mod remote;
 pub(crate) mod requests;
 pub(crate) mod restore;

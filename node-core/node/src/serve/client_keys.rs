@@ -185,7 +185,8 @@ fn read_keys<S: KeyScope>(path: &Path) -> io::Result<Vec<ClientKey<S>>> {
     }
 }
 
-fn new_secret() -> Result<String, EntropyError> {
+/// Returns 256 random bits in hexadecimal.
+pub(crate) fn new_secret() -> Result<String, EntropyError> {
     Ok(hex(&entropy::bytes::<32>()?))
 }
 

@@ -11,6 +11,8 @@
 //! - [`spare_routing`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
 //! - [`tls`] does the same with HTTPS.
+//! - [`domain`] serves the names under a domain, and [`visitors`] tells home from the internet.
+//! - [`outside_access`] disconnects outsiders from a site that is closed to them.
 //! - [`stack_ports`] gives up a port when a local container needs it.
 //! - [`names`] selects the agent by the host name, and the replica by the client.
 //! - [`upload`] lets an agent refuse a body early.
@@ -34,6 +36,8 @@
 //!   agents that a person opened to it, and with a key the models.
 //! - **G5 Use alone.** A model server gets only requests that use its models, and none that manage
 //!   them, whichever address the client uses.
+//! - **G6 Opened by an admin.** At the ports 80 and 443, a client outside the home reaches only the
+//!   sites that an admin opened to the internet, and never under a private address of a relay.
 
 mod audience;
 mod browser;
@@ -42,6 +46,7 @@ mod clients;
 mod connections;
 mod containers;
 mod cors;
+mod domain;
 mod entrance;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
@@ -58,6 +63,7 @@ mod model_filter;
 mod models;
 mod names;
 mod ollama;
+mod outside_access;
 mod reports;
 mod reserved;
 mod served_by;
@@ -68,6 +74,7 @@ mod tls;
 mod trace;
 mod tunnel;
 mod upload;
+mod visitors;
 
 use std::{
     io::ErrorKind,
@@ -97,7 +104,7 @@ use crate::{
         traffic::{TrafficMeters, TrafficTable},
     },
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
-    serve::{models::Models, wake_on_lan::WakeOnLan},
+    serve::{address::Addresses, models::Models, wake_on_lan::WakeOnLan},
     settings::NodeSettings,
 };
 
@@ -112,6 +119,7 @@ pub(crate) use mcp::McpConnection;
 pub(crate) use model_access::{ClientSource, is_local_model_request};
 pub(crate) use served_by::ServedBy;
 pub(crate) use server::{Downstream, serve};
+pub(crate) use stack_ports::PortClaim;
 pub(crate) use tls::TlsSite;
 
 /// Connections to the ports of agents; cheap to clone.
@@ -203,6 +211,7 @@ enum ConnectFailure {
 }
 
 /// Creates the gateway, and accepts the tunnels of other members to the agents of this node.
+#[expect(clippy::too_many_arguments, reason = "each is a feature that the gateway uses")]
 pub(crate) fn start(
     base: &Base,
     rpc: NodeRpc,
@@ -211,6 +220,7 @@ pub(crate) fn start(
     wake: WakeOnLan,
     settings: NodeSettings,
     traffic: TrafficTable,
+    addresses: &Addresses,
 ) -> Gateway {
     let host = base.host.clone();
     let tasks = base.tasks.clone();
@@ -230,7 +240,7 @@ pub(crate) fn start(
         connections,
         blocked_ports: BlockedPorts::default(),
         container_ports: ContainerPorts::default(),
-        entrance: EntranceTable::new(settings),
+        entrance: EntranceTable::new(settings, addresses.watch()),
         endpoint_port: Arc::default(),
         meters,
         traces,
@@ -288,7 +298,15 @@ impl Gateway {
             Some(selected.origins.clone())
         });
 
-        lookup.await.ok().flatten().unwrap_or_default()
+        let mut origins = lookup.await.ok().flatten().unwrap_or_default();
+
+        // The name of an agent also stands for its page under the domain.
+        for (name, site) in &self.entrance.addresses.borrow().sites {
+            if origins.iter().any(|listed| listed == name.as_str()) {
+                origins.push(format!("https://{}", site.host));
+            }
+        }
+        origins
     }
 
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an

@@ -4,6 +4,8 @@
 //! with the cluster's own certificate *authority*. The port is open only while the cluster has an
 //! added certificate or an authority.
 //!
+//! The certificate of the user's domain is presented only at port 443: see [`web_ports`].
+//!
 //! # Invariants
 //!
 //! - **T1 Admins sign.** Only admins get the authority's private key, and each is recorded as a
@@ -24,26 +26,27 @@ mod issuance;
 mod listener;
 mod renewal;
 mod setup_page;
+mod web_ports;
 
 use std::{path::PathBuf, sync::Arc};
 
 use axum::Router;
-use covey_types::NodeId;
+use covey_types::{NodeId, agent::Port};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use self::{files::TlsFiles, renewal::RenewalState};
+use self::{files::TlsFiles, renewal::RenewalState, web_ports::WebPort};
 use crate::{
     base::{Base, requests::RequestQueue},
     rpc::NodeRpc,
-    serve::gateway::Gateway,
+    serve::{address::Addresses, gateway::Gateway},
 };
 
 pub(crate) use authority::{AuthorityError, fingerprint, to_pem};
 pub(crate) use certificate::{Certificates, ServerCertificate, own_secret};
-pub use devices::DeviceRole;
-pub(crate) use devices::{DeviceKey, Devices};
-pub(crate) use hosts::panel_host;
+pub use covey_node_logic::records::DeviceRole;
+pub(crate) use devices::Devices;
+pub(crate) use hosts::{is_panel_of, panel_host};
 
 /// Certificates and paired devices of this node; cheap to clone.
 #[derive(Clone, Debug)]
@@ -59,6 +62,8 @@ pub(crate) struct Https {
     renewal: Arc<tokio::sync::Mutex<RenewalState>>,
     /// Reason why the port is not open.
     port_fault: Arc<Mutex<Option<String>>>,
+    /// Reason why the names under the domain do not work at this computer.
+    web_port_fault: Arc<Mutex<Option<String>>>,
     /// Routes of the panel, while the control interface offers them.
     panel: watch::Sender<Option<Router>>,
 }
@@ -77,6 +82,7 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc, folder: PathBuf, devices_file: Pa
         certificates: watch::Sender::new(Certificates::default()),
         renewal: Arc::default(),
         port_fault: Arc::default(),
+        web_port_fault: Arc::default(),
         panel: watch::Sender::new(None),
     };
 
@@ -86,7 +92,17 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc, folder: PathBuf, devices_file: Pa
 
 impl Https {
     /// Serves the local network from now on, while the cluster has a certificate.
-    pub(crate) fn listen(&self, base: &Base, gateway: Gateway) {
+    pub(crate) fn listen(&self, base: &Base, gateway: Gateway, addresses: &Addresses) {
+        for (name, number) in [("port 80", Port::WEB_HTTP), ("port 443", Port::WEB_HTTPS)] {
+            let port = WebPort {
+                number,
+                https: self.clone(),
+                gateway: gateway.clone(),
+                addresses: addresses.clone(),
+            };
+            base.supervise_with(name, port, |_, port| port.run());
+        }
+
         base.supervise_with("HTTPS port", (self.clone(), gateway), |base, (https, gateway)| {
             listener::run(base, https, gateway)
         });
@@ -106,6 +122,7 @@ impl Https {
     pub(crate) fn faults(&self) -> Vec<String> {
         let mut faults = self.certificates.borrow().faults.clone();
         faults.extend(self.port_fault.lock().clone());
+        faults.extend(self.web_port_fault.lock().clone());
         faults
     }
 }
@@ -113,7 +130,7 @@ impl Https {
 /// Returns the algorithms for TLS.
 #[expect(
     deprecated,
-    reason = "`ring` lacks post-quantum key exchange, but needs no further C library"
+    reason = "`ring` lacks post-quantum key exchange, but is built for every system"
 )]
 fn crypto_provider() -> rustls::crypto::CryptoProvider {
     rustls::crypto::ring::default_provider()

@@ -66,7 +66,7 @@ async fn run(base: Base, rpc: NodeRpc, values: watch::Receiver<Arc<Values>>) {
         let questions = confirmed_questions(&base).await;
         let messages = base
             .requests
-            .read(move |node| due_messages(node, &questions, &panels))
+            .read(move |node| due_messages(node, &questions, &panels.with_domain(node)))
             .await;
 
         for (message, notification) in messages.unwrap_or_default() {

@@ -274,6 +274,8 @@ fn interfaces() -> BTreeSet<LanInterface> {
             network
                 .ip_networks()
                 .iter()
+                // A /32, such as a virtual address, has no subnet to broadcast into.
+                .filter(|ip_network| ip_network.prefix != 32)
                 .filter_map(move |ip_network| match ip_network.addr {
                     IpAddr::V4(ip) if !mac.is_unspecified() && !ip.is_loopback() => {
                         let address = LanAddress { mac: mac.0, ip };

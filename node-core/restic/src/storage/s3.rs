@@ -209,7 +209,7 @@ fn entry(path: &Path, size: u64) -> StoredFile {
 
 #[expect(
     deprecated,
-    reason = "`ring` lacks post-quantum key exchange, but needs no further C library"
+    reason = "`ring` lacks post-quantum key exchange, but is built for every system"
 )]
 fn http_client() -> Result<Client> {
     // Fails only if a crypto provider is installed already, and that one works as well.
@@ -226,6 +226,9 @@ fn client_builder() -> ClientBuilder {
     // With HTTP/1, each request has its own connection, and a retry never gets a stalled one.
     Client::builder()
         .http1_only()
+        // Decompression would hide the length of an object.
+        .no_gzip()
+        .no_deflate()
         .redirect(Policy::none())
         .connect_timeout(CONNECT_TIMEOUT)
 }

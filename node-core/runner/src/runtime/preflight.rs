@@ -82,6 +82,8 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             let unmet = container::mount_survey::check(requirement).await;
             return RequirementCheck { unmet, valid_for: ENGINE_TTL };
         }
+        // The node checks this itself.
+        Requirement::Address(_) => None,
         Requirement::CpuLimit => match spawn_blocking(cpu_limit::check_support).await {
             Ok(Err(_)) => Some("the CPU time of programs cannot be limited".to_owned()),
             _ => None,

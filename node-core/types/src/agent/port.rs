@@ -62,6 +62,12 @@ impl Port {
     pub const LAN: u16 = 4_703;
     /// Port number at which nodes serve HTTPS to the local network.
     pub const HTTPS: u16 = 4_704;
+    /// Default port of `http://`.
+    pub const WEB_HTTP: u16 = 80;
+    /// Default port of `https://`.
+    pub const WEB_HTTPS: u16 = 443;
+    /// Ports at which the cluster's address serves the names under a domain.
+    pub const WEB: [u16; 2] = [Self::WEB_HTTP, Self::WEB_HTTPS];
     /// Ports that the nodes themselves use. An agent must not take one: a browser that still has
     /// the panel's token for that port would send the token to the agent.
     pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_799;

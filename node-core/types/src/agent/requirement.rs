@@ -12,7 +12,7 @@ use crate::{
         AgentSpec, Program, Project, Runtime, RuntimeKind, UnprotectedLocation, image::PinnedImage,
         relative_program,
     },
-    ids::NodeId,
+    ids::{Name, NodeId},
 };
 
 /// Thing that an agent needs on its computer. Agents that need the same thing share one check.
@@ -50,6 +50,9 @@ pub enum Requirement {
     /// Engine volume that leads to the network share at `address`. If `is_created` is set, Covey
     /// creates the volume itself, so it need not exist yet.
     ShareVolume { name: String, address: String, is_created: bool },
+    /// Ability to hold the virtual address of this stack. The address is no part of the
+    /// specification, so the node derives this requirement from the state of its address helper.
+    Address(Name),
 }
 
 /// Requirements that a node does not meet, each with the cause as a phrase for people.
@@ -180,10 +183,7 @@ fn interpreter(script: &[u8]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{
-        agent::{ProjectService, SpecFile},
-        ids::Name,
-    };
+    use crate::agent::{ProjectService, SpecFile};
 
     #[test]
     fn program_needs_its_executable_and_its_folder() {

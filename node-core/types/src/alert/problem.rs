@@ -180,6 +180,18 @@ kinds! {
     BackupStopped "backup_stopped" Warning;
     /// Restored agents stay stopped until a person confirms the restore.
     RestorePending "restore_pending" Notice;
+    /// A device outside the cluster uses a virtual address.
+    AddressConflict "address_conflict" Critical;
+    /// No computer holds a virtual address.
+    AddressDown "address_down" Critical;
+    /// The certificate of the domain cannot be obtained, or its renewal is overdue.
+    DomainFailing "domain_failing" Warning;
+    /// The certificate of the domain has expired.
+    DomainExpired "domain_expired" Critical;
+    /// A node that is no longer an admin had the token of the DNS provider.
+    DomainExposed "domain_exposed" Warning;
+    /// Names under the domain do not resolve to the cluster's address.
+    DomainUnresolved "domain_unresolved" Warning;
 }
 
 impl ProblemKind {

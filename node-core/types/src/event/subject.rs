@@ -48,6 +48,11 @@ impl EventKind {
             | Self::DataReplaced { name, .. }
             | Self::DataOperationFailed { name, .. }
             | Self::DataLossAccepted { name, .. }
+            | Self::AddressSet { stack: Some(name), .. }
+            | Self::AddressRemoved { stack: Some(name), .. }
+            | Self::AddressRaised { stack: Some(name), .. }
+            | Self::InternetOpened { name }
+            | Self::InternetClosed { name }
             | Self::ClaimLost { name, .. }
             | Self::Reported(AppEvent { source: Some(name), .. }) => {
                 Some(Subject::Agent(name.clone()))
@@ -69,6 +74,7 @@ impl EventKind {
     pub fn group(&self) -> Option<String> {
         let detail = match self {
             Self::AgentStarted { .. } | Self::AgentConflicted { .. } => String::new(),
+            Self::AddressRaised { ip, .. } => ip.to_string(),
             Self::AgentPlaced { reason, .. } => format!("{reason:?}"),
             Self::AgentMoved { from, cause, .. } => format!("{from} {cause:?}"),
             Self::AgentExited { reason, next, .. } => {

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Writes an image into the storage of the registry in the current folder.
 # Usage: publish.sh LAYER NAME TAG CONFIG
-# LAYER is `busybox` or `postgres`. Layers are not compressed, which saves seconds in each test.
+# LAYER is `busybox`, `dnsmasq` or `postgres`. Layers are not compressed, which saves seconds in each test.
 set -eu
 layer=$1 repository=docker/registry/v2/repositories/$2 tag=$3 config=$4
 
@@ -40,6 +40,13 @@ else
 fi
 END
     chmod 755 www/cgi-bin/*
+}
+
+add_dnsmasq() {
+    add_busybox
+    cp -L --parents /usr/sbin/dnsmasq $(ldd /usr/sbin/dnsmasq | grep -o '/[^ ]*') .
+    echo 'nobody:x:65534:65534::/:/bin/false' >> etc/passwd
+    mkdir -p var/run
 }
 
 add_postgres() {

@@ -1,8 +1,10 @@
 //! Traefik, which finds two stacks by their labels. `COVEY_TRAEFIK` names its program.
 
-use std::{env, path::PathBuf, process::Command};
+use std::{env, fs, net::Ipv4Addr, path::PathBuf, process::Command, time::Duration};
 
-use covey_cluster::{Computer, EngineKind, Household, Image, Lan, await_eq, skip};
+use covey_cluster::{
+    Computer, DomainServers, EngineKind, Household, Image, Lan, await_eq, await_ok, hold, skip,
+};
 
 use super::{OUTSIDER, add_outsider, curl, url};
 
@@ -51,30 +53,10 @@ networks: { proxy: { external: true } }";
 
 #[test]
 fn proxy_and_the_stacks_behind_it_are_adopted_one_by_one() {
-    let program = env::var_os("COVEY_TRAEFIK").or_else(|| skip("COVEY_TRAEFIK is not set"));
-    let Some(program) = program.map(PathBuf::from) else {
-        return;
-    };
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+    let Some((home, desk, files)) = start_stacks() else {
         return;
     };
     let (engine, node) = (&desk.engine, &desk.node);
-    home.registry.publish("web:1", Image::Busybox);
-    add_outsider(&home);
-
-    let archive = home.path("traefik.tar").display().to_string();
-    let mut tar = Command::new("sh");
-    tar.args(["-c", r#"tar -chf "$0" traefik /lib*/ld-linux*"#, &archive])
-        .current_dir(program.parent().unwrap());
-    assert!(tar.status().unwrap().success());
-    engine.run(&["import", "--change", r#"ENTRYPOINT ["/traefik"]"#, &archive, "traefik:3"]);
-
-    let edge = EDGE.replace("SOCKET", engine.address().trim_start_matches("unix://"));
-    let files = [("edge", &*edge), ("wiki", WIKI), ("admin", ADMIN)]
-        .map(|(name, text)| home.write(&format!("{name}/compose.yaml"), text));
-    for file in &files {
-        engine.compose(file, &["up", "--detach"]);
-    }
     let names = engine.run(&["ps", "--format", "{{.Names}}"]);
     let admin = names.lines().find(|name| name.starts_with("admin")).unwrap();
     node.cli_ok(&["setting", "set", "gateway.allow=0.0.0.0/0"]);
@@ -107,6 +89,82 @@ fn proxy_and_the_stacks_behind_it_are_adopted_one_by_one() {
     // The end of a snapshot's pause brings such a route back.
     engine.run(&["exec", "wiki", "touch", "/data/change"]);
     await_eq("the route is back", || status("wiki"), 200);
+}
+
+#[test]
+fn proxy_keeps_port_443_beside_an_address_and_a_domain() {
+    let Some((home, mut desk, _)) = start_stacks() else {
+        return;
+    };
+    let [cluster_address, own_address] = [Lan::CLUSTER_ADDRESS, Lan::STACK_ADDRESS];
+    let await_proxy_at = |address: Ipv4Addr| {
+        let device = Lan::address(Household::DEVICE).to_string();
+        for (client, expected) in [(&*device, 200), (OUTSIDER, 403)] {
+            let arguments = ["--header", "Host: admin.example", &format!("https://{address}/")];
+            await_eq("Traefik sees its client", || curl(&home, client, &arguments).0, expected);
+        }
+    };
+    desk.node.cli_ok(&["setting", "set", "gateway.allow=0.0.0.0/0"]);
+    desk.node.cli_ok(&["adopt", "edge", "--yes"]);
+    let servers = DomainServers::start(&home.lan, Household::DEVICE, Duration::from_hours(1));
+    servers.set_record(cluster_address);
+
+    desk.node.allow_addresses(&[cluster_address, own_address]);
+    desk.node.await_cli(&["address", "set", &cluster_address.to_string()]);
+    servers.set_up(&desk.node);
+    await_routes(&home, &desk);
+    await_proxy_at(cluster_address);
+
+    // Each restart frees the port for a moment.
+    desk.node.cli_ok(&["restart", "edge"]);
+    await_routes(&home, &desk);
+    desk.node.cli_ok(&["stop", "edge"]);
+    hold(Duration::from_secs(10));
+    desk.node.cli_ok(&["restart", "edge"]);
+    await_routes(&home, &desk);
+    desk.pull_plug();
+    desk.power_on();
+    desk.node.await_running("edge");
+    await_routes(&home, &desk);
+
+    desk.node
+        .await_cli(&["address", "set", &own_address.to_string(), "--stack", "edge"]);
+    await_proxy_at(own_address);
+    await_routes(&home, &desk);
+
+    // Once the proxy listens at its own address alone, the domain gets port 443 too.
+    let text = fs::read_to_string(home.path("edge/compose.yaml")).unwrap();
+    let file =
+        home.write("edge/compose.yaml", &text.replace("'443:", &format!("'{own_address}:443:")));
+    desk.node.cli_ok(&["apply", &file, "--yes"]);
+    let panel = format!("https://covey.{}/", DomainServers::DOMAIN);
+    await_ok("the domain is served", || servers.curl(&["--no-fail", &panel]));
+    await_proxy_at(own_address);
+}
+
+/// Starts the three stacks with Compose, and returns their files.
+fn start_stacks() -> Option<(Household, Computer, [String; 3])> {
+    let program = env::var_os("COVEY_TRAEFIK").or_else(|| skip("COVEY_TRAEFIK is not set"));
+    let program = PathBuf::from(program?);
+    let (home, desk) = Household::new(EngineKind::Docker)?;
+    let engine = &desk.engine;
+    home.registry.publish("web:1", Image::Busybox);
+    add_outsider(&home);
+
+    let archive = home.path("traefik.tar").display().to_string();
+    let mut tar = Command::new("sh");
+    tar.args(["-c", r#"tar -chf "$0" traefik /lib*/ld-linux*"#, &archive])
+        .current_dir(program.parent().unwrap());
+    assert!(tar.status().unwrap().success());
+    engine.run(&["import", "--change", r#"ENTRYPOINT ["/traefik"]"#, &archive, "traefik:3"]);
+
+    let edge = EDGE.replace("SOCKET", engine.address().trim_start_matches("unix://"));
+    let files = [("edge", &*edge), ("wiki", WIKI), ("admin", ADMIN)]
+        .map(|(name, text)| home.write(&format!("{name}/compose.yaml"), text));
+    for file in &files {
+        engine.compose(file, &["up", "--detach"]);
+    }
+    Some((home, desk, files))
 }
 
 /// Waits until everybody gets the wiki, and only the home network the admin page.

@@ -294,6 +294,7 @@ impl World {
             | Effect::Archive(_)
             | Effect::ListenForContainers(_)
             | Effect::AdmitNetworks(_)
+            | Effect::HoldAddresses(_)
             | Effect::Serve(_) => {}
             Effect::ProbeUplink => self.probe_uplink(machine),
             Effect::Detours(detours) => {

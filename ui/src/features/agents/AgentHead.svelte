@@ -4,14 +4,22 @@
 
   import Button from "$design/Button.svelte";
   import Copy from "$design/Copy.svelte";
-  import QrCode from "$design/QrCode.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { addressOf, kindOf, KINDS, lanAddressOf, STATUSES, webPageOf } from "$lib/format/agent";
+  import {
+    addressOf,
+    isSingleStack,
+    kindOf,
+    KINDS,
+    lanAddressOf,
+    STATUSES,
+    webPageOf,
+  } from "$lib/format/agent";
   import { formatDateTime, span } from "$lib/format/time";
-  import { agentHref, nodeHref } from "$lib/state/route.svelte";
+  import { agentHref, nodeHref, pageHref } from "$lib/state/route.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
   import KindIcon from "./KindIcon.svelte";
+  import NetworkAddress from "./NetworkAddress.svelte";
   import { type AgentGroup, isReplicaSet, formatRunning, worstStatus } from "./rows";
 
   type Props = {
@@ -26,7 +34,9 @@
 
   const agent = $derived(group.agents[0]);
   const address = $derived(addressOf(agent));
-  const lanAddress = $derived(lanAddressOf(agent));
+  /** True if the address works on all devices, so that no other is shown. */
+  const isShared = $derived(agent.address !== undefined);
+  const lanAddress = $derived(isShared ? address : lanAddressOf(agent));
   const furtherAddresses = $derived(
     agent.ports.flatMap(({ hosts = [], published }) =>
       published == null || agent.remote_ports?.includes(published)
@@ -75,25 +85,25 @@
       >
     {/if}
   </p>
-  {#if address}
+  {#if address && !isShared}
     <p class="address">
       <AgentAddress {address} />
       <Copy text={address.url} what="the address" />
     </p>
   {/if}
-  {#if lanAddress}
-    <p class="address">
-      <AgentAddress address={lanAddress} />
-      <Copy text={lanAddress.url} what="the address for phones" />
-      {#if lanAddress.url.startsWith("http:")}<QrCode
-          link={lanAddress.url}
-          what="the address for phones"
-          hint="Scan it with a phone in the same network."
-        />{/if}
-      <span class="quiet">Everybody on your network can open it.</span>
-    </p>
+  {#if lanAddress || isSingleStack(agent)}
+    <div class="line">
+      {#if lanAddress}
+        <p class="address">
+          <NetworkAddress name={agent.replica_of ?? agent.id} address={lanAddress} />
+        </p>
+      {/if}
+      <a href={pageHref("settings", { tab: "address" })}>
+        {isShared ? "Address and domain" : "Use a fixed IP address or your domain"}
+      </a>
+    </div>
   {/if}
-  {#if furtherAddresses.length > 0}
+  {#if furtherAddresses.length > 0 && !isShared}
     <p class="address quiet">Also at {furtherAddresses.join(", ")}</p>
   {/if}
 </header>

@@ -13,8 +13,8 @@
 
   import CreateAuthority from "./CreateAuthority.svelte";
 
-  type Props = { authority: AuthorityView | null };
-  const { authority }: Props = $props();
+  type Props = { authority: AuthorityView | null; hasDomain: boolean };
+  const { authority, hasDomain }: Props = $props();
 
   let dialog = $state<"create" | "install">();
 
@@ -28,7 +28,11 @@
       once on each device.
     </p>
     <div class="buttons">
-      <Button look="primary" reason={adminReason()} onclick={() => (dialog = "create")}>
+      <Button
+        look={hasDomain ? "plain" : "primary"}
+        reason={adminReason()}
+        onclick={() => (dialog = "create")}
+      >
         Turn on HTTPS…
       </Button>
     </div>
@@ -43,7 +47,7 @@
       <Button reason={adminReason()} onclick={() => (dialog = "create")}>Replace…</Button>
       <Confirm
         action="Remove the certificate of the cluster"
-        sentence="Paired devices can no longer open the panel, and your services can no longer use this certificate for HTTPS. This cannot be undone."
+        sentence="Devices that were paired with this certificate can no longer open the panel, and your services can no longer use it for HTTPS. This cannot be undone."
         reason={adminReason()}
         line={commandLineOf("https.remove")}
         onconfirm={() => https.removeAuthority()}>Remove…</Confirm

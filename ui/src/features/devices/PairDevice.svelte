@@ -27,7 +27,8 @@
 
   const fault = $derived(nameFault(name));
   const isPaired = $derived(
-    https.devices?.ok === true && https.devices.value.some((device) => device.name === name),
+    https.devices?.ok === true &&
+      https.devices.value.some((device) => device.name === name && device.fault === null),
   );
 
   async function showCode(event: SubmitEvent) {
@@ -49,7 +50,9 @@
       <QrImage link={pairing.link} what="the link that pairs {name}" />
       <p>
         Scan the code with {name}. It works once, for {countdown(pairing.expires, now())}. If the
-        browser warns you, do not go on: install the certificate of the cluster first.
+        browser warns you, do not go on{pairing.needs_certificate
+          ? ": install the certificate of the cluster first"
+          : ""}.
       </p>
       <Copy text={pairing.link} what="the link" label="Copy link" />
     </div>

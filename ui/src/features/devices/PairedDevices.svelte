@@ -2,6 +2,7 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
+  import Note from "$design/Note.svelte";
   import { commandLineOf } from "$lib/format/shell";
   import { formatDateTime } from "$lib/format/time";
   import type { DeviceView } from "$lib/ipc/bindings";
@@ -11,8 +12,8 @@
   import PairDevice from "./PairDevice.svelte";
   import { DEVICE_ROLES } from "./roles";
 
-  type Props = { devices: readonly DeviceView[]; hasAuthority: boolean };
-  const { devices, hasAuthority }: Props = $props();
+  type Props = { devices: readonly DeviceView[]; hasHttps: boolean };
+  const { devices, hasHttps }: Props = $props();
 
   let isPairing = $state(false);
 
@@ -25,23 +26,25 @@
 </p>
 {#if devices.length > 0}
   <ul aria-label="Paired devices">
-    {#each devices as { name, role, paired } (name)}
+    {#each devices as { name, role, paired, url, fault } (`${name} ${url} ${paired}`)}
       <li>
         <strong title="Paired {formatDateTime(paired)}">{name}</strong>
+        <span class="quiet clip">{url}</span>
         <span class="quiet" title={DEVICE_ROLES[role].hint}>{DEVICE_ROLES[role].label}</span>
         <Confirm
           action="Revoke {name}"
-          sentence="The device immediately loses access to the panel."
+          sentence="The device immediately loses access to the panel, on every computer that is reachable."
           {reason}
           line={commandLineOf("device.revoke", name)}
           onconfirm={() => https.revokeDevice(name)}>Revoke…</Confirm
         >
+        {#if fault !== null}<div><Note tone="warn">Pair it again: {fault}.</Note></div>{/if}
       </li>
     {/each}
   </ul>
 {/if}
 <Button
-  reason={reason ?? (hasAuthority ? null : "Turn on HTTPS first.")}
+  reason={reason ?? (hasHttps ? null : "Add your domain or turn on HTTPS first.")}
   onclick={() => (isPairing = true)}>Pair a device…</Button
 >
 {#if isPairing}<PairDevice onclose={() => (isPairing = false)} />{/if}
@@ -61,8 +64,12 @@
     gap: var(--space-2);
   }
 
+  div {
+    flex-basis: 100%;
+  }
+
   strong {
-    flex: 1;
+    flex: auto;
     font-weight: var(--weight-medium);
     overflow-wrap: anywhere;
   }

@@ -6,7 +6,7 @@
   import HandOver from "$features/stacks/HandOver.svelte";
   import PlannedAdoption from "$features/stacks/PlannedAdoption.svelte";
   import PlannedMounts from "$features/stacks/PlannedMounts.svelte";
-  import { exitCause, STATUSES, statusOf } from "$lib/format/agent";
+  import { addressFromUrl, exitCause, STATUSES, statusOf } from "$lib/format/agent";
   import type { ImportedAgent } from "$lib/ipc/bindings";
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import { previewAgent } from "$lib/state/commands";
@@ -39,6 +39,12 @@
       (row) => row !== undefined && draft.before?.get(row.id) !== row.since,
     ),
   );
+  const addresses = $derived.by(() => {
+    const best = (view ?? cluster.agent(spec.name))?.address;
+    // Before a change is applied, the node still reports the address of the old version.
+    const isCurrent = view !== undefined || step?.action === "keep";
+    return best !== undefined && isCurrent ? [addressFromUrl(best)] : addressesOf(spec);
+  });
   const progress = $derived.by((): Progress | undefined => {
     if (step?.action === "keep") return { tone: "idle", label: "Unchanged" };
     if (draft.before === undefined) return undefined;
@@ -98,8 +104,8 @@
   {#if agent.on !== null}<p>Runs on {agent.on}.</p>{/if}
   {#if spec.replicas > 1}<p>Runs as {spec.replicas} copies.</p>{/if}
   {#if agent.ends_first}<p>Runs once, before the next one starts.</p>{/if}
-  {#each progress === undefined || progress.tone === "ok" ? addressesOf(spec) : [] as { host, url } (host)}
-    {#if progress && url.startsWith("http:")}
+  {#each progress === undefined || progress.tone === "ok" ? addresses : [] as { host, url } (host)}
+    {#if progress && url.includes("://")}
       <p>Opens at <a href={url} target="_blank" rel="noopener">{host}</a> on every computer.</p>
     {:else}
       <p>Opens at <code>{host}</code> on every computer.</p>

@@ -12,12 +12,14 @@
     action: string;
     /** Label of the button while a slow action is under way. */
     progress?: string;
+    /** Reason why the form cannot be sent yet. */
+    reason?: string | null;
     /** Sends the form. Returns the error, or null. */
     onsubmit: () => Promise<string | null>;
     onclose: () => void;
     children: Snippet;
   };
-  const { title, action, progress, onsubmit, onclose, children }: Props = $props();
+  const { title, action, progress, reason, onsubmit, onclose, children }: Props = $props();
   const id = $props.id();
 
   let fault = $state<string | null>(null);
@@ -42,7 +44,7 @@
   {#snippet footer()}
     {#if fault !== null}<p role="alert">{fault.replaceAll("`", "")}</p>{/if}
     <Button onclick={onclose}>Cancel</Button>
-    <Button look="primary" type="submit" form={id} reason={operatorReason()}
+    <Button look="primary" type="submit" form={id} reason={operatorReason() ?? reason}
       >{isSending ? (progress ?? action) : action}</Button
     >
   {/snippet}

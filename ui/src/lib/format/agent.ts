@@ -150,6 +150,14 @@ export function servesMcp({
   return isServer || ports.some(({ protocol }) => protocol === "mcp");
 }
 
+/** Returns `true` for a compose stack without replicas, which can have its own IP address. */
+export function isSingleStack({
+  runtime,
+  replica_of,
+}: Pick<AgentView, "runtime" | "replica_of">): boolean {
+  return runtime.kind === "project" && !runtime.standalone && replica_of === null;
+}
+
 export type AgentAddress = { host: string; url: string };
 
 declare global {
@@ -165,17 +173,28 @@ export function hostOf(name: string, port = String(globalThis.coveyPort ?? locat
   return `${name}.localhost${port === "" ? "" : `:${port}`}`;
 }
 
-/** Address of an agent's web service, or else of its first TCP port. Replicas share the address. */
+/** Converts an address from the node, which is a URL or `HOST:PORT`. */
+export function addressFromUrl(url: string): AgentAddress {
+  return { host: url.replace(/^https?:\/\//u, ""), url };
+}
+
+/**
+ * Returns the address of an agent under the domain or at a virtual IP address. Without one, it is
+ * the address of its web service, or else of its first TCP port. Replicas share the address.
+ */
 export function addressOf(
-  agent: Pick<AgentView, "id" | "replica_of" | "ports" | "remote_ports">,
+  agent: Pick<AgentView, "id" | "replica_of" | "ports" | "remote_ports" | "address">,
   port?: string,
 ): AgentAddress | undefined {
+  if (agent.address !== undefined) return addressFromUrl(agent.address);
+
   const { id, replica_of, ports, remote_ports = [] } = agent;
   if (ports.length === 0) return undefined;
   // Names under `localhost` lead nowhere on a paired device.
   if (port === undefined && isOnOtherDevice()) {
     const address = lanAddressOf({ id, replica_of, ports });
-    if (address?.url.startsWith("http:") !== true) return address;
+    // The panel has no port under the domain, where a device may lack the cluster's certificate.
+    if (address?.url.startsWith("http:") !== true || location.port === "") return address;
     const host = `${replica_of ?? id}.local:${location.port}`;
     return { host, url: `https://${host}` };
   }
@@ -191,7 +210,7 @@ export function addressOf(
 
 /** Returns the URL of an agent's web page. TCP and MCP servers have none. */
 export function webPageOf(
-  agent: Pick<AgentView, "id" | "replica_of" | "runtime" | "ports">,
+  agent: Pick<AgentView, "id" | "replica_of" | "runtime" | "ports" | "address">,
 ): string | undefined {
   const url = addressOf(agent)?.url;
   return url?.startsWith("http") && !servesMcp(agent) ? url : undefined;

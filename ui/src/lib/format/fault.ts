@@ -7,8 +7,9 @@ export function faultSentence(
   nodeName: (id: string) => string = (id) => id.slice(0, 8),
 ): string {
   const { what, why, next } = fields;
-  // The reason of a backup error includes the remedy. The rest only points to the page Backup.
-  const sentences = code === "backup_rejected" ? [why] : [what, why, next];
+  // The reason of these errors includes the remedy. The rest only points to the page that shows them.
+  const isComplete = code === "backup_rejected" || code === "address_rejected";
+  const sentences = isComplete ? [why] : [what, why, next];
   const parts = sentences.filter((part) => typeof part === "string" && part !== "");
   const text = parts.length > 0 ? parts.join(" ") : message;
   // Replace node ids with names. An owner's account contains a full id (`owner/ID`), and a computer

@@ -96,6 +96,13 @@ test("address of an agent has the port of the panel, and replicas share one", ()
   expect(lanAddressOf({ ...photos, ports: broker })?.url).toBe("photos.local:1883");
 });
 
+test("address from the node replaces all others", () => {
+  const stack = { id: "dns", replica_of: null, ports: [] };
+
+  expect(addressOf({ ...stack, address: "https://dns.example.org" })?.host).toBe("dns.example.org");
+  expect(addressOf({ ...stack, address: "10.0.0.9:53" })?.url).toBe("10.0.0.9:53");
+});
+
 test("exit after a failed health check states the port and the error", () => {
   const reason = { kind: "unhealthy", port: "web", error: "status 503" } as const;
   expect(exitSentence(reason)).toBe("failed the health check of port web: status 503");

@@ -19,6 +19,7 @@ const EMPTY: JoinPlan = {
   locals: NONE,
   events: 12,
   foreign_agents: NONE,
+  addresses: NONE,
   settings: NONE,
   locks: NONE,
   barriers: NONE,

@@ -16,6 +16,11 @@ export type PlanLine = { what: string; names: string; fate: string };
 const LINES = [
   ["agents", "Your agents", "move along if this computer joins as an operator"],
   ["secrets", "Your secrets", "are shared there if this computer joins as an operator"],
+  [
+    "addresses",
+    "Addresses",
+    "stop working, unless this computer joins as an admin and the other cluster has none",
+  ],
   ["locals", "Local variables", "move along"],
   ["foreign_agents", "Agents of other computers", "stay in the old cluster"],
   ["settings", "Settings", "are archived"],

@@ -138,6 +138,14 @@ const LINES = {
   "secret.share": `covey secret share NAME --for NODE`,
   "secret.revert": `covey secret revert NAME`,
   "secret.remove": `covey secret rm NAME`,
+  "address.status": `covey address`,
+  "address.set": `covey address set IP`,
+  "address.remove": `covey address rm`,
+  "domain.set": `covey address domain DOMAIN --provider PROVIDER`,
+  "domain.check": `covey address check`,
+  "domain.renew": `covey address renew`,
+  "domain.service": `covey address service NAME`,
+  "domain.remove": `covey address remove-domain`,
   "https.create": `covey https on`,
   "https.remove": `covey https off`,
   "https.add": `covey https add FILE`,
@@ -191,6 +199,30 @@ export function auctionLine(terms: Args<"auction.create">): string {
     ...Object.entries(options).flatMap(([name, value]) => ["--set", `${name}=${value}`]),
     ...(capability === undefined ? [] : ["--cap", shellQuote(capability)]),
     ...(solicit ? ["--solicit"] : []),
+  ].join(" ");
+}
+
+/** Returns the command line for the address of `stack`, or with null for that of the cluster. */
+export function addressLine(
+  id: "address.set" | "address.remove",
+  stack: string | null,
+  ...words: readonly string[]
+): string {
+  const line = commandLineOf(id, ...words);
+  return stack === null ? line : `${line} --stack ${shellQuote(stack)}`;
+}
+
+/** Returns the command line for the form of the domain. The command asks for the secrets itself. */
+export function domainLine(request: Omit<Args<"domain.set">, "secrets">): string {
+  const { domain, provider, options, acme_url, acme_root } = request;
+  return [
+    commandLineOf("domain.set", domain || "DOMAIN", provider || "PROVIDER"),
+    ...Object.entries(options).flatMap(([key, value]) => [
+      "--option",
+      shellQuote(`${key}=${value}`),
+    ]),
+    ...(acme_url === null ? [] : ["--acme-url", shellQuote(acme_url)]),
+    ...(acme_root === null ? [] : ["--acme-root", "FILE"]),
   ].join(" ");
 }
 

@@ -205,6 +205,72 @@ fence?: Fence,
 key?: string, };
 
 /**
+ * Ability of a member to hold a virtual address.
+ */
+export type AddressComputerView = { node: string, name: string, 
+/**
+ * Reason why the computer cannot hold the address, as a phrase that follows its name, such as
+ * "is offline"; `None` if it can.
+ */
+obstacle: string | null, 
+/**
+ * Command that removes the obstacle, to be run on that computer.
+ */
+command: string | null, 
+/**
+ * Limit of a computer that can hold the address, as a clause that follows "but".
+ */
+caveat: string | null, };
+
+/**
+ * Local network of this computer.
+ */
+export type AddressNetwork = { 
+/**
+ * Range of addresses, such as `192.168.1.0/24`.
+ */
+subnet: string, 
+/**
+ * Address of the router, whose settings show the DHCP range; known only on Linux.
+ */
+router: string | null, };
+
+/**
+ * State of a virtual address.
+ */
+export type AddressState = "held" | "pending" | "stopped" | "conflict" | "down";
+
+/**
+ * Addresses and names under which devices reach the cluster.
+ */
+export type AddressStatus = { addresses: Array<AddressView>, domain: DomainView | null, services: Array<ServiceAddressView>, 
+/**
+ * Networks in which an address can be chosen; none while this computer is away from home.
+ */
+networks: Array<AddressNetwork>, };
+
+/**
+ * Virtual address, with its holder and the computers that could stand in.
+ */
+export type AddressView = { ip: string, 
+/**
+ * Stack that has the address; `None` for the cluster's address.
+ */
+stack: string | null, state: AddressState, holder: string | null, 
+/**
+ * State as a phrase, such as "held by pi", or the cause of a fault.
+ */
+text: string, 
+/**
+ * Sentence that warns if no other computer can take over.
+ */
+note: string | null, 
+/**
+ * All members, sorted by name.
+ */
+computers: Array<AddressComputerView>, };
+
+/**
  * Name and labels of the container that ran a service before Covey adopted it from Compose.
  */
 export type AdoptedContainer = { 
@@ -548,7 +614,12 @@ ports: Array<Port>,
  * Ports below 1024 of a stack that runs on another node. This node would need root rights to
  * forward them from `localhost`.
  */
-remote_ports?: Array<number>, capabilities: Array<string>, restart: RestartRule, 
+remote_ports?: Array<number>, 
+/**
+ * Best address under the domain or at a virtual IP address: a URL, or `HOST:PORT` for other
+ * protocols. If present, it is the one address to show.
+ */
+address?: string, capabilities: Array<string>, restart: RestartRule, 
 /**
  * Stop timeout in effect, in milliseconds.
  */
@@ -801,7 +872,7 @@ agent: string | null, } | { "code": "timed_out", name: string, } | { "code": "to
 /**
  * Maximum number of waiting requests.
  */
-max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "succession_rejected", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: MarketError, } | { "code": "reserved", reason: string, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
+max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "succession_rejected", reason: string, } | { "code": "address_rejected", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: MarketError, } | { "code": "reserved", reason: string, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
 /**
  * Maximum number of names.
  */
@@ -2042,6 +2113,11 @@ export type CheckBackup = {
 all?: boolean, };
 
 /**
+ * Looks up the wildcard record of the domain; takes up to eight seconds.
+ */
+export type CheckDomain = Record<symbol, never>;
+
+/**
  * Verifies every stored event and reports corrupt ones.
  */
 export type CheckEvents = Record<symbol, never>;
@@ -2049,7 +2125,7 @@ export type CheckEvents = Record<symbol, never>;
 /**
  * Kind of a check.
  */
-export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source" | "backup";
+export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source" | "backup" | "address_helper" | "address_holder" | "address_stand_in" | "certificate" | "web_port" | "dns_record";
 
 /**
  * Result of a check.
@@ -2672,13 +2748,27 @@ terms: Array<NameTerm>, };
  */
 export type DeviceLink = { 
 /**
- * Address of the panel, with the code in the fragment: `https://HOST:4704/#pair=CODE`.
+ * Address of the panel, with the code in the fragment: `https://HOST/#pair=CODE`.
  */
 link: string, 
+/**
+ * `true` if the device has to install the cluster's certificate first.
+ */
+needs_certificate: boolean, 
 /**
  * End of the validity, in milliseconds since the Unix epoch.
  */
 expires: number, };
+
+/**
+ * Result of a revocation.
+ */
+export type DeviceRevocation = { 
+/**
+ * Names of the admins that have not confirmed it. They may admit the device until they reach
+ * a computer that knows of the revocation.
+ */
+unconfirmed: Array<string>, };
 
 /**
  * Rights of a paired device. It never gets more rights than the computer that it is paired with.
@@ -2692,7 +2782,15 @@ export type DeviceView = { name: string, role: DeviceRole,
 /**
  * Time of the pairing, in milliseconds since the Unix epoch.
  */
-paired: number, };
+paired: number, 
+/**
+ * Address at which the device opens the panel.
+ */
+url: string, 
+/**
+ * Reason why the device has to be paired again; `None` if its key is valid.
+ */
+fault: string | null, };
 
 /**
  * Dials an address to find the node there.
@@ -2791,6 +2889,24 @@ export type DismissProblem = { rule: AlertRule, subject: Subject,
 always?: boolean, };
 
 /**
+ * Setting that a DNS provider needs.
+ */
+export type DnsFieldView = { key: string, label: string, is_secret: boolean, 
+/**
+ * Default value; `None` if the field is required.
+ */
+default: string | null, };
+
+/**
+ * Supported DNS provider.
+ */
+export type DnsProviderView = { id: string, name: string, 
+/**
+ * `true` if Covey was tried with a real server of this kind.
+ */
+is_tested: boolean, fields: Array<DnsFieldView>, };
+
+/**
  * Result of all checks.
  */
 export type DoctorReport = { 
@@ -2806,6 +2922,62 @@ checks: Array<CheckView>,
  * State of each way in which this node looks for other nodes.
  */
 sources: Array<SourceReport>, };
+
+/**
+ * Validity of the wildcard certificate.
+ */
+export type DomainCertificateView = { domain: string, issued: number, expires: number, 
+/**
+ * Time of the regular renewal.
+ */
+renews: number, };
+
+/**
+ * Result of a lookup of the A record that the user has to create.
+ */
+export type DomainCheck = { 
+/**
+ * Name of the record: `*.DOMAIN`.
+ */
+record: string, 
+/**
+ * Value that the record should have: the cluster's address.
+ */
+address: string | null, state: RecordState, 
+/**
+ * Finding and remedy, as sentences.
+ */
+text: string, };
+
+/**
+ * State of the latest request for a certificate.
+ */
+export type DomainState = "requesting" | "ready" | "failed";
+
+/**
+ * Settings of the domain and state of its certificate, without secrets.
+ */
+export type DomainView = { name: string, 
+/**
+ * Id of the DNS provider.
+ */
+provider: string, options: { [key in string]: string }, acme_url: string, state: DomainState, 
+/**
+ * Certificate in use, which may still be that of the previous domain.
+ */
+certificate: DomainCertificateView | null, 
+/**
+ * Cause of the latest failure, until an attempt succeeds.
+ */
+error: string | null, 
+/**
+ * Time at which a failed attempt is repeated.
+ */
+next_attempt: number | null, 
+/**
+ * Admins that are online and can renew the certificate.
+ */
+issuers: Array<string>, };
 
 /**
  * Reason to consider a node down.
@@ -2953,7 +3125,7 @@ export type EventKind = { "kind": "node_started", version: string, } | { "kind":
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
-confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "problem_opened", rule: AlertRule, subject: Subject, severity: AlertSeverity, text: Excerpt, episode: number, } | { "kind": "problem_ended", rule: AlertRule, subject: Subject, text: Excerpt, episode: number, } | { "kind": "problem_dismissed", subject: Subject, text: Excerpt, } | { "kind": "problem_restored", subject: Subject, text: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "backup_configured", repository: string, } | { "kind": "backup_turned_off" } | { "kind": "backup_ended", outcome: BackupOutcome, } | { "kind": "backup_checked", outcome: BackupOutcome, } | { "kind": "backups_forgotten", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, };
+confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "problem_opened", rule: AlertRule, subject: Subject, severity: AlertSeverity, text: Excerpt, episode: number, } | { "kind": "problem_ended", rule: AlertRule, subject: Subject, text: Excerpt, episode: number, } | { "kind": "problem_dismissed", subject: Subject, text: Excerpt, } | { "kind": "problem_restored", subject: Subject, text: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "backup_configured", repository: string, } | { "kind": "backup_turned_off" } | { "kind": "backup_ended", outcome: BackupOutcome, } | { "kind": "backup_checked", outcome: BackupOutcome, } | { "kind": "backups_forgotten", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, } | { "kind": "domain_set", domain: string, } | { "kind": "domain_removed", domain: string, } | { "kind": "domain_certified", domain: string, } | { "kind": "address_set", ip: string, stack: string | null, } | { "kind": "address_removed", ip: string, stack: string | null, } | { "kind": "address_raised", ip: string, stack: string | null, } | { "kind": "internet_opened", name: string, } | { "kind": "internet_closed", name: string, };
 
 /**
  * Replication lag of a member.
@@ -3675,6 +3847,11 @@ rejected_by_bulkhead: number, };
  * Generates a key pair for an SFTP target, without storing it.
  */
 export type GenerateBackupSshKey = Record<symbol, never>;
+
+/**
+ * Shows the virtual addresses, the domain, and the address of each service.
+ */
+export type GetAddressStatus = Record<symbol, never>;
 
 /**
  * Lists the retained versions of an agent's specification, the latest first.
@@ -4570,7 +4747,11 @@ sources?: StackSources,
 /**
  * The existing Compose project that the stack takes over, if any.
  */
-adoption?: Adoption, };
+adoption?: Adoption, 
+/**
+ * The address in the stack's `ports`, if it is the only reason why the stack is pinned.
+ */
+pinning_address?: string, };
 
 /**
  * Schedule of a file. Its work is either a job or a task.
@@ -4974,7 +5155,12 @@ decisions: Listed,
  * Secrets of this node's user; kept or archived like the agents. In the new cluster, any
  * member that accepts agents from other nodes can read them.
  */
-secrets: Listed, };
+secrets: Listed, 
+/**
+ * Virtual addresses and the domain of a single computer; kept only if it joins as an admin,
+ * and the new cluster has none for the same purpose.
+ */
+addresses: Listed, };
 
 /**
  * Replaces the labels of this node.
@@ -5317,6 +5503,11 @@ limit?: number, };
  * Lists the devices that are paired with this node.
  */
 export type ListDevices = Record<symbol, never>;
+
+/**
+ * Lists the supported DNS providers.
+ */
+export type ListDnsProviders = Record<symbol, never>;
 
 /**
  * Lists the edits in the original folders of a stack that have not reached the stack yet.
@@ -7055,11 +7246,11 @@ export type PackedPath = { path: string,
 name: string, };
 
 /**
- * Creates a link that pairs one browser with this node, within ten minutes.
+ * Creates a link that pairs one browser, within ten minutes.
  */
 export type PairDevice = { 
 /**
- * Name of the device, unique on this node.
+ * Name of the device, unique among those that this node lists.
  */
 name: string, role: DeviceRole, };
 
@@ -7670,7 +7861,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing" | "backup_failed" | "backup_partial" | "backup_overdue" | "backup_damaged" | "backup_exposed" | "backup_stopped" | "restore_pending";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing" | "backup_failed" | "backup_partial" | "backup_overdue" | "backup_damaged" | "backup_exposed" | "backup_stopped" | "restore_pending" | "address_conflict" | "address_down" | "domain_failing" | "domain_expired" | "domain_exposed" | "domain_unresolved";
 
 /**
  * Severity of a problem, the most severe first.
@@ -8424,6 +8615,11 @@ immovable: Array<ImmovableAgents>, };
 export type RebalanceStep = "pause" | "resume" | "abort";
 
 /**
+ * State of the domain's wildcard record.
+ */
+export type RecordState = "correct" | "no_address" | "missing" | "wrong" | "filtered" | "unknown";
+
+/**
  * Recovers the Raft group by force: a new generation starts with the state of this node,
  * without the lost voters. Voters that return follow the new generation, and changes that only
  * they held are lost.
@@ -8667,6 +8863,15 @@ snapshot_taken: number | null, };
 export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
 
 /**
+ * Removes a virtual address.
+ */
+export type RemoveAddress = { 
+/**
+ * Stack that has the address; default: the cluster.
+ */
+stack?: string, };
+
+/**
  * Stops an agent and deletes its specification.
  */
 export type RemoveAgent = { name: string, 
@@ -8684,6 +8889,11 @@ export type RemoveAuthority = Record<symbol, never>;
  * Removes a counter with scope `cluster`, whose value is then zero.
  */
 export type RemoveCounter = { counter: string, };
+
+/**
+ * Removes the domain, the token and the certificate. The user's DNS record stays.
+ */
+export type RemoveDomain = Record<symbol, never>;
 
 /**
  * Deletes the files of a leftover.
@@ -8725,6 +8935,11 @@ export type RenameNode = {
  * New name, 1 to 40 characters.
  */
 name: string, };
+
+/**
+ * Requests a new certificate at once.
+ */
+export type RenewDomain = Record<symbol, never>;
 
 /**
  * Renews a lease. Only its holder may do so.
@@ -9622,6 +9837,35 @@ export type ServerPriority = "preferred" | "normal" | "fallback" | "separate";
 export type ServiceAction = "start" | "stop" | "restart";
 
 /**
+ * Address of a service for the devices of the home network.
+ */
+export type ServiceAddressView = { name: string, 
+/**
+ * Best address: a URL, or `HOST:PORT` for other protocols. Empty if the service has none.
+ */
+url: string, 
+/**
+ * Published port to which `NAME.DOMAIN` leads, if it has a number.
+ */
+port: number | null, 
+/**
+ * Ports that an admin may choose.
+ */
+ports: Array<number>, 
+/**
+ * `true` if `NAME.DOMAIN` admits clients from the internet.
+ */
+is_on_internet: boolean, 
+/**
+ * Reason why the name or a choice is not in effect, as a sentence.
+ */
+note: string | null, 
+/**
+ * Command line that helps with the note.
+ */
+command: string | null, };
+
+/**
  * Health check of a service: a command in its container that exits with 0. Absent values are those
  * of the image, or else the defaults of Docker.
  */
@@ -9934,6 +10178,20 @@ text?: TextResult,
 subject_bytes?: number, };
 
 /**
+ * Sets or replaces a virtual address, unless a device answers at it. The reply lists the commands
+ * that remain to be run on the computers.
+ */
+export type SetAddress = { 
+/**
+ * IPv4 address in the home network, outside the router's DHCP range.
+ */
+ip: string, 
+/**
+ * Stack that gets the address; default: the cluster.
+ */
+stack?: string, };
+
+/**
  * Sets what Covey does when newer images of an agent become available. Restarts nothing.
  */
 export type SetAgentUpdates = { name: string, policy: UpdatePolicy, };
@@ -9964,6 +10222,33 @@ queue?: string,
  * New strategy; if omitted, the queue goes back to the default strategy.
  */
 strategy?: StrategyKind, };
+
+/**
+ * Sets or changes the domain, accepts the terms of the certificate authority, and requests a
+ * certificate. An existing certificate and its names stay in use until that has succeeded.
+ */
+export type SetDomain = { domain: string, 
+/**
+ * Id of the DNS provider.
+ */
+provider: string, 
+/**
+ * Values of the provider's fields that are not secret.
+ */
+options: { [key in string]: string }, 
+/**
+ * Values of the provider's secret fields.
+ */
+secrets: { [key in string]: string }, 
+/**
+ * ACME directory; `None` for Let's Encrypt.
+ */
+acme_url: string | null, 
+/**
+ * Root certificates for `acme_url` in PEM; `None` keeps those that are stored for this URL,
+ * or else uses those of the system.
+ */
+acme_root: string | null, };
 
 /**
  * Marks the network that this computer is in now as one of its home networks.
@@ -10043,6 +10328,19 @@ value: string,
  * new.
  */
 audience?: Audience, };
+
+/**
+ * Chooses the clients and the port of `https://NAME.DOMAIN`. An absent field keeps its value.
+ */
+export type SetServiceAddress = { name: string, 
+/**
+ * `true` to admit clients from the internet. Covey asks them for no password.
+ */
+internet?: boolean | null, 
+/**
+ * Published port to which the name leads. It must speak plain HTTP.
+ */
+port?: number | null, };
 
 /**
  * Tests a target, creates a repository there or continues an existing one, and starts the first
@@ -12351,13 +12649,22 @@ export type Commands = {
   "model.add_key": { args: AddModelKey; reply: NewModelKey };
   "model.set_budget": { args: SetModelBudget; reply: null };
   "model.revoke_key": { args: RevokeModelKey; reply: null };
+  "address.status": { args: GetAddressStatus; reply: AddressStatus };
+  "address.set": { args: SetAddress; reply: AddressStatus };
+  "address.remove": { args: RemoveAddress; reply: AddressStatus };
   "https.get": { args: GetHttps; reply: HttpsView };
   "https.create": { args: CreateAuthority; reply: HttpsView };
   "https.remove": { args: RemoveAuthority; reply: null };
   "https.add": { args: AddCertificate; reply: OwnCertificateView };
+  "domain.service": { args: SetServiceAddress; reply: ServiceAddressView };
+  "domain.providers": { args: ListDnsProviders; reply: Array<DnsProviderView> };
+  "domain.set": { args: SetDomain; reply: DomainView };
+  "domain.renew": { args: RenewDomain; reply: DomainView };
+  "domain.check": { args: CheckDomain; reply: DomainCheck };
+  "domain.remove": { args: RemoveDomain; reply: null };
   "device.list": { args: ListDevices; reply: Array<DeviceView> };
   "device.pair": { args: PairDevice; reply: DeviceLink };
-  "device.revoke": { args: RevokeDevice; reply: null };
+  "device.revoke": { args: RevokeDevice; reply: DeviceRevocation };
   "workflow.start": { args: StartWorkflow; reply: null };
   "workflow.start_file": { args: StartWorkflowFile; reply: WorkflowStarted };
   "workflow.get": { args: GetWorkflow; reply: WorkflowView };
@@ -12673,13 +12980,22 @@ export const COMMANDS = [
   {"description":"Create a key with which a phone or a program without Covey uses the models.","keywords":["api key","phone","lan","openai","llm"],"name":"model.add_key","role":"operator","tier":"t0","title":"Create a key for models"},
   {"description":"Limit the tokens that a key uses in a day or a month.","keywords":["api key","quota","limit","llm"],"name":"model.set_budget","role":"operator","tier":"t0","title":"Change the budget of a key"},
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
+  {"description":"Show which computer holds each virtual IP address, and the address of each service.","keywords":["vip","floating","ip","domain"],"name":"address.status","role":"observer","tier":"read","title":"Show the addresses"},
+  {"description":"Give the cluster or a stack an IP address that moves to another computer after a failure.","keywords":["vip","virtual","floating","keepalived"],"name":"address.set","role":"admin","tier":"t1","title":"Set an address"},
+  {"description":"Stop answering at the virtual IP address of the cluster or of a stack.","keywords":["vip","floating","delete"],"name":"address.remove","role":"admin","tier":"t1","title":"Remove an address"},
   {"description":"Show the certificates for HTTPS, and the addresses that they cover.","keywords":["https","tls","ssl","authority"],"name":"https.get","role":"observer","tier":"read","title":"Show the certificates"},
   {"description":"Create or replace the certificate of the cluster, which devices install once.","keywords":["tls","ssl","authority","ca","phone"],"name":"https.create","role":"admin","tier":"t1","title":"Turn on HTTPS"},
   {"description":"End HTTPS with the certificate of the cluster, also for paired devices.","keywords":["tls","ssl","authority","off"],"name":"https.remove","role":"admin","tier":"t1","title":"Remove the certificate of the cluster"},
   {"description":"Serve HTTPS with a certificate that you have for a host name.","keywords":["tls","ssl","pem","renew"],"name":"https.add","role":"operator","tier":"t0","title":"Add your own certificate"},
+  {"description":"Open the name of a service under your domain to the internet, close it, or choose its port.","keywords":["public","expose","port forwarding"],"name":"domain.service","role":"admin","tier":"t1","title":"Choose who reaches a service"},
+  {"description":"List the DNS providers through which Covey can get a certificate.","keywords":["acme","cloudflare","domain"],"name":"domain.providers","role":"observer","tier":"read","title":"List DNS providers"},
+  {"description":"Give services names under your domain, with a certificate that every browser trusts.","keywords":["https","acme","letsencrypt","dns","token"],"name":"domain.set","role":"admin","tier":"t0","title":"Use your own domain"},
+  {"description":"Request a new certificate now.","keywords":["https","acme","retry","expired"],"name":"domain.renew","role":"admin","tier":"t0","title":"Renew the domain's certificate"},
+  {"description":"Check that names under your domain point to the cluster's address.","keywords":["dns","wildcard","rebind","router"],"name":"domain.check","role":"observer","tier":"read","title":"Check the DNS record"},
+  {"description":"Stop serving names under your domain, and delete its token and certificate.","keywords":["https","acme","off"],"name":"domain.remove","role":"admin","tier":"t1","title":"Remove the domain"},
   {"description":"List the devices that may open the panel of this computer.","keywords":["phone","tablet","browser"],"name":"device.list","role":"observer","tier":"read","title":"List paired devices"},
-  {"description":"Create a QR code with which a phone or tablet opens the panel of this computer.","keywords":["phone","tablet","remote","mobile"],"name":"device.pair","role":"observer","tier":"t0","title":"Pair a device"},
-  {"description":"End the access of a device to the panel at once.","keywords":["phone","lost","sign out","unpair"],"name":"device.revoke","role":"observer","tier":"t1","title":"Revoke a device"},
+  {"description":"Create a QR code with which a phone or tablet opens the panel.","keywords":["phone","tablet","remote","mobile"],"name":"device.pair","role":"observer","tier":"t0","title":"Pair a device"},
+  {"description":"End the access of a device to the panel.","keywords":["phone","lost","sign out","unpair"],"name":"device.revoke","role":"observer","tier":"t1","title":"Revoke a device"},
   {"description":"Run commands and tasks that depend on each other, and undo them after a failure.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.start","role":"worker","tier":"t0","title":"Start a workflow"},
   {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"operator","tier":"t0","title":"Start a workflow from a file"},
   {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"read","title":"Show a workflow"},

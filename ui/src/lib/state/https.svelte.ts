@@ -1,8 +1,10 @@
 // Certificates for HTTPS and paired devices, polled while a page shows them.
 
+import { joinList } from "$lib/format/text";
 import type { DeviceRole, DeviceView, HttpsView } from "$lib/ipc/bindings";
 
-import { type Result, runCommand, tryCommand } from "./commands";
+import { notifyError, type Result, runCommand, tryCommand } from "./commands";
+import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
 /** Polling interval; a person waits for a device that has scanned its code. */
@@ -44,8 +46,16 @@ class Https {
     return tryCommand("device.pair", { name, role });
   }
 
-  revokeDevice(name: string) {
-    return this.#reloadAfter(runCommand(`${name} revoked`, "device.revoke", { name }));
+  async revokeDevice(name: string): Promise<void> {
+    const result = await this.#reloadAfter(tryCommand("device.revoke", { name }));
+    if (!result.ok) return notifyError(result);
+
+    const admins = joinList(result.value.unconfirmed).join("");
+    if (admins === "") return notify("ok", `${name} revoked`);
+    notify(
+      "warn",
+      `${name} is revoked here, but may still open the panel on ${admins} until your computers reach each other again.`,
+    );
   }
 
   #read() {

@@ -67,6 +67,21 @@ export const OFFERS: readonly Offer[] = [
     query: { tab: "devices" },
     commands: ["https.create", "https.remove", "https.add", "device.pair", "device.revoke"],
   },
+  {
+    group: "Cluster",
+    page: "settings",
+    query: { tab: "address" },
+    commands: [
+      "address.status",
+      "address.set",
+      "address.remove",
+      "domain.set",
+      "domain.check",
+      "domain.renew",
+      "domain.service",
+      "domain.remove",
+    ],
+  },
   { group: "Cluster", page: "settings", query: { tab: "about" }, commands: ["token.replace"] },
   {
     group: "Cluster",

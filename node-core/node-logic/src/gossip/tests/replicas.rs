@@ -150,6 +150,7 @@ impl Replica {
                 | NodeRecordKey::Later(_)
                 | NodeRecordKey::StartFailure(_)
                 | NodeRecordKey::Unmet
+                | NodeRecordKey::Addresses
                 | NodeRecordKey::Images(_)
                 | NodeRecordKey::Spare(_)
                 | NodeRecordKey::Forwarding(_)

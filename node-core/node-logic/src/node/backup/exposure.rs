@@ -7,9 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{NodeId, secret::SecretValue};
 
-use super::access_keys;
 use crate::{
-    node::Node,
+    node::{Node, admins::AdminSecret},
     records::{BackupConfig, SharedKey, SharedValue},
 };
 
@@ -25,7 +24,7 @@ impl Node {
         };
 
         let mut readers = BTreeSet::from_iter(self.backup_readers());
-        for entry in self.gossip.shared().range(access_keys()) {
+        for entry in self.gossip.shared().range(AdminSecret::BackupAccess.keys()) {
             if let (SharedKey::BackupAccess(_, node), SharedValue::FormerBackup(repository)) = entry
                 && *repository == config.repository
             {
@@ -51,7 +50,7 @@ impl Node {
             Some(access) => (hash(&access.password), access.password_holders),
             None => (hash(password), PasswordHolders::new()),
         };
-        for (key, _) in self.gossip.shared().range(access_keys()) {
+        for (key, _) in self.gossip.shared().range(AdminSecret::BackupAccess.keys()) {
             if let SharedKey::BackupAccess(version, node) = key
                 && *version == old.version
             {
@@ -67,7 +66,7 @@ impl Node {
             }
         }
 
-        for (version, node) in self.backup_envelopes() {
+        for (version, node) in self.admin_envelopes(AdminSecret::BackupAccess) {
             let mark = SharedValue::FormerBackup(old.repository.clone());
             self.share_backup(SharedKey::BackupAccess(version, node), mark);
         }

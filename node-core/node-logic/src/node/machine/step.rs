@@ -21,6 +21,7 @@ impl Node {
     /// the replies are released.
     pub(super) fn finish(&mut self, now: Now) {
         self.process_events(now);
+        self.advance_addresses(now);
         self.registry.send_lease_requests(&mut self.out);
 
         if self.out.take_leading_epoch() {
@@ -67,7 +68,7 @@ impl Node {
     }
 
     /// Offers internal events to the services and lets the services act, until no event is left.
-    pub(super) fn process_events(&mut self, now: Now) {
+    pub(in crate::node) fn process_events(&mut self, now: Now) {
         let mut remaining_events = Self::MAX_EVENTS_PER_STEP;
 
         loop {
@@ -91,6 +92,8 @@ impl Node {
             if has_caught_up_with_members && self.secrets.take_outdated() {
                 self.secrets.distribute(&self.key, view, &mut self.out);
                 self.distribute_backup_access();
+                self.distribute_domain_secrets();
+                self.confirm_device_revocations(now);
             }
 
             let context = migration_context!(self);
@@ -118,6 +121,9 @@ impl Node {
             InternalEvent::SharedChanged(key) if key.is_membership() => self.on_roster(now),
             InternalEvent::SharedChanged(SharedKey::Successors(_)) => self.on_roster(now),
             InternalEvent::SharedChanged(SharedKey::Invite(_)) => self.update_invites(now),
+            InternalEvent::SharedChanged(SharedKey::DeviceRevoked(..)) => {
+                self.confirm_device_revocations(now);
+            }
             InternalEvent::SharedChanged(
                 SharedKey::Secret(name) | SharedKey::SecretReaders(name, _),
             ) => self.on_secret(name),

@@ -215,6 +215,10 @@ fn kind_ending(kind: ProblemKind, name: &str) -> String {
         ProblemKind::UpdatesPaused => "paused updates",
         ProblemKind::ReservationContested => "a contested reservation",
         ProblemKind::NotificationsFailing => "failing notifications",
+        ProblemKind::DomainFailing => "a failed request for a certificate",
+        ProblemKind::DomainExpired => "an expired certificate",
+        ProblemKind::DomainExposed => "an exposed DNS token",
+        ProblemKind::DomainUnresolved => "a missing or wrong DNS record",
         ProblemKind::BackupFailed => "a failed backup",
         ProblemKind::BackupPartial => "an incomplete backup",
         ProblemKind::BackupOverdue => "an overdue backup",
@@ -222,6 +226,8 @@ fn kind_ending(kind: ProblemKind, name: &str) -> String {
         ProblemKind::BackupExposed => "an exposed backup password",
         ProblemKind::BackupStopped => "a stopped backup",
         ProblemKind::RestorePending => "an unconfirmed restore",
+        ProblemKind::AddressConflict => "an address conflict",
+        ProblemKind::AddressDown => "an address that doesn't work",
     };
     format!("Covey no longer reports {fault} for {name}")
 }

@@ -122,6 +122,7 @@ impl Supervision {
             | NodeRecordKey::Joined(_)
             | NodeRecordKey::Views
             | NodeRecordKey::Images(_)
+            | NodeRecordKey::Addresses
             | NodeRecordKey::Later(_) => {}
         }
     }
@@ -133,10 +134,15 @@ impl Supervision {
 
         // Our own summary also has the settings that decide which ports we open for agents.
         if origin == self.me && self.tcp_ports.is_outdated(self.me, view) {
-            for name in &self.tcp_ports.specs {
-                if let Some(spec) = spec_of(view.gossip, name) {
-                    self.dirty.extend(spec.instances());
-                }
+            self.schedule_port_update(view.gossip);
+        }
+    }
+
+    /// Marks the agents with ports for evaluation, which also updates the entrance.
+    pub(super) fn schedule_port_update(&mut self, gossip: &GossipState) {
+        for name in &self.tcp_ports.specs {
+            if let Some(spec) = spec_of(gossip, name) {
+                self.dirty.extend(spec.instances());
             }
         }
     }

@@ -121,6 +121,11 @@ impl Supervision {
         }
     }
 
+    /// Returns [`StackLeases::is_decided`].
+    pub(crate) fn has_decided_leases(&self) -> bool {
+        self.stacks.is_decided
+    }
+
     /// Returns the instructions for the watchdog.
     pub(crate) fn stack_leases(&self) -> StackLeases {
         let mut stacks = BTreeMap::new();

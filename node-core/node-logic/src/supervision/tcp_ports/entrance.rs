@@ -7,18 +7,20 @@
 //! An HTTP port is normally reached by the agent's name. If it is *published*, nodes also serve it
 //! at a fixed port number.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{AgentSpec, Port, PortReach, SpecError},
-    ids::NodeId,
+    ids::{Name, NodeId},
 };
 
-use super::{ListenerConsent, TcpPorts, loopback_ports, should_any_instance_run, would_run_here};
+use super::{
+    ListenerConsent, TcpPorts, loopback_ports, should_any_instance_run, sites, would_run_here,
+};
 use crate::{
     gossip::GossipState,
     outbox::{Effect, Entrance, Outbox},
-    supervision::{LocalView, ReportingNodes, Update, agent_specs, stored_agent},
+    supervision::{HostedAgent, LocalView, ReportingNodes, Update, agent_specs, stored_agent},
 };
 
 /// This node, and whatever competes with it for the port numbers of its computer.
@@ -43,7 +45,7 @@ pub(super) fn has_further_address(port: &Port) -> bool {
 ///
 /// If an update newly opens a port, it stays closed until all instances have been updated. Until
 /// then the previous version answers, and may lack the new version's password or confinement.
-fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState) -> bool {
+pub(super) fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState) -> bool {
     if port.reach != PortReach::Lan {
         return false;
     }
@@ -68,6 +70,7 @@ impl TcpPorts {
     pub(super) fn update_entrance(
         &mut self,
         site: NodeSite<'_>,
+        hosted: &BTreeMap<Name, HostedAgent>,
         holders: &ReportingNodes,
         view: LocalView<'_>,
         out: &mut Outbox,
@@ -98,6 +101,18 @@ impl TcpPorts {
                     .map(|(node, _)| node)
                     .collect();
                 self.add_listeners(&mut entrance, spec, &nodes, site, view.gossip);
+            }
+        }
+
+        if let Some(domain) = sites::served_domain(view.gossip) {
+            entrance.domain = Some(domain.to_owned());
+            entrance.web_ports = sites::web_port_uses(hosted, view.gossip);
+            for name in &self.specs {
+                if let Some((spec, _)) = stored_agent(view.gossip, name)
+                    && let Some(site) = sites::site_of(spec, domain, view.gossip)
+                {
+                    entrance.add_site(name.clone(), site);
+                }
             }
         }
 

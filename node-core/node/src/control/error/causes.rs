@@ -88,6 +88,9 @@ impl From<CommandError> for ApiError {
             CommandError::NoPlan => ErrorCode::NoActiveRebalance,
             CommandError::Frozen => ErrorCode::PlacementFrozen,
             CommandError::Data(error) => ErrorCode::Unavailable { reason: error.to_string() },
+            CommandError::Address(error) => {
+                ErrorCode::AddressRejected { reason: error.to_string() }
+            }
             CommandError::NoNetwork => ErrorCode::NoNetwork,
             CommandError::SharedNetwork => ErrorCode::SharedNetwork,
             CommandError::NoProblem => ErrorCode::NoOpenProblem,

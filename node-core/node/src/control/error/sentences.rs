@@ -224,6 +224,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             why: sentence(reason),
             next: "Use this only if all admins are lost for good.",
         },
+        ErrorCode::AddressRejected { reason } => Sentences {
+            what: "Nothing was changed.",
+            why: sentence(reason),
+            next: "`covey address` shows your addresses and networks.",
+        },
         ErrorCode::RecoveryImpossible { reason } => Sentences {
             what: "Nothing was changed.",
             why: format!("The cluster cannot be recovered here: {reason}."),

@@ -3,6 +3,8 @@
 //! `operations::apply` decides on the steps, but belongs to a lower layer that cannot import the
 //! handlers. It reaches them through the trait `StepCommands`, which `Control` implements here.
 
+use std::net::Ipv4Addr;
+
 use covey_import::ImportedSchedule;
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec};
 
@@ -11,7 +13,7 @@ use crate::{
     base::requests::AskError,
     control::{
         AddSchedule, ApiError, ApiResult, Control, MoveAgent, NewTaskRequest, RemoveAgent,
-        RemoveSchedule, ScheduledWork, StartAgent, agent, schedule,
+        RemoveSchedule, ScheduledWork, SetAddress, StartAgent, address, agent, schedule,
     },
     operations::apply::{StepCommands, StepFuture},
 };
@@ -35,6 +37,10 @@ impl StepCommands for Control {
 
     fn remove_agent(&self, name: Name) -> StepFuture<'_> {
         step(agent::remove(self, RemoveAgent { name, force: false }))
+    }
+
+    fn set_address(&self, stack: Option<Name>, ip: Ipv4Addr) -> StepFuture<'_> {
+        step(address::set(self, SetAddress { ip: ip.to_string(), stack }))
     }
 
     fn set_schedule(

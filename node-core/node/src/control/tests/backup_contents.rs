@@ -2,10 +2,17 @@
 
 use std::fs;
 
+use covey_node_logic::{Command, Node, records::ServiceAccess};
 use serde_json::{Value, json};
 
-use super::{Control, Site, eventually, join, lone_node, wait_for_quorum};
-use crate::operations::apply::contents::schedules;
+use super::{Control, Site, devices::set_domain, eventually, join, lone_node, wait_for_quorum};
+use crate::operations::{
+    apply::contents::schedules,
+    backup::{
+        contents::addresses,
+        manifest::{ClusterManifest, SavedDomain},
+    },
+};
 
 #[tokio::test]
 async fn setup_comes_back_only_with_the_confirmation_and_overwrites_nothing() {
@@ -63,6 +70,65 @@ async fn secret_that_no_admin_may_read_makes_the_backup_partial() {
     let last_run = get(&admin, "backup.status").await["last_run"].take();
     assert_eq!(last_run["outcome"], "partial");
     assert!(last_run.to_string().contains("The secret DIARY is missing"), "{last_run}");
+}
+
+#[tokio::test]
+async fn domain_and_port_come_back_but_the_internet_stays_out() {
+    let (site, old) = lone_node().await;
+    set_domain(&old, "example.org").await;
+    let token = old.node.read(Node::domain_access).await.unwrap().unwrap();
+    let spec = json!({ "name": "album", "runtime": { "kind": "program", "command": ["true"] } });
+    let spec = serde_json::from_value(spec).unwrap();
+    old.execute(Command::CreateAgent { spec, pin: None }).await.unwrap();
+    let access = ServiceAccess { is_on_internet: true, port: Some(8_080) };
+    old.execute(Command::SetServiceAccess { name: "album".parse().unwrap(), access })
+        .await
+        .unwrap();
+    let sheet = back_up(&site, &old).await;
+    old.node.stop("fire").await;
+
+    let new = site.start("heron").await;
+    let opened = run(&new, "backup.open", json!({ "recovery": sheet["code"] })).await;
+    let plan = run(&new, "backup.plan", json!({ "backup": opened["backup"] })).await;
+    let text = plan.to_string();
+    assert!(text.contains("example.org") && text.contains("album --internet"), "{text}");
+    assert!(!text.contains(token.secrets["secret"].reveal()));
+    run(&new, "backup.restore", json!({ "plan": plan["id"] })).await;
+    await_value(&new, "backup.restore_status", "/transfer/is_finished", json!(true)).await;
+    let state =
+        |node: &Node| (node.domain_access(), node.service_access(&"album".parse().unwrap()));
+    assert_eq!(new.node.read(state).await.unwrap(), (None, ServiceAccess::default()));
+
+    let outcome = get(&new, "backup.confirm").await;
+
+    let closed = ServiceAccess { is_on_internet: false, ..access };
+    assert_eq!(new.node.read(state).await.unwrap(), (Some(token), closed));
+    assert!(outcome["notes"].to_string().contains("album --internet"), "{outcome}");
+}
+
+#[tokio::test]
+async fn foreign_address_and_replaced_domain_are_left_out_with_a_note() {
+    let (_site, control) = lone_node().await;
+    set_domain(&control, "example.org").await;
+    let saved = control
+        .node
+        .read(|node| node.domain_settings().zip(node.domain_access()));
+    let (settings, access) = saved.await.unwrap().unwrap();
+    let manifest = ClusterManifest {
+        // Reserved for documentation (RFC 5737), and thus in no network of this machine.
+        address: Some([203, 0, 113, 200].into()),
+        domain: Some(SavedDomain { settings, access }),
+        ..ClusterManifest::default()
+    };
+    set_domain(&control, "example.net").await;
+
+    let notes = addresses::restore_cluster(&control, &manifest).await.unwrap();
+
+    assert!(notes[0].contains("203.0.113.200 of the cluster was not restored"), "{notes:?}");
+    assert!(notes[1].contains("example.org was not restored"), "{notes:?}");
+    let status = get(&control, "address.status").await;
+    assert_eq!(status["addresses"], json!([]));
+    assert_eq!(status["domain"]["name"], "example.net");
 }
 
 /// Sets up one thing of each kind, tied to this computer wherever that is possible.

@@ -1,11 +1,14 @@
 //! Effect of each command, observed through other commands.
 
+mod address;
 mod agents;
 mod backup;
 mod backup_restore;
 mod cluster;
 mod cluster_state;
 mod data;
+mod domain;
+mod domain_service;
 mod https;
 mod import;
 mod model_keys;
@@ -57,7 +60,10 @@ async fn every_command_has_its_documented_effect() {
     agents::sessions(&otter).await;
     agents::people(&otter).await;
     agents::secrets(&otter).await;
+    address::address(&otter).await;
     https::https(&otter).await;
+    Box::pin(domain::domain(&otter)).await;
+    Box::pin(domain_service::domain_service(&person("lark").await)).await;
     model_keys::model_keys(&otter).await;
     import::import(&otter).await;
     import::files(&otter).await;

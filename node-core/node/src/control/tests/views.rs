@@ -49,6 +49,7 @@ pub(super) fn event(seq: u64) -> Arc<EventRecord> {
 pub(super) fn agent(name: &str) -> AgentView {
     AgentView {
         remote_ports: Vec::new(),
+        address: None,
         id: Name::new(name).unwrap(),
         kind: AgentKind::Builtin,
         traffic: None,

@@ -3,6 +3,9 @@
 //! A paired device, such as a phone, uses the panel without running Covey. It authenticates with
 //! its own key, which it got in exchange for a pairing code. The tokens of the node and of programs
 //! are not accepted here, and only the routes listed below are reachable.
+//!
+//! Under a domain, the services are *same-site* with the panel (RFC 6265bis, section 5.2). The key
+//! is therefore never a cookie, and a request has to come from the panel's exact origin.
 
 use axum::{
     Extension, Json, Router,
@@ -18,15 +21,12 @@ use axum::{
 use serde_json::{Value, json};
 
 use super::{MAX_BODY_LEN, auth, panel, socket};
-use crate::{
-    control::{
-        ApiResult, Control, ErrorCode,
-        device::{call_as_device, finish_pairing},
-    },
-    serve::https::DeviceKey,
+use crate::control::{
+    ApiResult, Control, ErrorCode,
+    device::{AdmittedDevice, DevicePanel, call_as_device, finish_pairing},
 };
 
-/// Returns the routes. The listener has checked that the host is a name of this node's panel.
+/// Returns the routes. The listener has checked that the host is a name of a [`DevicePanel`].
 pub(super) fn router(control: Control) -> Router {
     let for_paired_devices = Router::new()
         .route("/api/device", get(describe))
@@ -45,13 +45,15 @@ pub(super) fn router(control: Control) -> Router {
 }
 
 /// Rejects all requests while no device is paired or pairing. Requests from pages of another origin
-/// are always rejected.
+/// are always rejected. The handlers get the [`DevicePanel`] as an extension of the request.
 async fn admit(
     State(control): State<Control>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> ApiResult<Response> {
-    if !control.node.parts.https.devices().is_panel_open() {
+    let host = auth::single_header(request.headers(), &header::HOST).unwrap_or_default();
+    let panel = DevicePanel::at(control.node.id(), host);
+    if !panel.is_open(&control).await? {
         if request.uri().path().starts_with("/api/") {
             return Err(ErrorCode::Unauthorized.into());
         }
@@ -64,6 +66,7 @@ async fn admit(
         return Err(ErrorCode::ForeignOrigin.into());
     }
 
+    request.extensions_mut().insert(panel);
     Ok(next.run(request).await)
 }
 
@@ -86,20 +89,20 @@ fn is_from_own_page(headers: &HeaderMap) -> bool {
 }
 
 /// Rejects a request without the key of a device, and aborts it once that key is revoked. The
-/// handler gets the [`DeviceKey`] as an extension of the request.
+/// handler gets the [`AdmittedDevice`] as an extension of the request.
 async fn until_revoked(
     State(control): State<Control>,
+    Extension(panel): Extension<DevicePanel>,
     mut request: Request,
     next: Next,
 ) -> ApiResult<Response> {
-    let keys = control.node.parts.https.devices().keys.clone();
     let secret = presented_key(request.headers()).ok_or(ErrorCode::Unauthorized)?;
-    let key = keys.find(secret).ok_or(ErrorCode::Unauthorized)?;
-    request.extensions_mut().insert(key.clone());
+    let device = panel.admit(&control, secret).await?;
+    request.extensions_mut().insert(device.clone());
 
     tokio::select! {
         biased;
-        () = keys.wait_for_revocation(key) => Err(ErrorCode::Unauthorized.into()),
+        error = device.access_ended(&control) => Err(error),
         response = next.run(request) => Ok(response),
     }
 }
@@ -117,54 +120,76 @@ fn presented_key(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// Exchanges the pairing code, which is the bearer token of the request, for a key.
-async fn pair(State(control): State<Control>, headers: HeaderMap) -> ApiResult<Json<Value>> {
+async fn pair(
+    State(control): State<Control>,
+    Extension(panel): Extension<DevicePanel>,
+    headers: HeaderMap,
+) -> ApiResult<Json<Value>> {
     let code = auth::bearer(&headers).ok_or(ErrorCode::Unauthorized)?.to_owned();
-    let key = finish_pairing(control, code).await?;
+    let key = finish_pairing(&control, panel, code).await?;
     Ok(Json(json!({ "key": key })))
 }
 
 /// Tells a device its role.
-async fn describe(Extension(key): Extension<DeviceKey>) -> Json<Value> {
-    Json(json!({ "role": key.scope }))
+async fn describe(Extension(device): Extension<AdmittedDevice>) -> Json<Value> {
+    Json(json!({ "role": device.role }))
 }
 
 /// Executes a command with the rights of the device.
 async fn command(
     State(control): State<Control>,
-    Extension(key): Extension<DeviceKey>,
+    Extension(device): Extension<AdmittedDevice>,
     Path(name): Path<String>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<Json<Value>> {
     let arguments = super::parse_arguments(body)?;
-    call_as_device(control, key, &name, arguments).await.map(Json)
+    call_as_device(control, device, &name, arguments).await.map(Json)
 }
 
 /// Opens a socket for subscriptions. The device's role is not checked, because every role may read
 /// all topics.
 async fn subscribe(
     State(control): State<Control>,
-    Extension(key): Extension<DeviceKey>,
+    Extension(device): Extension<AdmittedDevice>,
     upgrade: WebSocketUpgrade,
 ) -> Response {
     // The socket outlives the request, so the `until_revoked` middleware cannot close it. We close
     // it here when the key is revoked, or when the node stops offering the panel over HTTPS.
-    let revoked = control
-        .node
-        .parts
-        .https
-        .devices()
-        .keys
-        .clone()
-        .wait_for_revocation(key);
     let withdrawn = control.node.parts.https.panel_withdrawn();
 
     let upgrade = upgrade.protocols(["covey"]).max_message_size(socket::MAX_MESSAGE_LEN);
     upgrade.on_upgrade(|stream| async move {
         tokio::select! {
             biased;
-            () = revoked => {}
+            _ = device.access_ended(&control) => {}
             () = withdrawn => {}
-            () = socket::run_socket(control, stream) => {}
+            () = socket::run_socket(control.clone(), stream) => {}
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn service_under_the_same_domain_is_a_foreign_origin() {
+        let is_accepted = |origin: &str| {
+            let mut headers = HeaderMap::new();
+            headers.insert(header::HOST, "covey.example.org".parse().unwrap());
+            headers.insert(header::ORIGIN, origin.parse().unwrap());
+            is_from_own_page(&headers)
+        };
+
+        assert!(is_accepted("https://covey.example.org"));
+        for origin in [
+            "https://photos.example.org",
+            "https://example.org",
+            "https://covey.example.org:8443",
+            "http://covey.example.org",
+            "null",
+        ] {
+            assert!(!is_accepted(origin), "{origin}");
+        }
+    }
 }

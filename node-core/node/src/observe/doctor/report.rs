@@ -72,22 +72,45 @@ pub enum CheckKind {
     Source,
     /// Problems of the backup; listed only if there are any.
     Backup,
+    /// Permission of each computer to raise the virtual addresses.
+    AddressHelper,
+    /// Holders of the virtual addresses.
+    AddressHolder,
+    /// Computers that can take a virtual address over.
+    AddressStandIn,
+    /// Wildcard certificate of the domain.
+    Certificate,
+    /// Port 443 at the cluster's address.
+    WebPort,
+    /// Wildcard record of the domain, at its name servers and in this network.
+    DnsRecord,
+}
+
+impl DoctorReport {
+    /// Appends checks, and updates the verdict.
+    pub(crate) fn with_checks(mut self, checks: impl IntoIterator<Item = CheckView>) -> Self {
+        for check in checks {
+            self.verdict = self.verdict.max(check.verdict);
+            self.checks.push(check);
+        }
+        self
+    }
 }
 
 impl CheckView {
     /// Creates a check without evidence and without a fix.
-    pub(super) fn new(kind: CheckKind, verdict: Verdict, title: &str) -> Self {
+    pub(crate) fn new(kind: CheckKind, verdict: Verdict, title: &str) -> Self {
         Self { kind, verdict, title: title.to_owned(), evidence: Vec::new(), fix: None }
     }
 
     /// Adds evidence.
-    pub(super) fn with_evidence(mut self, evidence: impl IntoIterator<Item = String>) -> Self {
+    pub(crate) fn with_evidence(mut self, evidence: impl IntoIterator<Item = String>) -> Self {
         self.evidence.extend(evidence);
         self
     }
 
     /// Sets the fix.
-    pub(super) fn with_fix(mut self, fix: impl Into<String>) -> Self {
+    pub(crate) fn with_fix(mut self, fix: impl Into<String>) -> Self {
         self.fix = Some(fix.into());
         self
     }

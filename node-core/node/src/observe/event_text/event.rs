@@ -4,6 +4,8 @@
 //! of event needs a sentence. `sentence!` joins text with references to nodes, agents and times,
 //! which the client renders. The *origin* of an event is the node that recorded it.
 
+use std::net::Ipv4Addr;
+
 use covey_types::{
     Name, NodeId,
     account::Account,
@@ -39,6 +41,14 @@ pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
         (_, 0) => format!("{times} times in {span}"),
         (_, agents) => format!("{times} times in {span}, {agents} agents"),
     })
+}
+
+/// Describes what `node` did with the address of a stack, or else of the cluster.
+fn address_change(node: &NodeId, verb: &str, ip: Ipv4Addr, stack: Option<&Name>) -> Sentence {
+    match stack {
+        Some(name) => sentence![node, format!(" {verb} the address {ip} of "), agent(name)],
+        None => sentence![node, format!(" {verb} the cluster's address {ip}")],
+    }
 }
 
 /// Describes one occurrence of an event. The body of an application event is left to the client.
@@ -294,6 +304,13 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::DeviceRevoked { device } => {
             sentence![origin, format!(" revoked the device {device}")]
         }
+        EventKind::AddressSet { ip, stack } => address_change(origin, "set", *ip, stack.as_ref()),
+        EventKind::AddressRemoved { ip, stack } => {
+            address_change(origin, "removed", *ip, stack.as_ref())
+        }
+        EventKind::AddressRaised { ip, stack } => {
+            address_change(origin, "took", *ip, stack.as_ref())
+        }
         EventKind::DeviceRequested { device, action, target } => {
             let target = target.as_ref().map(|target| format!(" ({})", target.as_str()));
             let sender = sentence![format!("Device {device} asked "), origin];
@@ -315,6 +332,21 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
         EventKind::SecretRemoved { name } => {
             sentence![origin, " removed ", secret(name)]
+        }
+        EventKind::DomainSet { domain } => {
+            sentence![origin, format!(" saved the settings of the domain {domain}")]
+        }
+        EventKind::DomainRemoved { domain } => {
+            sentence![origin, format!(" removed the domain {domain}")]
+        }
+        EventKind::InternetOpened { name } => {
+            sentence![origin, " opened ", agent(name), " to the internet"]
+        }
+        EventKind::InternetClosed { name } => {
+            sentence![origin, " closed ", agent(name), " to the internet"]
+        }
+        EventKind::DomainCertified { domain } => {
+            sentence![origin, format!(" got a certificate for *.{domain}")]
         }
         EventKind::BackupConfigured { repository } => {
             sentence![origin, " saved the settings of the backup to ", repository.as_str()]

@@ -4,7 +4,7 @@
 //! no access to the node or the container engine, so the checks that need them are made here. Each
 //! failed check adds an *obstacle*: a sentence that tells the user why the plan cannot be applied.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, net::IpAddr};
 
 use covey_cluster_logic::{
     cluster_state::ClusterState,
@@ -164,10 +164,10 @@ pub(crate) async fn read(
     handle: &NodeHandle,
     to_decrypt: Vec<SecretName>,
 ) -> Result<ClusterContents, PlanError> {
-    let (specs, secrets) = handle
+    let (specs, secrets, addresses) = handle
         .read(move |node| {
             let specs: Vec<AgentSpec> = node.specs().map(|spec| AgentSpec::clone(spec)).collect();
-            (specs, list_secrets(node, to_decrypt))
+            (specs, list_secrets(node, to_decrypt), stack_addresses(node))
         })
         .await?;
     let views = handle.view_now().await?;
@@ -196,7 +196,16 @@ pub(crate) async fn read(
         node: Some(handle.id()),
         computers: views.nodes.iter().map(|node| node.name.clone()).collect(),
         secrets,
+        addresses,
     })
+}
+
+fn stack_addresses(node: &Node) -> BTreeMap<Name, IpAddr> {
+    node.address_plan()
+        .configured
+        .iter()
+        .filter_map(|(usage, ip)| Some((usage.stack()?.clone(), IpAddr::V4(*ip))))
+        .collect()
 }
 
 /// Lists all secrets. A secret's value is included only if it is in `to_decrypt` and this node can

@@ -25,6 +25,7 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
     let contents = contents::read(node, no_secret_values).await?;
     let here = node.view_now().await?.status.name.clone();
     Box::pin(super::stacks::examine(plan, &contents, &here)).await;
+    contents.unpin_plan(plan);
 
     for agent in &mut plan.agents {
         let Some(project) = project_of(&agent.spec) else {

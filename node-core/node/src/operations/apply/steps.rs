@@ -4,7 +4,7 @@
 //! agent has started, so that the agents after it can rely on it. Errors are finished sentences,
 //! because they are shown to the person who applies the plan.
 
-use std::{sync::Arc, time::Duration};
+use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use covey_import::{
     ClusterContents, ExistingAgent, ImportPlan, ImportStep, ImportSubject, ImportedAgent,
@@ -59,6 +59,9 @@ pub(crate) trait StepCommands: Send + Sync {
 
     /// Removes a schedule.
     fn remove_schedule(&self, name: Name) -> StepFuture<'_>;
+
+    /// Sets the virtual address of a stack or of the cluster, unless a device answers at it.
+    fn set_address(&self, stack: Option<Name>, ip: Ipv4Addr) -> StepFuture<'_>;
 }
 
 /// Command in progress. Its error is the sentence for [`ImportOutcome::error`].

@@ -4,6 +4,7 @@
 //! A snapshot names everything that it lacks. A *gap* is something that should be in it, and makes
 //! it partial. Things that are *left out* are not meant to be in it, such as excluded files.
 
+pub(crate) mod addresses;
 mod agent;
 mod cluster;
 mod images;

@@ -5,6 +5,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
     time::Duration,
 };
 
@@ -14,6 +15,7 @@ use covey_cluster_logic::{
     tasks::StrategyKind,
 };
 use covey_import::{ImportedSchedule, StackSources};
+use covey_node_logic::records::ServiceAccess;
 use covey_types::{
     ContentId, Name, NodeId, Wall,
     account::Account,
@@ -21,6 +23,7 @@ use covey_types::{
     audience::Audience,
     backup::BackupOptions,
     credits::Credits,
+    domain::{DomainAccess, DomainSettings},
     model_key::ModelKey,
     name_claim::NameBackend,
     secret::{SecretName, SecretValue},
@@ -85,6 +88,9 @@ pub(crate) struct ClusterManifest {
     /// Strategies of single queues, by the name of the queue.
     pub(crate) queue_strategies: BTreeMap<String, StrategyKind>,
     pub(crate) allowances: Vec<SavedAllowance>,
+    /// Virtual address of the cluster.
+    pub(crate) address: Option<Ipv4Addr>,
+    pub(crate) domain: Option<SavedDomain>,
     /// Sentences about what a backup is not meant to include.
     pub(crate) left_out: Vec<String>,
     /// Sentences about what should be in the snapshot, but is missing.
@@ -101,6 +107,23 @@ pub(crate) struct SavedAgent {
     pub(crate) pin: Option<NodeId>,
     /// Services of a stack that a person had stopped.
     pub(crate) stopped_services: BTreeSet<String>,
+    #[serde(default)]
+    pub(crate) reach: SavedReach,
+}
+
+/// An admin's choices about how devices reach an agent.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct SavedReach {
+    /// Virtual address of a stack.
+    pub(crate) address: Option<Ipv4Addr>,
+    pub(crate) access: ServiceAccess,
+}
+
+/// Domain with the credentials for a new certificate.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SavedDomain {
+    pub(crate) settings: DomainSettings,
+    pub(crate) access: DomainAccess,
 }
 
 /// Secret with its value and its readers.

@@ -159,7 +159,7 @@ pub(super) fn host_of(headers: &HeaderMap) -> Option<&str> {
     headers.get(HOST)?.to_str().ok()
 }
 
-fn no_agent() -> Response {
+pub(super) fn no_agent() -> Response {
     (StatusCode::NOT_FOUND, "No agent has this address.\n").into_response()
 }
 

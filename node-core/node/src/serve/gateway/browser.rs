@@ -36,7 +36,7 @@ pub(super) enum Opening {
 pub(super) async fn read_opening(
     client: &mut (impl AsyncRead + AsyncWrite + Unpin),
     agent: &mut (impl AsyncRead + Unpin),
-    is_own_host: fn(&str) -> bool,
+    is_own_host: impl Fn(&str) -> bool,
 ) -> io::Result<(Vec<u8>, Opening)> {
     let mut head = Vec::with_capacity(READ_LEN);
     let mut greeting = Vec::with_capacity(READ_LEN);
@@ -46,7 +46,7 @@ pub(super) async fn read_opening(
         tokio::select! {
             length = client.read_buf(&mut head) => {
                 let has_ended = length? == 0;
-                let opening = match classify(&head, is_own_host) {
+                let opening = match classify(&head, &is_own_host) {
                     Some(opening) => opening,
                     // A page can abort its request, so an incomplete head is never passed on.
                     None if has_ended => Opening::Refused,
@@ -98,7 +98,7 @@ fn find_ignoring_case(bytes: &[u8], text: &[u8]) -> Option<usize> {
 
 /// Classifies a client's first bytes; `None` if more are needed to complete the request's head. A
 /// browser is refused unless `is_own_host` accepts its `Host` header.
-pub(super) fn classify(bytes: &[u8], is_own_host: fn(&str) -> bool) -> Option<Opening> {
+pub(super) fn classify(bytes: &[u8], is_own_host: impl Fn(&str) -> bool) -> Option<Opening> {
     // A browser always begins with `METHOD /path HTTP/1.1`.
     let Some(method) = request_method(bytes) else {
         return Some(Opening::Harmless);

@@ -46,6 +46,9 @@ impl ClientLimits {
     /// request may take a file descriptor, so a connection carries one request at a time, as in
     /// HTTP/1.1.
     pub(super) const LAN: Self = Self { connections: 1_024, per_address: 64, streams: 1 };
+    /// Limits for each of the three ways in from the internet. Together they leave a quarter of a
+    /// node's 1,024 tunnels to the home.
+    pub(super) const INTERNET: Self = Self { connections: 256, ..Self::LAN };
 }
 
 /// Slots for the connections of one endpoint.

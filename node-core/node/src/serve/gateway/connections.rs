@@ -18,6 +18,7 @@ use hyper::client::conn::http1::SendRequest;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
+use super::AgentPort;
 use crate::{base::supervisor::Supervisor, observe::traffic::TrafficMeter};
 
 /// Lifetime of a pooled connection. It is long enough for a page or a burst, and short because some
@@ -56,6 +57,7 @@ struct ConnectionTable {
 #[derive(Debug)]
 pub(super) struct HttpConnection {
     pub(super) instance: Instance,
+    pub(super) port: AgentPort,
     pub(super) opened: Instant,
     pub(super) sender: SendRequest<Body>,
     pub(super) meter: Arc<TrafficMeter>,
@@ -118,13 +120,12 @@ impl Connections {
         }
     }
 
-    /// Removes from the pool the newest connection to `instance` that is ready for a request.
-    pub(super) fn take(&self, instance: &Instance) -> Option<HttpConnection> {
+    /// Removes from the pool the newest idle connection to this port of `instance`.
+    pub(super) fn take(&self, instance: &Instance, port: AgentPort) -> Option<HttpConnection> {
         let mut table = self.0.lock();
-        let index = table
-            .idle
-            .iter()
-            .rposition(|idle| idle.instance == *instance && idle.sender.is_ready())?;
+        let index = table.idle.iter().rposition(|idle| {
+            idle.instance == *instance && idle.port == port && idle.sender.is_ready()
+        })?;
         table.idle.remove(index)
     }
 
@@ -174,6 +175,7 @@ mod tests {
 
     use super::*;
 
+    const PORT: AgentPort = AgentPort::Http;
     const OWN_ID: NodeId = NodeId([1; 32]);
 
     fn instance(name: &str, node: u8, epoch: u64) -> Instance {
@@ -193,17 +195,26 @@ mod tests {
         let meter = Arc::default();
         connections.keep(HttpConnection {
             instance: instance("photos", 1, 1),
+            port: PORT,
             opened,
             sender,
             meter,
         });
-        assert!(connections.take(&instance("photos", 1, 2)).is_none(), "it is a later instance");
-        let connection = connections.take(&instance("photos", 1, 1)).unwrap();
-        assert!(connections.take(&instance("photos", 1, 1)).is_none(), "it is in use");
+        assert!(
+            connections.take(&instance("photos", 1, 2), PORT).is_none(),
+            "it is a later instance"
+        );
+        assert!(
+            connections
+                .take(&instance("photos", 1, 1), AgentPort::Tcp(81))
+                .is_none()
+        );
+        let connection = connections.take(&instance("photos", 1, 1), PORT).unwrap();
+        assert!(connections.take(&instance("photos", 1, 1), PORT).is_none(), "it is in use");
 
         connections.keep(connection);
         assert_eq!(server.read(&mut [0]).await.unwrap(), 0, "it is closed after a while");
-        assert!(connections.take(&instance("photos", 1, 1)).is_none());
+        assert!(connections.take(&instance("photos", 1, 1), PORT).is_none());
     }
 
     #[tokio::test(start_paused = true)]
@@ -217,6 +228,7 @@ mod tests {
         let meter = Arc::default();
         connections.keep(HttpConnection {
             instance: instance("photos", 1, 1),
+            port: PORT,
             opened,
             sender,
             meter,

@@ -12,7 +12,7 @@ use covey_node_logic::outbox::Entrance;
 use covey_types::{Name, network::NetworkId};
 use tokio::sync::watch;
 
-use crate::settings::NodeSettings;
+use crate::{serve::address::LocalAddresses, settings::NodeSettings};
 
 /// Addresses of agents, with the networks and settings that admit clients; cheap to clone.
 #[derive(Clone, Debug)]
@@ -21,6 +21,8 @@ pub(super) struct EntranceTable {
     /// Home networks to which the computer was connected at the node's last check.
     pub(super) homes: watch::Sender<Vec<NetworkId>>,
     pub(super) settings: NodeSettings,
+    /// Virtual addresses of the cluster and of its stacks.
+    pub(super) virtual_ips: watch::Receiver<LocalAddresses>,
 }
 
 /// Networks that decide whether a device is admitted.
@@ -39,8 +41,16 @@ struct Networks<'a> {
 pub(super) struct TrustedProxies(Option<NodeSettings>);
 
 impl EntranceTable {
-    pub(super) fn new(settings: NodeSettings) -> Self {
-        Self { addresses: watch::Sender::default(), homes: watch::Sender::default(), settings }
+    pub(super) fn new(
+        settings: NodeSettings,
+        virtual_ips: watch::Receiver<LocalAddresses>,
+    ) -> Self {
+        Self {
+            addresses: watch::Sender::default(),
+            homes: watch::Sender::default(),
+            settings,
+            virtual_ips,
+        }
     }
 
     /// Returns the trusted proxies. The result follows later changes of the settings.
@@ -51,11 +61,37 @@ impl EntranceTable {
     /// Returns `true` if the device at `peer`, connected to this machine's address `local_ip`, may
     /// use the agents that are open to the local network.
     pub(super) fn admits(&self, local_ip: IpAddr, peer: IpAddr) -> bool {
+        // A stack's address may be the target of port forwarding, and leads to that stack alone.
+        if self.virtual_ips.borrow().stacks.iter().any(|ip| local_ip == *ip) {
+            return false;
+        }
+
         let is_on_link = covey_net::is_on_link(local_ip, peer);
         self.with_networks(|networks| {
             let is_neighbour_at_home = is_on_link && networks.is_home(local_ip);
             is_neighbour_at_home || networks.allows(local_ip, peer)
         })
+    }
+
+    /// Returns `true` if a client of the cluster's address is at home. A public address outside
+    /// the home network never is, even if the settings allow its subnet.
+    pub(super) fn is_at_home(&self, peer: IpAddr) -> bool {
+        let (Some(local_ip), IpAddr::V4(ip)) = (self.cluster_ip(), peer) else {
+            return false;
+        };
+        let is_in_home_subnet = self.homes.borrow().iter().any(|home| home.contains(ip));
+        if !is_in_home_subnet && !is_private(peer, &self.settings.values().allowed_subnets) {
+            return false;
+        }
+
+        // Containers of other computers arrive under their computer's address, so those of this
+        // one count too. Otherwise they would lose access whenever the address moves here.
+        self.admits(local_ip, peer) || covey_net::is_guest(peer)
+    }
+
+    /// Returns the cluster's address, whichever computer holds it.
+    pub(super) fn cluster_ip(&self) -> Option<IpAddr> {
+        self.virtual_ips.borrow().cluster.map(IpAddr::V4)
     }
 
     /// Returns `true` if forwarding would make a client from the internet look local to `agent`. A

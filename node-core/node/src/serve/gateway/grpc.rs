@@ -110,6 +110,7 @@ impl Gateway {
     pub(super) async fn forward_grpc(
         &self,
         agent: &Name,
+        port: AgentPort,
         request: Request,
         client: &Downstream,
         count: &mut PendingCount<'_>,
@@ -122,7 +123,8 @@ impl Gateway {
         let mut attempts = 0;
         loop {
             attempts += 1;
-            let (mut sender, in_flight) = self.grpc_connection(agent, client, deadline).await?;
+            let (mut sender, in_flight) =
+                self.grpc_connection(agent, port, client, deadline).await?;
             let mut failure = match sender.requests.try_send_request(request).await {
                 Ok(response) => {
                     count.finish_in(&sender.meter, response.status().as_u16());
@@ -147,6 +149,7 @@ impl Gateway {
     async fn grpc_connection(
         &self,
         agent: &Name,
+        port: AgentPort,
         client: &Downstream,
         deadline: Instant,
     ) -> Result<(GrpcSender, InFlight), GatewayError> {
@@ -157,7 +160,7 @@ impl Gateway {
         }
 
         let NewConnection { tunnel, instance, in_flight } =
-            self.connect(agent, AgentPort::Http, deadline).await?;
+            self.connect(agent, port, deadline).await?;
 
         let executor = InstanceExecutor { gateway: self.clone(), instance: instance.clone() };
         let mut builder = Builder::new(executor);

@@ -28,7 +28,7 @@ const HOP_BY_HOP: [HeaderName; 6] = [
 /// Headers that describe the client to an agent. They are constants, so that their names are not
 /// parsed or copied for each request.
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
-const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
+pub(super) const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
 /// Headers in which a browser describes the cause of a request (W3C, Fetch Metadata).
@@ -126,7 +126,8 @@ fn describe_client(headers: &mut HeaderMap, client: &Downstream) {
         .or_insert_with(|| client.scheme.clone());
 }
 
-fn is_from_proxy(headers: &HeaderMap, client: &Downstream) -> bool {
+/// Returns `true` if a trusted proxy states the address of the client.
+pub(super) fn is_from_proxy(headers: &HeaderMap, client: &Downstream) -> bool {
     headers.contains_key(FORWARDED_FOR) && client.is_trusted_proxy()
 }
 

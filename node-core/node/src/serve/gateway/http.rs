@@ -43,8 +43,9 @@ use super::{
         FOREIGN_PAGE_TEXT, client_address, is_from_another_site, is_from_listed_origin, is_upgrade,
         port_of, prepare, remove_hop_by_hop, set_framing_headers, strip_domain,
     },
+    outside_access::until_revoked,
     spare_routing::wait_for_detour_or_loss,
-    upload::expect_early_response,
+    upload::{LingeringStream, expect_early_response},
 };
 use crate::{
     observe::traffic::PendingCount,
@@ -93,17 +94,28 @@ impl hyper::body::Body for AgentResponseBody {
 }
 
 impl Gateway {
-    /// Forwards a request to an agent, and returns the agent's response.
+    /// Forwards a request to an agent's first HTTP port, and returns the agent's response.
     pub(crate) async fn serve(
         &self,
         agent: &Name,
+        request: Request,
+        client: &Downstream,
+    ) -> Response {
+        self.serve_port(agent, AgentPort::Http, request, client).await
+    }
+
+    /// Like [`Self::serve`], for any port that speaks HTTP.
+    pub(super) async fn serve_port(
+        &self,
+        agent: &Name,
+        port: AgentPort,
         mut request: Request,
         client: &Downstream,
     ) -> Response {
         if is_from_another_site(request.method(), request.headers()) {
-            let origins = Box::pin(self.origins(agent, AgentPort::Http)).await;
-            let port = self.port_of_agent_pages(request.headers());
-            if !is_from_listed_origin(request.headers(), &origins, port) {
+            let origins = Box::pin(self.origins(agent, port)).await;
+            let page_port = self.port_of_agent_pages(request.headers());
+            if !is_from_listed_origin(request.headers(), &origins, page_port) {
                 return (StatusCode::FORBIDDEN, FOREIGN_PAGE_TEXT).into_response();
             }
         }
@@ -122,18 +134,19 @@ impl Gateway {
 
         // Rare paths are boxed to keep this future small, because it is moved for each request.
         let result = if is_grpc(&request) {
-            let call = Box::pin(self.forward_grpc(target, request, client, &mut count));
+            let call = Box::pin(self.forward_grpc(target, port, request, client, &mut count));
             call.await.map(|(response, in_flight)| {
                 response.map(|rest| AgentResponseBody { first: None, rest, in_flight })
             })
         } else {
-            self.forward(target, request, client, wants_upgrade, &mut count).await
+            self.forward(target, port, request, client, wants_upgrade, &mut count)
+                .await
         };
 
         let (instance, response) = match result {
             Ok(response) => {
                 let instance = response.body().in_flight.instance.clone();
-                (instance, self.relay_response(response, upgrade))
+                (instance, self.relay_response(response, upgrade, client))
             }
             Err(error) => {
                 let response = error.into_response();
@@ -172,6 +185,7 @@ impl Gateway {
     async fn forward(
         &self,
         agent: &Name,
+        port: AgentPort,
         request: Request,
         client: &Downstream,
         wants_upgrade: bool,
@@ -186,7 +200,7 @@ impl Gateway {
         // The server may close an idle connection at any moment, so only a repeatable request can
         // risk using one. Other requests take it from the pool just to close it: a single-threaded
         // server would not accept their new connection while the idle one is open.
-        let mut idle = self.take_idle_connection(agent);
+        let mut idle = self.take_idle_connection(agent, port);
         if !is_repeatable || wants_upgrade {
             idle = None;
         }
@@ -196,7 +210,7 @@ impl Gateway {
             attempts += 1;
             let (mut connection, in_flight) = match idle.take() {
                 Some(idle) => idle,
-                None => Box::pin(self.open_http(agent, wants_upgrade, deadline)).await?,
+                None => Box::pin(self.open_http(agent, port, wants_upgrade, deadline)).await?,
             };
 
             // The first attempt takes the body. A request with a body gets no second attempt.
@@ -241,6 +255,7 @@ impl Gateway {
         &self,
         mut response: hyper::Response<AgentResponseBody>,
         client_upgrade: Option<OnUpgrade>,
+        client: &Downstream,
     ) -> Response {
         if response.status() != StatusCode::SWITCHING_PROTOCOLS {
             remove_hop_by_hop(response.headers_mut());
@@ -255,9 +270,10 @@ impl Gateway {
             && let Some(route) = self.rpc.routes().serving(&in_flight.instance)
         {
             let gateway = self.clone();
+            let outside = client.outside.clone();
             self.tasks.spawn(async move {
                 let instance = Instance { name: in_flight.instance.clone(), route };
-                let relay = relay_upgraded(client_upgrade, server_upgrade);
+                let relay = until_revoked(outside, relay_upgraded(client_upgrade, server_upgrade));
                 gateway.run_connection(&instance, relay).await;
                 drop(in_flight);
             });
@@ -283,9 +299,13 @@ impl Gateway {
     }
 
     /// Takes a pooled connection to the least busy instance of `agent`, if there is one.
-    fn take_idle_connection(&self, agent: &Name) -> Option<(HttpConnection, InFlight)> {
+    fn take_idle_connection(
+        &self,
+        agent: &Name,
+        port: AgentPort,
+    ) -> Option<(HttpConnection, InFlight)> {
         let instance = self.instances(agent).into_iter().next()?;
-        let connection = self.connections.take(&instance)?;
+        let connection = self.connections.take(&instance, port)?;
         // This node may have lost the right to call agents since it opened the connection.
         if !self.rpc.may_call() {
             return None;
@@ -298,11 +318,16 @@ impl Gateway {
     async fn open_http(
         &self,
         agent: &Name,
+        port: AgentPort,
         wants_upgrade: bool,
         deadline: Instant,
     ) -> Result<(HttpConnection, InFlight), GatewayError> {
-        let NewConnection { tunnel, instance, in_flight } =
-            self.connect(agent, AgentPort::Http, deadline).await?;
+        let NewConnection { mut tunnel, instance, in_flight } =
+            self.connect(agent, port, deadline).await?;
+        // The agent may respond and close early. Tunnels to HTTP ports allow for that already.
+        if port != AgentPort::Http {
+            tunnel = Box::new(LingeringStream::new(tunnel));
+        }
 
         // Browsers accept slightly malformed headers, so the gateway does too. hyper writes them to
         // the client in the standard form.
@@ -326,7 +351,7 @@ impl Gateway {
             .spawn(async move { gateway.run_connection(&target, connection).await });
 
         let meter = self.meters.meter(&instance.name);
-        Ok((HttpConnection { instance, opened: Instant::now(), sender, meter }, in_flight))
+        Ok((HttpConnection { instance, port, opened: Instant::now(), sender, meter }, in_flight))
     }
 }
 

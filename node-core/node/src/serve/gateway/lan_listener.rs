@@ -1,7 +1,8 @@
 //! Listener that offers one of an agent's ports to the devices on the local network.
 //!
 //! It binds each of the machine's addresses separately. Binding `0.0.0.0` would fail, because the
-//! agent or the node already listens at the same port on loopback.
+//! agent or the node already listens at the same port on loopback. The cluster's address is bound
+//! in advance, so that the port answers from the moment at which this computer takes it over.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -13,9 +14,10 @@ use std::{
 };
 
 use axum::serve::Listener;
-use covey_types::Name;
+use covey_types::{Name, agent::Port};
 use tokio::{
-    net::{TcpListener, TcpStream},
+    net::{TcpListener, TcpSocket, TcpStream},
+    sync::watch,
     time::{Instant, sleep, timeout_at},
 };
 
@@ -25,6 +27,7 @@ use super::{
     listeners::{BIND_INTERVAL, BlockedEntry, BlockedPort, FAILURES_BEFORE_PROBLEM},
     loopback::{BACKLOG, bound_socket},
 };
+use crate::serve::address::LocalAddresses;
 
 /// Interval at which the listener checks the addresses of the machine. The node gets no event when
 /// a VPN comes up, so a person on that VPN waits up to this long.
@@ -38,6 +41,7 @@ pub(super) struct LanListener {
     agent: Name,
     sockets: BTreeMap<IpAddr, TcpListener>,
     refresh_at: Instant,
+    virtual_ips: watch::Receiver<LocalAddresses>,
     /// Refreshes in a row at which an address could not be bound.
     failures: u32,
     /// Keeps the port listed as blocked while binding fails.
@@ -48,7 +52,17 @@ impl LanListener {
     pub(super) fn new(gateway: Gateway, number: u16, agent: Name) -> Self {
         let sockets = BTreeMap::new();
         let refresh_at = Instant::now();
-        Self { gateway, number, agent, sockets, refresh_at, failures: 0, blocked: None }
+        let virtual_ips = gateway.entrance.virtual_ips.clone();
+        Self {
+            gateway,
+            number,
+            agent,
+            sockets,
+            refresh_at,
+            virtual_ips,
+            failures: 0,
+            blocked: None,
+        }
     }
 
     /// Listens at exactly the addresses at which devices may be admitted.
@@ -75,6 +89,8 @@ impl LanListener {
         // The gateway addresses of container networks have their own listeners.
         let networks = self.gateway.host.container_networks().borrow().clone();
         ips.retain(|ip| networks.values().all(|network| *ip != network.gateway));
+        let cluster_ip = self.cluster_ip();
+        ips.extend(cluster_ip);
         self.sockets.retain(|ip, _| ips.contains(ip));
 
         let mut result = Ok(());
@@ -83,7 +99,12 @@ impl LanListener {
                 continue;
             };
 
-            let socket = bound_socket((ip, self.number).into());
+            let address = SocketAddr::from((ip, self.number));
+            let socket = if Some(ip) == cluster_ip {
+                bound_in_advance(address)
+            } else {
+                bound_socket(address)
+            };
             match socket.and_then(|socket| socket.listen(BACKLOG)) {
                 Ok(listener) => {
                     entry.insert(listener);
@@ -93,6 +114,18 @@ impl LanListener {
         }
 
         result
+    }
+
+    /// Returns the cluster's address, unless this system cannot hold it, or the port belongs to the
+    /// domain there.
+    fn cluster_ip(&self) -> Option<IpAddr> {
+        let table = &self.gateway.entrance;
+        let is_for_domain =
+            Port::WEB.contains(&self.number) && table.addresses.borrow().domain.is_some();
+        if is_for_domain || !cfg!(target_os = "linux") {
+            return None;
+        }
+        table.cluster_ip()
     }
 
     /// Whether the agent itself may have bound the port. A program that listens at all addresses
@@ -134,6 +167,16 @@ impl LanListener {
     }
 }
 
+/// Returns a socket that is bound to an IPv4 address that this computer need not have yet.
+fn bound_in_advance(address: SocketAddr) -> io::Result<TcpSocket> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    #[cfg(target_os = "linux")]
+    socket2::SockRef::from(&socket).set_freebind_v4(true)?;
+    socket.bind(address)?;
+    Ok(socket)
+}
+
 impl Listener for LanListener {
     type Io = TcpStream;
     type Addr = SocketAddr;
@@ -153,7 +196,15 @@ impl Listener for LanListener {
                     .unwrap_or(Poll::Pending)
             });
 
-            match timeout_at(self.refresh_at, next_client).await {
+            let accepted = tokio::select! {
+                accepted = timeout_at(self.refresh_at, next_client) => accepted,
+                Ok(()) = self.virtual_ips.changed() => {
+                    self.refresh_at = Instant::now();
+                    continue;
+                }
+            };
+
+            match accepted {
                 Ok(Ok((client, peer))) => {
                     if self.admits(&client, peer.ip()) && set_options(&client).is_ok() {
                         return (client, peer);

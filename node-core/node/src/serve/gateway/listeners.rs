@@ -262,7 +262,13 @@ impl Gateway {
         port: u16,
     ) -> io::Result<()> {
         let is_device = matches!(clients, PortClients::Devices);
-        let is_own_host: fn(&str) -> bool = if is_device { is_private_host } else { is_local };
+        let is_own_host = |host: &str| {
+            if is_device {
+                is_private_host(host) || self.is_site_of(agent, host)
+            } else {
+                is_local(host)
+            }
+        };
         let (bytes, opening) = read_opening(client, tunnel, is_own_host).await?;
 
         let is_admitted = match opening {

@@ -52,6 +52,15 @@ impl Gateway {
         self.entrance.addresses.borrow().owner_of(&host_name(host)).cloned()
     }
 
+    /// Returns `true` if a `Host` header has the name of `agent` under the domain.
+    pub(super) fn is_site_of(&self, agent: &Name, host: &str) -> bool {
+        let entrance = self.entrance.addresses.borrow();
+        entrance
+            .sites
+            .get(agent)
+            .is_some_and(|site| site.host == host_name(host))
+    }
+
     /// Chooses the replica for the client at `address`; `None` if the agent has no affinity.
     ///
     /// The choice is by rendezvous hashing. All nodes therefore agree without any state, and the
@@ -81,7 +90,7 @@ fn choose_replica(replicas: Vec<Instance>, client: &[u8]) -> Option<Name> {
 }
 
 /// Returns the name in a `Host` header in lower case, without the port and the final dot.
-fn host_name(host: &str) -> String {
+pub(super) fn host_name(host: &str) -> String {
     without_port(host).trim_end_matches('.').to_ascii_lowercase()
 }
 

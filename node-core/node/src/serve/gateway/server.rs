@@ -22,6 +22,7 @@ use axum::{
     response::Response,
     serve::Listener,
 };
+use covey_node_logic::outbox::Entrance;
 use covey_os::task::TaskSet;
 use futures::{FutureExt as _, future::BoxFuture};
 use hyper::{
@@ -32,10 +33,14 @@ use hyper_util::{
     rt::{TokioExecutor, TokioIo, TokioTimer},
     server::{conn::auto::Builder, graceful::GracefulShutdown},
 };
-use tokio::time::timeout;
+use tokio::{sync::watch, time::timeout};
 
 use super::{
-    ClientLimits, Gateway, clients::ClientSlots, entrance::TrustedProxies, grpc::GrpcConnections,
+    ClientLimits, Gateway,
+    clients::ClientSlots,
+    entrance::TrustedProxies,
+    grpc::GrpcConnections,
+    outside_access::{OutsideAccess, until_revoked},
 };
 
 /// Time for the head of a request, from the start of the connection or the end of the previous
@@ -52,13 +57,15 @@ pub(crate) struct EndpointRules {
     /// Scheme by which clients connect, as agents get it in `X-Forwarded-Proto`.
     pub(super) scheme: HeaderValue,
     proxies: TrustedProxies,
+    /// Current sites, at an endpoint that admits clients from the internet.
+    pub(super) sites: Option<watch::Receiver<Entrance>>,
 }
 
 impl Gateway {
     /// Returns the rules of an endpoint without TLS.
     pub(crate) fn endpoint_rules(&self, limits: ClientLimits) -> EndpointRules {
         let scheme = HeaderValue::from_static("http");
-        EndpointRules { limits, scheme, proxies: self.entrance.proxies() }
+        EndpointRules { limits, scheme, proxies: self.entrance.proxies(), sites: None }
     }
 }
 
@@ -74,6 +81,8 @@ pub(crate) struct Downstream {
     proxies: TrustedProxies,
     /// Connections to agents that were opened for this client's gRPC calls.
     pub(super) grpc: GrpcConnections,
+    /// `None` at an endpoint that admits no clients from the internet.
+    pub(super) outside: Option<OutsideAccess>,
 }
 
 impl Downstream {
@@ -97,13 +106,15 @@ impl Downstream {
             scheme: HeaderValue::from_static("http"),
             proxies: TrustedProxies::default(),
             grpc: GrpcConnections::default(),
+            outside: None,
         }
     }
 
     /// Creates the state of a connection that an endpoint has accepted from `peer`.
     fn accepted(peer: SocketAddr, rules: &EndpointRules) -> Self {
-        let EndpointRules { scheme, proxies, .. } = rules.clone();
-        Self { peer: Some(peer), scheme, proxies, ..Self::new(peer.ip()) }
+        let EndpointRules { scheme, proxies, sites, .. } = rules.clone();
+        let outside = sites.map(OutsideAccess::new);
+        Self { peer: Some(peer), scheme, proxies, outside, ..Self::new(peer.ip()) }
     }
 
     /// Returns `true` if the current settings list the client as a trusted proxy.
@@ -136,6 +147,7 @@ pub(crate) async fn serve<F>(
 
         let handler = handler.clone();
         let downstream = Arc::new(Downstream::accepted(peer, &rules));
+        let outside = downstream.outside.clone();
         let has_request = Arc::new(AtomicBool::new(false));
         let request_flag = Arc::clone(&has_request);
         let service = service_fn(move |request: Request<Incoming>| {
@@ -156,7 +168,7 @@ pub(crate) async fn serve<F>(
         let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
         // Errors are dropped: each concerns only this client, which may disconnect at any time.
         let connection = connections.watch(connection.into_owned()).map(drop).boxed();
-        tasks.spawn(close_if_silent(connection, has_request));
+        tasks.spawn(until_revoked(outside, close_if_silent(connection, has_request)));
     }
 
     // Close the port at once, because the open responses may take long.
@@ -226,8 +238,12 @@ mod tests {
         let tasks = TaskSet::default();
         let handler = |_: Request, _: Arc<Downstream>| ready(Response::new(Body::empty()));
         let scheme = HeaderValue::from_static("http");
-        let rules =
-            EndpointRules { limits: ClientLimits::LAN, scheme, proxies: TrustedProxies::default() };
+        let rules = EndpointRules {
+            limits: ClientLimits::LAN,
+            scheme,
+            sites: None,
+            proxies: TrustedProxies::default(),
+        };
         let clients = async {
             for start in ["", "PRI * HT", "GET / HTTP/1.1\r\n", "GET / HTTP/1.1\r\n\r\nGET /"] {
                 let mut client = TcpStream::connect(address).await.unwrap();

@@ -64,7 +64,7 @@ struct TlsListener<S> {
 
 /// Connection that performs the handshake at its first use. A client that stalls the handshake
 /// therefore delays no other client, and falls under the limits and timeouts of the server.
-enum TlsClient {
+pub(super) enum TlsClient {
     Opening(BoxFuture<'static, io::Result<TlsStream<TcpStream>>>),
     Open(Box<TlsStream<TcpStream>>),
     Failed,

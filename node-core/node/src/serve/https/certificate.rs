@@ -58,6 +58,8 @@ pub(crate) struct Certificates {
     pub(crate) issued: Option<ServerCertificate>,
     /// The user's own certificates that this node can read, by the names of their secrets.
     pub(crate) own: BTreeMap<SecretName, ServerCertificate>,
+    /// Certificate for `*.DOMAIN`, which only admins have.
+    pub(super) domain: Option<ServerCertificate>,
     /// Names of the agents that are open to the local network.
     pub(crate) agent_hosts: BTreeSet<String>,
     /// Problems that the user has to fix, as sentences.
@@ -114,6 +116,15 @@ impl ServerCertificate {
 }
 
 impl Certificates {
+    /// Returns the domain for whose names this node has a certificate.
+    pub(crate) fn domain_name(&self) -> Option<&str> {
+        self.domain
+            .as_ref()?
+            .hosts
+            .iter()
+            .find_map(|host| host.strip_prefix("*."))
+    }
+
     /// Returns `true` if the cluster uses HTTPS.
     pub(super) fn is_set_up(&self) -> bool {
         self.authority.is_some() || !self.own.is_empty()

@@ -2,36 +2,21 @@
 //!
 //! A person begins a pairing on this computer, and gets a code that is valid once and for a short
 //! time. The browser on the device exchanges this code for a lasting key, which carries its role.
+//! Pairings for the cluster's domain are shared values instead: see [`DeviceRecord`].
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
+use covey_node_logic::records::{DeviceRecord, DeviceRole};
 use covey_os::entropy;
 use covey_types::{Name, ids::hex};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-use ts_rs::TS;
 
-use crate::serve::client_keys::{ClientKey, KeyFile, KeyFileError, KeyScope};
-
-/// Rights of a paired device. It never gets more rights than the computer that it is paired with.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum DeviceRole {
-    /// Reads the state of the cluster and the logs of agents.
-    Observer,
-    /// Also answers questions, dismisses problems, and stops and starts agents that exist.
-    Responder,
-    /// Also does all that an operator may, which includes running programs.
-    Operator,
-}
+use crate::serve::client_keys::{KeyFile, KeyFileError, KeyScope};
 
 impl KeyScope for DeviceRole {
     const HOLDER: &'static str = "device";
 }
-
-/// Key of a paired device.
-pub(crate) type DeviceKey = ClientKey<DeviceRole>;
 
 /// Paired devices, and open pairings; cheap to clone.
 #[derive(Clone, Debug)]
@@ -51,9 +36,6 @@ struct DevicePairing {
 }
 
 impl Devices {
-    /// Lifetime of a pairing code; long enough to install the certificate first.
-    pub(crate) const PAIRING_TIME: Duration = Duration::from_mins(10);
-
     pub(super) fn open(path: PathBuf) -> Self {
         Self { keys: KeyFile::open(path), pairings: Arc::default() }
     }
@@ -81,7 +63,8 @@ impl Devices {
 
         let mut pairings = self.pairings.lock();
         pairings.retain(|_, pairing| pairing.ends > now);
-        pairings.insert(name, DevicePairing { digest, role, ends: now + Self::PAIRING_TIME });
+        pairings
+            .insert(name, DevicePairing { digest, role, ends: now + DeviceRecord::PAIRING_TIME });
 
         Ok(code)
     }
@@ -136,7 +119,7 @@ mod tests {
         assert!(!devices.is_panel_open());
 
         let late = begin("tablet").unwrap();
-        advance(Devices::PAIRING_TIME).await;
+        advance(DeviceRecord::PAIRING_TIME).await;
         assert!(!devices.is_panel_open());
         assert_eq!(finish(&late), None);
         let [withdrawn, replaced, code] = ["tv", "phone", "phone"].map(|text| begin(text).unwrap());

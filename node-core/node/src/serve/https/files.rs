@@ -1,7 +1,8 @@
 //! Private keys for HTTPS on the disk.
 //!
 //! Every node stores its issued certificate together with the key. An admin also stores the key of
-//! the cluster's authority, in a file that is named after the cluster and the authority.
+//! the cluster's authority, in a file that is named after the cluster and the authority. An
+//! empty file notes that another program uses port 80 or 443.
 
 use std::{
     fs, io,
@@ -70,6 +71,26 @@ impl TlsFiles {
         self.write(ISSUED.to_owned(), bytes).await
     }
 
+    /// Returns `true` if another program had the port `number` when the node last looked.
+    pub(super) async fn was_port_taken(&self, number: u16) -> bool {
+        tokio::fs::metadata(self.folder.join(taken_port_file(number)))
+            .await
+            .is_ok()
+    }
+
+    /// Stores the result of [`Self::was_port_taken`]. Writes only if it changes.
+    pub(super) async fn set_port_taken(&self, number: u16, is_taken: bool) {
+        let name = taken_port_file(number);
+        let result = match (self.was_port_taken(number).await, is_taken) {
+            (false, true) => self.write(name, Vec::new()).await,
+            (true, false) => tokio::fs::remove_file(self.folder.join(name)).await,
+            _ => Ok(()),
+        };
+        if let Err(error) = result {
+            tracing::debug!(%error, number, "cannot store whether another program has a port");
+        }
+    }
+
     /// Replaces a file that only this user can read, and creates the folder if necessary.
     async fn write(&self, name: String, bytes: Vec<u8>) -> io::Result<()> {
         let path = Arc::clone(&self.folder);
@@ -79,6 +100,10 @@ impl TlsFiles {
         })
         .await?
     }
+}
+
+fn taken_port_file(number: u16) -> String {
+    format!("port-{number}-taken")
 }
 
 /// Blocking part of `TlsFiles::delete_keys`.
@@ -101,4 +126,22 @@ fn delete_key_files(folder: &Path, kept_prefix: Option<&str>) -> io::Result<()> 
     }
 
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn taken_port_is_remembered_until_it_is_free() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = || TlsFiles::new(folder.path().join("tls"));
+
+        files().set_port_taken(443, true).await;
+        files().delete_keys(None).await.unwrap();
+        assert!(files().was_port_taken(443).await && !files().was_port_taken(80).await);
+
+        files().set_port_taken(443, false).await;
+        assert!(!files().was_port_taken(443).await);
+    }
 }

@@ -39,7 +39,7 @@ pub(crate) fn panel_host(node: NodeId) -> String {
 }
 
 /// Returns `true` if `host` is a name of the panel of `node`.
-pub(super) fn is_panel_of(node: NodeId, host: &str) -> bool {
+pub(crate) fn is_panel_of(node: NodeId, host: &str) -> bool {
     let Some((label, domain)) = host.split_once('.') else {
         return false;
     };
@@ -94,6 +94,8 @@ pub(super) fn agent_hosts(node: &Node) -> BTreeSet<String> {
         }
     }
 
+    // Every worker gets these names in its certificate, so none may stand for the shared panel.
+    hosts.retain(|host| !node.covers_domain_panel(host));
     hosts
 }
 

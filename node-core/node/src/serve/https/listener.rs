@@ -110,16 +110,19 @@ async fn serve(https: Https, gateway: Gateway) {
 async fn open_port(https: &Https) -> Result<(TcpListener, ServerConfig), String> {
     let address = (Ipv4Addr::UNSPECIFIED, Port::HTTPS);
     let listener = TcpListener::bind(address).await.map_err(|error| error.to_string())?;
-    let config = server_config(https).map_err(|error| error.to_string())?;
+    let choice = CertificateChoice(https.certificates.subscribe());
+    let config = server_config(choice).map_err(|error| error.to_string())?;
 
     Ok((listener, config))
 }
 
-fn server_config(https: &Https) -> Result<ServerConfig, rustls::Error> {
+pub(super) fn server_config(
+    choice: impl ResolvesServerCert + 'static,
+) -> Result<ServerConfig, rustls::Error> {
     let mut config = ServerConfig::builder_with_provider(Arc::new(super::crypto_provider()))
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
-        .with_cert_resolver(Arc::new(CertificateChoice(https.certificates.subscribe())));
+        .with_cert_resolver(Arc::new(choice));
 
     // Prefer HTTP/1.1. A LAN connection is limited to one request at a time, so a browser is faster
     // with six HTTP/1.1 connections than with one of HTTP/2. gRPC clients offer only HTTP/2.
@@ -134,25 +137,18 @@ impl Https {
         PanelOffer(self.panel.clone())
     }
 
-    /// Returns a future that completes when the panel is no longer offered, or when the cluster has
-    /// no certificate authority.
+    /// Returns a future that completes when the panel is no longer offered.
     pub(crate) fn panel_withdrawn(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut panel = self.panel.subscribe();
-        let mut certificates = self.certificates.subscribe();
 
         async move {
             // An error means that the node has stopped.
-            let is_withdrawn = async { panel.wait_for(Option::is_none).await.is_ok() };
-            let lacks_authority =
-                async { certificates.wait_for(|state| state.authority.is_none()).await.is_ok() };
-            tokio::select! {
-                _ = is_withdrawn => {}
-                _ = lacks_authority => {}
-            }
+            let _ = panel.wait_for(Option::is_none).await;
         }
     }
 
-    fn has_authority(&self) -> bool {
+    /// Returns `true` if the cluster has a certificate authority of its own.
+    pub(crate) fn has_authority(&self) -> bool {
         self.certificates.borrow().authority.is_some()
     }
 }

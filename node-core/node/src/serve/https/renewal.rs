@@ -67,6 +67,9 @@ struct DesiredState {
     agent_hosts: BTreeSet<String>,
     /// Secrets with the user's own certificates.
     own: Vec<(SecretName, SecretValue)>,
+    has_domain: bool,
+    /// Chain and key of the domain in PEM, if this node has them.
+    domain_pem: Option<SecretValue>,
 }
 
 impl DesiredState {
@@ -96,6 +99,8 @@ impl DesiredState {
             hosts,
             agent_hosts: if is_set_up { agent_hosts(node) } else { BTreeSet::new() },
             own,
+            has_domain: node.domain().is_some(),
+            domain_pem: node.domain_certificate(),
         }
     }
 }
@@ -189,6 +194,13 @@ impl Https {
             return;
         };
 
+        // Port 443 must not wait for the admins that are asked below.
+        let domain = self.domain_certificate(&desired);
+        if domain.is_some() {
+            self.certificates
+                .send_modify(|certificates| certificates.domain.clone_from(&domain));
+        }
+
         if let Err(error) = self.files.delete_keys(desired.kept_keys.clone()).await {
             tracing::warn!(%error, "cannot delete the key of a former certificate authority");
         }
@@ -210,9 +222,22 @@ impl Https {
             authority,
             issued,
             own,
+            domain,
             agent_hosts,
             faults,
         });
+    }
+
+    /// Returns the certificate to present under the domain. The news of a renewal may arrive before
+    /// its key, so the previous certificate stays in use until then.
+    fn domain_certificate(&self, desired: &DesiredState) -> Option<ServerCertificate> {
+        if !desired.has_domain || !desired.is_admin {
+            return None;
+        }
+
+        let pem = desired.domain_pem.as_ref();
+        pem.and_then(|pem| ServerCertificate::from_pem(pem.reveal()).ok())
+            .or_else(|| self.certificates.borrow().domain.clone())
     }
 
     /// Obtains the key of the authority if this node is an admin without it.

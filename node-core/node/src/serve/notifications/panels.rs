@@ -1,12 +1,14 @@
 //! Links from notifications to the panel, which is the web interface of a node.
 //!
 //! A device such as a phone can open only the panel of a node with which it is paired. Only a node
-//! itself knows its devices, so the sender of a notification asks all members.
+//! itself knows its devices, so the sender of a notification asks all members. A device that is
+//! paired for the cluster's domain reaches the admin that holds the cluster's address.
 
 use std::{cmp::Reverse, time::Duration};
 
 use covey_cluster_logic::questions::QuestionView;
-use covey_types::{NodeId, agent::Port, certificate::Role};
+use covey_node_logic::Node;
+use covey_types::{NodeId, address::AddressUse, agent::Port, certificate::Role};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
@@ -36,6 +38,7 @@ struct PairedPanel {
     node: NodeId,
     /// Highest role among the paired devices of the node.
     role: DeviceRole,
+    url: String,
 }
 
 /// Answers the queries of the node that sends notifications.
@@ -58,12 +61,25 @@ impl PairedPanels {
         for (node, response) in rpc.query_all(&nodes, &PairedRoleQuery).await {
             // Skip the nodes that did not answer (`None`) or have no paired device (`Some(None)`).
             if let Some(Some(role)) = response {
-                panels.push(PairedPanel { node, role });
+                panels.push(PairedPanel::new(node, role));
             }
         }
 
         panels.sort_by_key(|panel| (Reverse(panel.role), panel.node));
         Self(panels)
+    }
+
+    /// Adds the panel under the cluster's domain, ahead of the others with the same role.
+    pub(super) fn with_domain(mut self, node: &Node) -> Self {
+        let valid = node.domain_devices().filter(|device| device.fault.is_none());
+        if let Some(role) = valid.map(|device| device.record.role).max()
+            && let Some(url) = node.domain_panel_url()
+            && let Some(holder) = node.address_holder(&AddressUse::Cluster)
+        {
+            let index = self.0.partition_point(|panel| panel.role > role);
+            self.0.insert(index, PairedPanel { node: holder, role, url });
+        }
+        self
     }
 
     /// Returns a link to the panel's Home page, whose route is empty.
@@ -91,8 +107,13 @@ impl PairedPanels {
 }
 
 impl PairedPanel {
+    /// Returns the panel under the node's own name.
+    fn new(node: NodeId, role: DeviceRole) -> Self {
+        Self { node, role, url: format!("https://{}:{}", panel_host(node), Port::HTTPS) }
+    }
+
     fn link(&self, page: &str) -> String {
-        format!("https://{}:{}/#/{page}", panel_host(self.node), Port::HTTPS)
+        format!("{}/#/{page}", self.url)
     }
 }
 
@@ -106,7 +127,7 @@ mod tests {
     #[test]
     fn question_links_to_a_panel_that_may_answer_it() {
         let [worker, operator, unpaired] = [1, 2, 3].map(|byte| NodeId([byte; 32]));
-        let panel = |node| PairedPanel { node, role: DeviceRole::Responder };
+        let panel = |node| PairedPanel::new(node, DeviceRole::Responder);
         let panels = PairedPanels(vec![panel(worker), panel(operator)]);
         let link = |role, node, session| {
             let question = QuestionView {

@@ -2,6 +2,9 @@
 //!
 //! If the registry does not deliver a pinned image, this node asks the members in turn. A member
 //! that has the image streams it through a tunnel, as an archive of its container engine.
+//!
+//! A stack with its own address may be the network's DNS server, without which a pull only times
+//! out. For such a stack, the members are asked first.
 
 use std::io;
 
@@ -10,6 +13,7 @@ use covey_node_logic::{Input, Node, records::ImageFinding};
 use covey_runner::{Host, ImageStore, check_requirement};
 use covey_types::{
     Name, NodeId,
+    address::AddressUse,
     agent::{
         Requirement,
         image::{PinnedImage, ServiceImages},
@@ -84,6 +88,11 @@ impl NodeImages {
             }
 
             check_room().await?;
+            if self.has_own_address(agent).await
+                && self.copy_from_members(&store, agent, image).await
+            {
+                continue;
+            }
             if let Err(error) = store.ensure(image).await
                 && !self.copy_from_members(&store, agent, image).await
             {
@@ -92,6 +101,12 @@ impl NodeImages {
         }
 
         Ok(())
+    }
+
+    async fn has_own_address(&self, agent: &Name) -> bool {
+        let usage = AddressUse::Stack(agent.clone());
+        let address = self.requests.read(move |node| node.virtual_ip(&usage));
+        matches!(address.await, Ok(Some(_)))
     }
 
     /// Streams the requested image to the member `to`, if that member is allowed to have it.

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use covey_types::agent::Project;
+use covey_types::agent::{Port, Project};
 use http_body_util::BodyExt as _;
 use hyper::Method;
 use serde::Deserialize;
@@ -28,6 +28,9 @@ use super::{
 
 /// Time for which the port of a removed container stays free for its next `docker compose up`.
 const RETENTION: Duration = Duration::from_hours(24);
+/// Like [`RETENTION`], for the ports 80 and 443. A person who has removed a reverse proxy waits
+/// this long for the names under the domain.
+const WEB_RETENTION: Duration = Duration::from_mins(5);
 /// Longest time between two scans, for an engine that loses events.
 const SCAN_INTERVAL: Duration = Duration::from_mins(1);
 /// Interval between attempts to reach an engine.
@@ -160,8 +163,14 @@ impl ReservedPorts {
     fn update(&mut self, own: &BTreeSet<u16>, now: Instant) -> BTreeSet<u16> {
         self.foreign
             .extend(self.configured.values().flatten().map(|number| (*number, now)));
-        self.foreign
-            .retain(|number, seen| !own.contains(number) && now < *seen + RETENTION);
+        self.foreign.retain(|number, seen| {
+            let retention = if Port::WEB.contains(number) {
+                WEB_RETENTION
+            } else {
+                RETENTION
+            };
+            !own.contains(number) && now < *seen + retention
+        });
         self.foreign.keys().copied().collect()
     }
 }
@@ -208,15 +217,15 @@ mod tests {
 
     #[test]
     fn port_of_a_removed_container_is_kept_for_a_day_unless_it_is_adopted() {
-        let configured = [("a".to_owned(), vec![80, 8_080])].into();
+        let configured = [("a".to_owned(), vec![81, 443, 8_080])].into();
         let mut ports = ReservedPorts { configured, ..ReservedPorts::default() };
         let (none, now) = (BTreeSet::new(), Instant::now());
         ports.update(&none, now);
 
         ports.configured.clear();
 
-        assert_eq!(ports.update(&none, now + RETENTION / 2), [80, 8_080].into());
-        assert_eq!(ports.update(&[80].into(), now + RETENTION / 2), [8_080].into());
+        assert_eq!(ports.update(&none, now + RETENTION / 2), [81, 8_080].into());
+        assert_eq!(ports.update(&[81].into(), now + RETENTION / 2), [8_080].into());
         assert_eq!(ports.update(&none, now + RETENTION), none);
     }
 }

@@ -5,12 +5,12 @@
 //! folder, can release it. The stack's *text* is the cluster's copy of its compose files, which may
 //! have been edited since the files on disk were written.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf, sync::Arc};
 
 use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
 use covey_node_logic::{Node, node::SpecVersionState, problems::Operation};
 use covey_runner::{ComposeEngine, WriterScope};
-use covey_types::{Name, NodeId, agent::AgentSpec};
+use covey_types::{Name, NodeId, address::AddressUse, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use tokio::fs::File;
 use ts_rs::TS;
@@ -85,10 +85,30 @@ impl ReleasePlan {
         if is_away {
             plan.note("The stack first moves back to this computer, and starts here once.");
         }
+
+        let usage = AddressUse::Stack(name.clone());
+        if let Some(ip) = node.read(move |node| node.virtual_ip(&usage)).await? {
+            plan.check_own_address(ip);
+        }
+
         plan.compare_files(node, &stack).await?;
         Box::pin(plan.check_engine(node)).await;
 
         Ok(plan)
+    }
+
+    /// Warns that the stack's own address ends, and refuses if Compose could not start without it.
+    fn check_own_address(&mut self, ip: Ipv4Addr) {
+        if self.spec.bindings().any(|binding| binding.address == Some(ip.into())) {
+            self.preview.obstacles.push(format!(
+                "its address {ip} exists only in Covey: first remove it from `ports` in the compose \
+                 file"
+            ));
+        } else {
+            self.note(&format!(
+                "Its address {ip} stops working. Point your router and devices at this computer."
+            ));
+        }
     }
 
     /// Finds the files that differ from the stored text, and so have to be written. Also warns of

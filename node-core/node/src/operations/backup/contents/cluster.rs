@@ -14,7 +14,7 @@ use covey_node_logic::{
 use covey_os::clock;
 use covey_restic::{Labels, Writer};
 
-use super::{ContentsError, Draft, SavedSnapshot, state};
+use super::{ContentsError, Draft, SavedSnapshot, addresses, state};
 use crate::{
     NodeHandle,
     former_cluster::ArchivedGroup,
@@ -83,6 +83,7 @@ fn read_shared_values(node: &Node) -> ClusterManifest {
         ..ClusterManifest::default()
     };
     manifest.secrets = state::secrets(node, |_| true, &mut manifest.gaps);
+    addresses::save_cluster(node, &mut manifest);
 
     // A restore would make a void key valid again. The date only selects the usage.
     let keys = node.model_keys(UsageDate::default()).into_iter();

@@ -21,7 +21,10 @@ use covey_types::{
 };
 
 pub(crate) use super::images::load_image;
-use super::state;
+use super::{
+    addresses,
+    state::{self, is_unwritten},
+};
 use crate::{
     NodeHandle,
     base::requests::AskError,
@@ -49,6 +52,7 @@ pub(crate) fn describe(manifest: &ClusterManifest) -> Vec<String> {
     for key in &manifest.model_keys {
         lines.push(format!("The API key of {} gets access to your models.", key.name));
     }
+    lines.extend(addresses::describe_cluster(manifest));
 
     let values = manifest.variables.len() + manifest.counters.len() + manifest.decisions.len();
     for (kind, count) in [("Secrets", manifest.secrets.len()), ("Variables and counters", values)] {
@@ -221,11 +225,6 @@ async fn restore_shared_values(
         }
     }
     Ok(())
-}
-
-/// Returns `true` if a key has neither a value nor a tombstone. A revoked API key thus stays revoked.
-async fn is_unwritten(node: &NodeHandle, key: SharedKey) -> Result<bool, AskError> {
-    node.read(move |node| node.shared().entry(&key).is_none()).await
 }
 
 /// Returns `true` for the account of a computer that is no member.

@@ -1,11 +1,15 @@
-//! Reads of the node's state that both kinds of manifests need.
+//! Reads of the node's state that several parts of a backup or a restore need.
 
 use std::collections::BTreeMap;
 
-use covey_node_logic::Node;
-use covey_types::{NodeId, agent::AgentSpec, secret::SecretName};
+use covey_node_logic::{Node, records::SharedKey};
+use covey_types::{Name, NodeId, address::AddressUse, agent::AgentSpec, secret::SecretName};
 
-use crate::operations::backup::manifest::{SavedAgent, SavedSecret};
+use crate::{
+    NodeHandle,
+    base::requests::AskError,
+    operations::backup::manifest::{SavedAgent, SavedReach, SavedSecret},
+};
 
 pub(super) fn computers(node: &Node) -> BTreeMap<NodeId, String> {
     node.nodes()
@@ -21,7 +25,20 @@ pub(super) fn agent(node: &Node, spec: &AgentSpec) -> SavedAgent {
         should_run: instances.iter().any(|instance| instance.should_run),
         pin: instances.first().and_then(|instance| instance.pin),
         stopped_services: node.stopped_services(&spec.name).into_iter().collect(),
+        reach: reach(node, &spec.name),
     }
+}
+
+pub(super) fn reach(node: &Node, agent: &Name) -> SavedReach {
+    SavedReach {
+        address: node.virtual_ip(&AddressUse::Stack(agent.clone())),
+        access: node.service_access(agent),
+    }
+}
+
+/// Returns `true` if a key has neither a value nor a tombstone. A revoked API key thus stays revoked.
+pub(super) async fn is_unwritten(node: &NodeHandle, key: SharedKey) -> Result<bool, AskError> {
+    node.read(move |node| node.shared().entry(&key).is_none()).await
 }
 
 /// Returns the selected secrets, and adds a gap for each one that this node may not read.

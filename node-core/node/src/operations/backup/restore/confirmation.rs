@@ -19,7 +19,12 @@ use crate::{
     NodeHandle,
     operations::{
         apply::{self, StepCommands},
-        backup::{BackupError, contents::recovery, resume, setup, source::BackupFiles},
+        backup::{
+            BackupError,
+            contents::{addresses, recovery},
+            resume, setup,
+            source::BackupFiles,
+        },
         data::history::{self, History},
     },
 };
@@ -44,12 +49,28 @@ pub(crate) async fn confirm(
             Ok(notes) => outcome.notes = notes,
             Err(error) => errors.push(error),
         }
+        match Box::pin(addresses::restore_cluster(commands, &manifest)).await {
+            Ok(notes) => outcome.notes.extend(notes),
+            Err(error) => {
+                errors.push(failure("The domain was not restored", commands.explain(error)));
+            }
+        }
         backup = code.zip(manifest.options);
     }
 
     let mut missing: BTreeSet<&Name> = pending.agents.iter().map(|agent| &agent.name).collect();
-    for RestoredAgent { name, should_run, .. } in pending.created(node).await? {
+    for RestoredAgent { name, should_run, reach, .. } in pending.created(node).await? {
         missing.remove(&name);
+
+        // The address comes first, because a stack may publish its ports there.
+        match Box::pin(addresses::restore_agent(commands, &name, reach)).await {
+            Ok(notes) => outcome.notes.extend(notes),
+            Err(error) => {
+                let what = format!("The web port of {name} was not restored");
+                errors.push(failure(what, commands.explain(error)));
+            }
+        }
+
         if !should_run {
             continue;
         }

@@ -119,10 +119,12 @@ impl RestoreExecution {
 
             let set = DataSetId(replace::random_id().map_err(refused)?);
             sets.insert(row.name.clone(), set);
+            let planned = self.plan.agents.iter().find(|it| it.saved.spec.name == row.name);
             pending.agents.push(RestoredAgent {
                 name: row.name.clone(),
                 set,
                 should_run: row.was_running,
+                reach: planned.map(|agent| agent.saved.reach).unwrap_or_default(),
                 paths: self.plan.destinations.added_paths(&row.name, &self.journal.written),
                 live_mounts: live_mounts.remove(&row.name).unwrap_or_default(),
                 snapshots: BTreeMap::new(),

@@ -22,7 +22,7 @@ use crate::{
     NodeHandle,
     operations::backup::{
         BackupError, blocking,
-        manifest::{ClusterManifest, SavedSecret},
+        manifest::{ClusterManifest, SavedReach, SavedSecret},
     },
 };
 
@@ -59,6 +59,8 @@ pub(super) struct RestoredAgent {
     /// Data set, which tells the agent from a later one of its name.
     pub(super) set: DataSetId,
     pub(super) should_run: bool,
+    #[serde(default)]
+    pub(super) reach: SavedReach,
     /// Paths and volumes that the restore adds outside Covey's own folder.
     pub(super) paths: Vec<String>,
     /// Sources on this computer of the mounts without snapshots that the backup had.

@@ -24,7 +24,10 @@ use crate::{
     NodeHandle,
     operations::{
         backup::{
-            BackupError, browse::ReadableBackup, contents::recovery, manifest::ClusterManifest,
+            BackupError,
+            browse::ReadableBackup,
+            contents::{addresses, recovery},
+            manifest::ClusterManifest,
         },
         data::paths::local_folder,
     },
@@ -149,6 +152,9 @@ impl PreparedRestore {
                 continue;
             }
             agent.adapt_placement(here, &members);
+            agent
+                .notes
+                .extend(addresses::describe_agent(&agent.saved.spec.name, agent.saved.reach));
             note_secrets(node, &mut agent).await?;
 
             let row = self.describe(&agent);

@@ -139,6 +139,7 @@ async fn with_files(
     let mut saved = manifest.agent.clone();
     saved.spec.check().map_err(refused)?;
     saved.should_run = listed.map_or(saved.should_run, |listed| listed.should_run);
+    saved.reach = listed.map_or(saved.reach, |listed| listed.reach);
 
     let mut instances = Vec::new();
     let mut notes = BTreeSet::new();

@@ -4,7 +4,7 @@
 //! image id to the name, so that a service keeps running the same image. [`ImageStore`] pulls the
 //! pinned images before a start, finds the pins of running containers, and looks for newer images.
 
-use std::{collections::BTreeMap, fmt::Display, sync::Arc};
+use std::{collections::BTreeMap, fmt::Display, sync::Arc, time::Duration};
 
 use covey_types::{
     Name, NodeId,
@@ -14,6 +14,7 @@ use covey_types::{
     },
 };
 use serde::Deserialize;
+use tokio::time::sleep;
 
 use super::{RegistryLogin, local::LocalImage, pull::login_advice};
 use crate::{
@@ -24,6 +25,11 @@ use crate::{
         resources::RuntimeResources,
     },
 };
+
+/// Interval at which a start that waits for a pull looks for a copy of the image.
+const COPY_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Time for a pull to end and mark its image, once the engine has that image.
+const PULL_END_GRACE: Duration = Duration::from_secs(3);
 
 /// The images in this node's engine, with access to the logins that are needed to pull more.
 #[derive(Clone, Debug)]
@@ -100,7 +106,11 @@ impl ImageStore {
                 )));
             }
 
-            let local = Box::pin(self.find_or_pull(&image)).await?;
+            // Without DNS a pull hangs, while the node may be copying the image from a member.
+            let local = tokio::select! {
+                pulled = Box::pin(self.find_or_pull(&image)) => pulled?,
+                copied = Box::pin(self.await_copy(&image)), if image.id.is_some() => copied,
+            };
             if !is_pinned {
                 continue;
             }
@@ -311,6 +321,17 @@ impl ImageStore {
         }
 
         Ok(NewestImage::Remote(digest))
+    }
+
+    /// Waits until the engine has had `image` for [`PULL_END_GRACE`]. Cancel safe.
+    async fn await_copy(&self, image: &PinnedImage) -> LocalImage {
+        loop {
+            sleep(COPY_POLL_INTERVAL).await;
+            if let Ok(Some(local)) = self.engine.find_image(image).await {
+                sleep(PULL_END_GRACE).await;
+                return local;
+            }
+        }
     }
 
     async fn find_or_pull(&self, image: &PinnedImage) -> Result<LocalImage, EngineError> {

@@ -76,6 +76,13 @@ pub(super) async fn prepare(
     let (project, volumes) = image_volumes::add(engine, context, project).await?;
     volumes::check_writers(engine, spec, programs.node).await?;
 
+    // The engine can publish a port only at an address that the computer has. Most stacks publish
+    // at all addresses, so a missing one does not prevent the start.
+    if !programs.agent_api.await_address(spec.name.clone()).await {
+        let line = "starting without its own address; `covey address` says why";
+        context.log.write(LogStream::Host, line.to_owned());
+    }
+
     // The comparison is repeated now that the images are resolved.
     let mut kept = changes::unchanged_services(engine, &record, spec, &project).await?;
     if is_update(&kept) {
