@@ -103,7 +103,7 @@ fn wrong_token_and_unreachable_authority_are_problems_and_the_certificate_stays(
     let first_serial = served_serial(&servers);
 
     let error = servers.try_set_up(node, WRONG_SECRET).unwrap_err();
-    assert_failure_is_explained(node, &error, "DNS provider");
+    assert_failure_is_explained(node, &error, "secret is wrong");
     assert_eq!(served_serial(&servers), first_serial);
 
     servers.set_up(node);

@@ -26,6 +26,8 @@ test("portable computer is away until its network is marked as home", async () =
     await go(`#/computers/${nodeId(0)}`);
     await page.getByRole("switch", { name: "Portable" }).click();
     await page.getByText("This computer is portable").waitFor();
+    // The longer hint moves the button, which would make a click miss it.
+    await page.getByText("Covey uses this computer last").waitFor();
     await page.getByRole("button", { name: "Forget network" }).click();
     const awayButton = page.getByRole("button", { name: "Away from home" });
     await awayButton.waitFor();

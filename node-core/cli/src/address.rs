@@ -9,6 +9,8 @@ mod provider;
 #[cfg(test)]
 mod tests;
 
+use std::net::Ipv4Addr;
+
 use covey_node::control::{
     CheckDomain, GetAddressStatus, ListDnsProviders, RecordState, RemoveAddress, SetAddress,
     SetServiceAddress,
@@ -27,12 +29,7 @@ use super::{
 pub(super) async fn run(client: &Client, out: &Out, verb: Option<AddressVerb>) -> CliResult<()> {
     match verb {
         None => show(client, out).await,
-        Some(AddressVerb::Set { ip, stack }) => {
-            out.note(&format!("checking that no device uses {ip} …"));
-            let request = SetAddress { ip: ip.to_string(), stack };
-            client.request_within(&request, PROBE_TIMEOUT).await?;
-            show(client, out).await
-        }
+        Some(AddressVerb::Set { ip, stack }) => set(client, out, ip, stack).await,
         Some(AddressVerb::Rm { stack }) => remove(client, out, stack).await,
         Some(AddressVerb::Providers) => {
             client
@@ -60,6 +57,23 @@ async fn show(client: &Client, out: &Out) -> CliResult<()> {
         .await
 }
 
+async fn set(client: &Client, out: &Out, ip: Ipv4Addr, stack: Option<Name>) -> CliResult<()> {
+    let before = client.request(&GetAddressStatus {}).await?;
+    let replaced = before.addresses.iter().find(|old| old.stack == stack && old.ip != ip);
+
+    out.note(&format!("checking that no device uses {ip} …"));
+    let request = SetAddress { ip: ip.to_string(), stack };
+    client.request_within(&request, PROBE_TIMEOUT).await?;
+
+    if let Some(old) = replaced {
+        out.note(&format!(
+            "{} no longer works. Update the DNS records, router settings and devices that use it.",
+            old.ip
+        ));
+    }
+    show(client, out).await
+}
+
 async fn remove(client: &Client, out: &Out, stack: Option<Name>) -> CliResult<()> {
     let status = client.request(&GetAddressStatus {}).await?;
     let Some(address) = status.addresses.iter().find(|address| address.stack == stack) else {
@@ -78,7 +92,7 @@ async fn check_record(client: &Client, out: &Out) -> CliResult<()> {
     let check = client.request_within(&CheckDomain {}, PROBE_TIMEOUT).await?;
     let is_correct = check.state == RecordState::Correct;
     let next_step = match check.state {
-        RecordState::Correct => "To open the panel on a phone, run `covey device pair phone`.",
+        RecordState::Correct => overview::PAIR_PHONE,
         _ => "To check again, run `covey address check`.",
     };
 

@@ -66,8 +66,14 @@ pub(super) fn links() -> io::Result<Vec<MulticastLink>> {
 
 /// Lists the interfaces, with one entry per address. Virtual addresses and unneeded link-local
 /// addresses are left out.
-pub(super) fn interfaces() -> io::Result<Vec<Interface>> {
+fn interfaces() -> io::Result<Vec<Interface>> {
     Ok(without_unneeded_link_local(without_virtual(&if_addrs::get_if_addrs()?, is_alias)))
+}
+
+/// Lists the addresses that define a subnet, which leaves out virtual addresses and aliases alike.
+/// This runs for each client of the gateway, and saves the queries that tell the two apart.
+pub(super) fn subnet_interfaces() -> Vec<Interface> {
+    without_virtual(&if_addrs::get_if_addrs().unwrap_or_default(), |_| false)
 }
 
 fn without_virtual(all: &[Interface], is_alias: impl Fn(IpAddr) -> bool) -> Vec<Interface> {
@@ -79,7 +85,10 @@ fn without_virtual(all: &[Interface], is_alias: impl Fn(IpAddr) -> bool) -> Vec<
 
 /// Returns `true` if `ip` is a virtual address that this machine holds.
 pub(super) fn is_virtual(ip: IpAddr) -> bool {
-    covering_address(&if_addrs::get_if_addrs().unwrap_or_default(), ip).is_some() && !is_alias(ip)
+    cfg!(target_os = "linux")
+        && ip.is_ipv4()
+        && covering_address(&if_addrs::get_if_addrs().unwrap_or_default(), ip).is_some()
+        && !is_alias(ip)
 }
 
 /// Returns `true` if the /32 `ip` is the user's own. If the kernel does not say, it counts as such.

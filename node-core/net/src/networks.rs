@@ -24,7 +24,7 @@ use super::{
 /// `probe_uplink`. Routers are found only on Linux.
 #[must_use]
 pub fn local_networks() -> Vec<NetworkId> {
-    let interfaces = interfaces::interfaces().unwrap_or_default();
+    let interfaces = interfaces::subnet_interfaces();
     let routes = fs::read_to_string("/proc/net/route").unwrap_or_default();
     let neighbours = fs::read_to_string("/proc/net/arp").unwrap_or_default();
 
@@ -34,7 +34,7 @@ pub fn local_networks() -> Vec<NetworkId> {
 /// Returns `true` if `peer` is the address of a container or a virtual machine of this computer.
 #[must_use]
 pub fn is_guest(peer: IpAddr) -> bool {
-    let all = interfaces::interfaces().unwrap_or_default();
+    let all = interfaces::subnet_interfaces();
     all.iter()
         .any(|bridge| is_guest_bridge(&bridge.name) && interfaces::is_in_subnet(bridge, peer))
 }

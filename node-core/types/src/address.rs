@@ -140,7 +140,10 @@ pub enum AddressError {
     #[error("{ip} is not in your home network; choose a free address in {subnets}")]
     OutsideNetwork { ip: Ipv4Addr, subnets: String },
     /// No home network is known at the moment.
-    #[error("this computer is in no home network; connect it, or mark its network as home")]
+    #[error(
+        "this computer hasn't found its home network; if Covey has just started, try again in a \
+         few seconds, or else connect the computer, and run `covey node home`"
+    )]
     NotAtHome,
     /// The address has another purpose.
     #[error("{ip} is already the address of {owner}; choose a free one")]
@@ -160,7 +163,7 @@ pub enum AddressError {
     /// An edit would turn a stack with an address into something that cannot have one.
     #[error(
         "only a compose stack without replicas can have its own address; run `covey address \
-         remove --stack {name}` first"
+         rm --stack {name}` first"
     )]
     HasAddress { name: Name },
     /// Nothing would answer at the address.

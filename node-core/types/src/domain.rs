@@ -94,15 +94,6 @@ pub struct WildcardCertificate {
     pub expires: Wall,
 }
 
-/// Domain under which services are reached. After a change, it is the previous domain until the
-/// new one has a certificate.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ServedDomain {
-    pub name: DomainName,
-    /// `true` if the domain has a certificate that has not expired.
-    pub has_certificate: bool,
-}
-
 /// Result of one computer's lookup of the record `*.DOMAIN`, which should point to `ip`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordFinding {

@@ -29,6 +29,10 @@ fn one_holder_remains_after_partition_router_and_sleep() {
     lan.separate(&[1, 2]);
     await_eq("both sides have the address", || lan.holders(ADDRESS), [1, 2]);
     lan.heal();
+    await_recovery();
+
+    // Both may yield at once, so the first single holder need not be the one that stays.
+    hold(OBSERVATION);
     let holder = await_recovery();
 
     lan.stop_router(&[]);

@@ -1,6 +1,9 @@
-//! Further cases of a domain: retries, the DNS record, outsiders, other roles, and compose stacks.
+//! Further cases of a domain: retries, the DNS record, outsiders, other roles, stacks, backups.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::{
+    fs,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use covey_cluster::{
     DomainServers, EngineKind, Fault, Household, Image, Lan, Node,
@@ -25,7 +28,6 @@ fn back_off_continues_after_all_admins_restart() {
     };
     servers.try_set_up(&cluster.nodes[0], WRONG_SECRET).unwrap_err();
     let due = domain(&cluster.nodes[0]).next_attempt.unwrap();
-    let orders = servers.order_count();
     cluster.nodes[1].await_problem(ProblemKind::DomainFailing);
     cluster.await_all();
 
@@ -34,13 +36,15 @@ fn back_off_continues_after_all_admins_restart() {
     cluster.await_all();
     hold(OBSERVATION);
 
-    let after_restart = (servers.order_count(), domain(&cluster.nodes[1]).next_attempt);
+    // Each failed attempt moves this time.
+    let next_attempt = || domain(&cluster.nodes[1]).next_attempt;
+    let after_restart = next_attempt();
     // On a busy machine, the next attempt may be due by now.
     if UNIX_EPOCH.elapsed().unwrap().as_millis() < u128::from(due.0) {
-        assert_eq!(after_restart, (orders, Some(due)));
+        assert_eq!(after_restart, Some(due));
     }
     hold(Duration::from_millis(due.0).saturating_sub(UNIX_EPOCH.elapsed().unwrap()));
-    until("the attempt is repeated", || servers.order_count() > orders);
+    until("the attempt is repeated", || next_attempt() > Some(due));
 }
 
 #[test]
@@ -193,6 +197,43 @@ fn adopted_stack_opens_by_name_until_the_domain_is_removed() {
     desk.node.cli_ok(&["address", "remove-domain", "--yes"]);
     until("the name is no longer served", || servers.curl(&[WIKI]).is_err());
     desk.site(8080).await_page("/", web.trim());
+}
+
+#[test]
+fn new_computer_gets_the_address_and_the_domain_from_a_backup_once_confirmed() {
+    let Some((mut cluster, servers)) = with_domain(1, USUAL_LIFETIME) else {
+        return;
+    };
+    let old = &mut cluster.nodes[0];
+    let paths = ["usb", "password"].map(|name| old.data().with_file_name(name));
+    let [repository, password] = paths.each_ref().map(|path| path.to_str().unwrap());
+    fs::write(password, "seven geese cross the frozen lake").unwrap();
+    old.cli_ok(&["backup", "setup", repository, "--password-file", password]);
+    old.pull_plug();
+    let orders = servers.order_count();
+
+    let mut new = Node::new(&cluster.lan, 2, "new", "");
+    new.set_resolver(servers.address());
+    new.start();
+    new.drop_root();
+    new.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
+    until("the new computer knows its network", || {
+        let output = new.cli(&["address", "set", OUTSIDER]);
+        output.stderr.contains("is not in your home network")
+    });
+    new.cli_ok(&["backup", "restore", "--from", repository, "--password-file", password, "--yes"]);
+
+    assert_eq!(new.cli(&["backup", "start"]).code, Some(2));
+    let status = new.request(&GetAddressStatus {});
+    assert!(status.addresses.is_empty() && status.domain.is_none(), "{status:?}");
+    assert_eq!(servers.order_count(), orders);
+
+    new.cli_ok(&["backup", "start", "--yes"]);
+
+    new.await_stand_ins(Lan::CLUSTER_ADDRESS, 0);
+    serve(&servers, "photos", &new);
+    assert!(servers.has_challenge_from(&new));
+    assert!(!new.log().contains(DomainServers::SECRET));
 }
 
 /// Waits until `covey address check` finds the record in `state`, and the doctor agrees.

@@ -2,10 +2,10 @@
 
 use std::{net::IpAddr, time::Duration};
 
-use covey_node_logic::{Command, CommandError, supervision::DetachReason};
+use covey_node_logic::{Command, CommandError, Input, supervision::DetachReason};
 use covey_types::{
     address::{AddressError, AddressUse},
-    agent::{AgentSpec, PortBinding, Project, ProjectService},
+    agent::{AgentSpec, PortBinding, Project, ProjectService, Requirement},
     alert::ProblemKind,
 };
 
@@ -66,6 +66,24 @@ fn stack_avoids_a_computer_that_cannot_hold_its_address() {
         assert!(matches!(refusal, Some(Err(CommandError::CannotPlace { .. }))), "{refusal:?}");
         assert_eq!(home.holder(), 3 - host - unable);
     }
+}
+
+#[test]
+fn computer_without_an_engine_is_no_stand_in() {
+    let (mut home, host) = home_with_stack(1);
+    home.set_address(usage());
+
+    for offset in [1, 2] {
+        assert_eq!(home.node(host).address_views()[0].note, None);
+        let unmet = [(Requirement::Engine, "no Docker".to_owned())];
+        home.world.send_input((host + offset) % 3, Input::Unmet(unmet.into()));
+        home.run_for(SOON);
+    }
+
+    let view = home.node(host).address_views().remove(0);
+    let caveats = Vec::from_iter(view.computers.iter().filter_map(|it| it.caveat.as_deref()));
+    assert_eq!(caveats, ["it can't run dns (no Docker)"; 2]);
+    assert!(view.note.is_some());
 }
 
 #[test]

@@ -81,6 +81,23 @@ fn back_off_outlasts_restarts_but_not_a_request() {
 }
 
 #[test]
+fn attempt_that_was_cut_short_with_a_wrong_clock_is_repeated() {
+    const DAY_MS: i64 = 86_400_000;
+    let mut world = World::new(setup(1, 1));
+    world.boot_all();
+    configure(&mut world, 0, DOMAIN, TOKEN);
+    world.jump_clock(0, DAY_MS);
+    world.run_for(TIMEOUT);
+    begin(&mut world);
+
+    world.kill(0);
+    world.jump_clock(0, -DAY_MS);
+    world.boot(0);
+
+    assert!(world.run_until(LIFETIME, |world| due_admin(world).is_some()));
+}
+
+#[test]
 fn names_stay_until_a_changed_domain_has_a_certificate() {
     let mut world = cluster_with_certificate();
     configure(&mut world, 0, "example.net", "wrong");
@@ -90,12 +107,12 @@ fn names_stay_until_a_changed_domain_has_a_certificate() {
 
     assert!(reports(&world, ProblemKind::DomainFailing));
     assert_eq!(node(&world, 1).domain_view().unwrap().state, DomainState::Failed);
-    assert_eq!(node(&world, 1).domain().unwrap().name.as_str(), DOMAIN);
+    assert_eq!(node(&world, 1).domain().unwrap().as_str(), DOMAIN);
     assert_eq!(node(&world, 2).domain_certificate(), Some(secret(PEM)));
 
     succeed(&mut world);
     assert!(!reports(&world, ProblemKind::DomainFailing));
-    assert_eq!(node(&world, 1).domain().unwrap().name.as_str(), "example.net");
+    assert_eq!(node(&world, 1).domain().unwrap().as_str(), "example.net");
 }
 
 #[test]
@@ -109,7 +126,7 @@ fn absence_of_all_admins_is_reported_before_the_expiry() {
 
     world.run_for(LIFETIME / 5);
     assert!(reports(&world, ProblemKind::DomainExpired));
-    assert!(!node(&world, 1).domain().unwrap().has_certificate);
+    assert!(!node(&world, 1).has_domain_certificate(world.id(0)));
 }
 
 #[test]

@@ -57,6 +57,10 @@
     transform: translateX(var(--space-4));
   }
 
+  .toggle > div {
+    align-self: center;
+  }
+
   .label {
     font-weight: var(--weight-medium);
   }

@@ -38,7 +38,18 @@ pub(super) async fn apply(
             Box::pin(client.remove_from_rrset(name, TXT, records, zone)).await
         }
     };
-    result.map_err(|error| error.to_string())
+    result.map_err(|error| describe(&error))
+}
+
+/// Words an error for people. A DNS server refuses a wrong key with an empty signature (RFC 8945,
+/// 5.3.2), which the client reports as a feature that it lacks.
+fn describe(error: &Error) -> String {
+    let text = error.to_string();
+    if text.contains("truncated HMACs") {
+        "the key's name, algorithm or secret is wrong".to_owned()
+    } else {
+        text
+    }
 }
 
 pub(super) fn build(provider: &str, values: &Values) -> Result<DnsUpdater, Error> {

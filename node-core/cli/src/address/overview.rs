@@ -19,6 +19,7 @@ pub(super) const NO_ISSUER: &str = "No computer can get a certificate right now.
     admin that runs Linux, and Covey continues by itself.";
 pub(super) const AFTER_FAILURE: &str = "To try again now, run `covey address renew`. To correct \
     the token, run `covey address domain` again.";
+pub(super) const PAIR_PHONE: &str = "To open the panel on a phone, run `covey device pair phone`.";
 
 /// Formats the output of `covey address`.
 pub(super) fn text(status: &AddressStatus, names: &NodeNameTable, now: Wall) -> String {
@@ -37,7 +38,11 @@ pub(super) fn text(status: &AddressStatus, names: &NodeNameTable, now: Wall) -> 
 
 fn address(view: &AddressView) -> String {
     let owner = view.stack.as_ref().map_or("your cluster", Name::as_str);
-    let mut lines = vec![format!("Address of {owner}: {}, {}", view.ip, view.text)];
+    // If every computer has an obstacle, the lines below give the causes.
+    let is_blocked = view.state == AddressState::Down
+        && view.computers.iter().all(|computer| computer.obstacle.is_some());
+    let summary = if is_blocked { "not working" } else { view.text.as_str() };
+    let mut lines = vec![format!("Address of {owner}: {}, {summary}", view.ip)];
 
     // A pinned stack has a note, although other computers may use its address.
     let fails_over = view.holder.is_some() && view.note.is_none();
@@ -53,7 +58,7 @@ fn address(view: &AddressView) -> String {
     {
         let state = computer.obstacle.as_deref().unwrap_or(ability);
         lines.push(match &computer.caveat {
-            Some(caveat) => format!("{} {state}, but {caveat}", computer.name),
+            Some(caveat) => format!("{} is ready to hold it, but {caveat}", computer.name),
             None => format!("{} {state}", computer.name),
         });
     }
@@ -159,12 +164,23 @@ fn next_step(status: &AddressStatus) -> String {
                  covey address providers\n  covey address domain DOMAIN --provider PROVIDER"
             .to_owned(),
         Some(view) if view.state == DomainState::Failed => AFTER_FAILURE.to_owned(),
+        Some(view) if has_named_service(status, view) => PAIR_PHONE.to_owned(),
         Some(view) => format!(
             "Create this record at your DNS provider, if you haven't yet:\n  *.{}  A  {ip}\n\
              Then test it with `covey address check`.",
             view.name
         ),
     }
+}
+
+/// Returns `true` if a service has a name under the domain, which implies a correct DNS record.
+fn has_named_service(status: &AddressStatus, domain: &DomainView) -> bool {
+    status.services.iter().any(|service| {
+        service
+            .url
+            .split_once('.')
+            .is_some_and(|(_, parent)| parent == domain.name.as_str())
+    })
 }
 
 /// Returns the next step for an address that does not work yet.

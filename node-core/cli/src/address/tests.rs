@@ -58,6 +58,22 @@ fn overview_names_the_stand_ins_and_each_command_once() {
 }
 
 #[test]
+fn overview_stops_asking_for_the_record_once_a_name_works() {
+    for (url, asks) in [
+        ("http://10.0.0.9:8080", true),
+        ("https://photos.old.a.org", true),
+        ("https://photos.a.org", false),
+    ] {
+        let mut status = status(vec![held()], Some(ready()));
+        status
+            .services
+            .push(ServiceAddressView { url: url.to_owned(), ..photos() });
+
+        assert_eq!(overview_of(&status).contains("Create this record"), asks, "{url}");
+    }
+}
+
+#[test]
 fn wait_ends_with_the_reason_and_the_state_of_the_old_certificate() {
     let error = is_certified(&failed(), NOW).unwrap_err().to_string();
     let late_error = is_certified(&failed(), Wall(90 * DAY_MS)).unwrap_err().to_string();
@@ -79,17 +95,7 @@ fn wait_outlasts_an_earlier_error_but_not_the_last_issuer() {
 
 #[test]
 fn service_on_the_internet_lists_the_steps_at_router_and_provider() {
-    let service = ServiceAddressView {
-        name: Name::new("photos").unwrap(),
-        url: "https://photos.a.org".to_owned(),
-        port: Some(80),
-        ports: vec![80, 81],
-        is_on_internet: true,
-        note: Some("Free it.".to_owned()),
-        command: Some("covey doctor".to_owned()),
-    };
-
-    let text = overview::service(&service, &status(vec![held()], Some(ready())));
+    let text = overview::service(&photos(), &status(vec![held()], Some(ready())));
 
     assert!(text.contains("Free it. Run `covey doctor`."), "{text}");
     for part in ["choose: 81\n", "port 443 to 10.0.0.9", "point photos.a.org", "--no-internet"] {
@@ -172,6 +178,18 @@ fn held() -> AddressView {
             computer(2, "nas", None),
             computer(3, "pi", Some("sudo allow")),
         ],
+    }
+}
+
+fn photos() -> ServiceAddressView {
+    ServiceAddressView {
+        name: Name::new("photos").unwrap(),
+        url: "https://photos.a.org".to_owned(),
+        port: Some(80),
+        ports: vec![80, 81],
+        is_on_internet: true,
+        note: Some("Free it.".to_owned()),
+        command: Some("covey doctor".to_owned()),
     }
 }
 

@@ -18,6 +18,7 @@ pub(crate) enum AddressVerb {
         covey address set 192.168.1.251 --stack pihole")]
     Set {
         /// Free IPv4 address in your home network, outside your router's DHCP range
+        #[arg(value_parser = single_ip)]
         ip: Ipv4Addr,
         /// Give the address to this stack instead of the cluster
         #[arg(long, value_name = "STACK")]
@@ -88,4 +89,11 @@ pub(crate) struct DomainArgs {
     /// PEM file with the root certificate that verifies --acme-url
     #[arg(long, value_name = "FILE", requires = "acme_url")]
     pub(crate) acme_root: Option<PathBuf>,
+}
+
+fn single_ip(text: &str) -> Result<Ipv4Addr, &'static str> {
+    let Ok(ip) = text.parse() else {
+        return Err("expected an IPv4 address such as 192.168.1.250, without /24 or a port");
+    };
+    Ok(ip)
 }

@@ -102,7 +102,7 @@ impl Node {
                 let record = DeviceRecord {
                     name,
                     role,
-                    domain: domain.name.to_string(),
+                    domain: domain.to_string(),
                     creator: self.me,
                     is_paired: false,
                     digest: code,
@@ -168,10 +168,7 @@ impl Node {
 
     fn assess_device(&self, id: DeviceId, record: &Arc<DeviceRecord>) -> Option<DomainDevice> {
         let writer = self.gossip.shared().stamp(&SharedKey::Device(id))?.node;
-        let fault = if self
-            .domain()
-            .is_none_or(|domain| domain.name.as_str() != record.domain)
-        {
+        let fault = if self.domain().is_none_or(|domain| domain.as_str() != record.domain) {
             Some(DeviceFault::OtherDomain)
         } else if !self.is_admin(record.creator) || !self.is_admin(writer) {
             Some(DeviceFault::FormerAdmin)

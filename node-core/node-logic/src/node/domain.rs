@@ -21,7 +21,7 @@ use covey_types::{
     NodeId,
     address::AddressUse,
     certificate::Role,
-    domain::{DomainAccess, DomainSettings, RecordFinding, ServedDomain, WildcardCertificate},
+    domain::{DomainAccess, DomainName, DomainSettings, RecordFinding, WildcardCertificate},
     event::EventKind,
     hlc::Stamp,
     secret::SecretValue,
@@ -61,13 +61,11 @@ struct SealedAccess {
 }
 
 impl Node {
-    /// Returns the domain under which services are reached.
+    /// Returns the domain under which services are reached. After a change, it is the previous
+    /// domain until the new one has a certificate.
     #[must_use]
-    pub fn domain(&self) -> Option<ServedDomain> {
-        let name = self.gossip.served_domain()?.clone();
-        let certificate = self.gossip.domain_certificate();
-        let has_certificate = certificate.is_some_and(|it| self.now.wall < it.expires);
-        Some(ServedDomain { name, has_certificate })
+    pub fn domain(&self) -> Option<&DomainName> {
+        self.gossip.served_domain()
     }
 
     /// Returns the settings of the served domain, and the address to which its names should

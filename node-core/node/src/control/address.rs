@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
+use super::{ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{operations::apply::stack_text, serve::address::networks_with_routers};
 
 /// Time for the members to report on a new address, and for one of them to raise it.
@@ -96,7 +96,10 @@ fn local_networks() -> Vec<AddressNetwork> {
 pub(super) async fn set(control: &Control, request: SetAddress) -> ApiResult<AddressStatus> {
     let SetAddress { ip: text, stack } = request;
     let Ok(ip) = text.trim().parse::<Ipv4Addr>() else {
-        return Err(refusal(format!("{text:?} is not an IPv4 address, such as 192.168.1.250")));
+        let reason = format!(
+            "{text:?} is not an IPv4 address; enter one such as 192.168.1.250, without /24 or a port"
+        );
+        return Err(ErrorCode::BadArguments { reason }.into());
     };
     let usage = AddressUse::from(stack.clone());
 
@@ -129,16 +132,18 @@ async fn check(control: &Control, usage: AddressUse, ip: Ipv4Addr) -> ApiResult<
         .read(move |node| (node.check_address(&usage, ip), node.virtual_ip(&usage)))
         .await?;
     verdict?;
-    if current == Some(ip) {
+
+    // Away from home, a probe would ask a foreign network. The holder probes in any case.
+    if current == Some(ip) || control.node.read(Node::is_away).await? {
         return Ok(());
     }
 
     let Some(owner) = control.node.parts.addresses.find_owner(ip).await else {
         return Ok(());
     };
-    Err(refusal(format!(
-        "{ip} is in use by {owner}; choose a free address outside the router's DHCP range"
-    )))
+    let reason =
+        format!("{ip} is in use by {owner}; choose a free address outside the router's DHCP range");
+    Err(ErrorCode::AddressRejected { reason }.into())
 }
 
 /// Lets a stack fail over if it was pinned only because it publishes ports at the address that has
@@ -169,8 +174,4 @@ pub(super) async fn remove(control: &Control, request: RemoveAddress) -> ApiResu
         .execute(Command::RemoveAddress { usage: request.stack.into() })
         .await?;
     status(control, GetAddressStatus {}).await
-}
-
-fn refusal(reason: String) -> ApiError {
-    ErrorCode::BadArguments { reason }.into()
 }

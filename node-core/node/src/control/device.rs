@@ -194,7 +194,8 @@ async fn best_panel(control: &Control) -> ApiResult<(DevicePanel, String)> {
     } else if !has_domain {
         "the cluster has no certificate: an admin has to turn on HTTPS first"
     } else if may_use_domain {
-        "the panel can't be opened under your domain yet: `covey address` shows what is missing"
+        let reason = "the panel can't be opened under your domain until you finish its set-up";
+        return Err(ErrorCode::AddressRejected { reason: reason.to_owned() }.into());
     } else {
         "only an admin can pair a device for your domain: pair it on an admin's computer"
     };

@@ -14,6 +14,11 @@
 </Section>
 
 <style>
+  /* On a phone, three buttons need a row of their own. */
+  :global(header):has(.buttons) {
+    flex-wrap: wrap;
+  }
+
   .buttons {
     display: flex;
     flex-wrap: wrap;

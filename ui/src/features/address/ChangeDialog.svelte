@@ -17,8 +17,9 @@
     const result = await onsend();
     if (result.ok) return null;
 
-    // The full text speaks of arguments, which a form doesn't have.
-    const reason = result.fault.code === "bad_arguments" && result.fault.fields["reason"];
+    // The full text speaks of arguments or commands, which a form doesn't have.
+    const { code, fields } = result.fault;
+    const reason = (code === "bad_arguments" || code === "address_rejected") && fields["reason"];
     return typeof reason === "string" ? asSentence(reason) : result.text;
   }
 </script>

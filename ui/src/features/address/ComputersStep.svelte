@@ -30,5 +30,11 @@
       </p>
     {/if}
     <Computers {address} />
+    {#if address.note !== null && address.computers.length > 1}
+      <p class="quiet">
+        To take over, a Linux computer must be an admin, and not portable. You can change both under
+        Computers in the menu.
+      </p>
+    {/if}
   {/if}
 </Card>

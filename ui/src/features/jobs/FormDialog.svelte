@@ -33,6 +33,7 @@
 
     const place = new Place();
     isSending = true;
+    fault = null;
     fault = await onsubmit();
     isSending = false;
     place.finishDialog(fault, onclose);

@@ -13,7 +13,7 @@ use crate::{node::Node, records::AddressRecord, supervision::summary_of};
 /// Reason why a computer cannot hold an address. The text follows the computer's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Obstacle {
-    #[error("isn't an admin")]
+    #[error("needs the admin role")]
     NoAdmin,
     #[error("is portable")]
     Portable,

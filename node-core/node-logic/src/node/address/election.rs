@@ -12,6 +12,7 @@ use covey_types::{
     uplink::Witness,
 };
 
+use super::ability::Obstacle;
 use crate::{migration::scheduling_of, node::Node, records::PeerState, supervision::is_leaving};
 
 /// Head start of each candidate over the next: time for a probe of 250 ms, and for its result to
@@ -145,7 +146,7 @@ impl Node {
         contenders
     }
 
-    /// Returns `true` if the holder of `ip` has fallen silent, and only the router can show that
+    /// Returns `true` if a candidate for `ip` has fallen silent, and only the router can show that
     /// the fault is not in this computer's own connection.
     fn may_be_cut_off_from(&self, ip: Ipv4Addr) -> bool {
         let membership = &self.membership;
@@ -156,14 +157,18 @@ impl Node {
                 && membership.overdue(self.now).all(|overdue| overdue != node)
         };
         let is_alone = self.roster.iter().all(|(node, _)| node == self.me || !is_heard(node));
-        let is_silent_holder = |node: NodeId| {
+
+        // A candidate may have raised the address after its last record.
+        let is_silent_candidate = |node: NodeId| {
             matches!(membership.state(node), PeerState::Suspect | PeerState::Down)
                 && !membership.is_refusing(self.now, node)
-                && self.address_record(node).is_some_and(|record| record.holds(ip))
+                && self
+                    .address_record(node)
+                    .is_some_and(|record| Obstacle::in_record(record, ip).is_none())
         };
 
         is_alone
             && membership.witness() == Witness::Router
-            && self.admins().into_iter().any(is_silent_holder)
+            && self.admins().into_iter().any(is_silent_candidate)
     }
 }

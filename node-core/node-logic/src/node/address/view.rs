@@ -13,7 +13,7 @@ use crate::{
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{SharedKey, SharedValue},
-    supervision::spec_of,
+    supervision::{desired_state, placement, spec_of, summary_of, unmet_of},
 };
 
 /// Time for which an address may lack a holder without being a problem. A starting node needs up to
@@ -95,8 +95,13 @@ impl Node {
         let (state, text, note) = match computers.iter().find(|it| Some(it.node) == holder) {
             Some(AddressComputerView { node, name, .. }) => {
                 let spec = usage.stack().and_then(|stack| spec_of(&self.gossip, stack));
-                let has_stand_in = spec.is_none_or(|spec| !spec.is_pinned())
-                    && computers.iter().any(|it| it.node != *node && it.obstacle.is_none());
+                let is_stand_in = |other: &AddressComputerView| {
+                    other.node != *node
+                        && other.obstacle.is_none()
+                        && self.stack_caveat(other.node, usage).is_none()
+                };
+                let has_stand_in =
+                    spec.is_none_or(|spec| !spec.is_pinned()) && computers.iter().any(is_stand_in);
                 let note = format!("No other computer can take over if {name} fails.");
                 (AddressState::Held, format!("held by {name}"), (!has_stand_in).then_some(note))
             }
@@ -123,19 +128,39 @@ impl Node {
             _ => None,
         };
 
-        let lacks_port = obstacle.is_none()
-            && *usage == AddressUse::Cluster
+        let lacks_port = *usage == AddressUse::Cluster
             && self.gossip.served_domain().is_some()
             && self.is_web_port_taken(node);
-        let caveat = "its port 443 is taken, so names under your domain don't work there";
+        let caveat = if lacks_port {
+            Some("its port 443 is taken, so names under your domain don't work there".to_owned())
+        } else {
+            self.stack_caveat(node, usage)
+        };
 
         AddressComputerView {
             node,
             name: self.subject_name(&Subject::Node(node)),
             obstacle: obstacle.map(|obstacle| obstacle.to_string()),
             command,
-            caveat: lacks_port.then(|| caveat.to_owned()),
+            caveat: caveat.filter(|_| obstacle.is_none()),
         }
+    }
+
+    /// Says that a member could not take over the stack of an address, as a clause that follows
+    /// "but".
+    fn stack_caveat(&self, node: NodeId, usage: &AddressUse) -> Option<String> {
+        let name = usage.stack().filter(|name| self.address_host(name) != Some(node))?;
+        let desired = desired_state(&self.gossip, name)?;
+        let summary = summary_of(&self.gossip, node)?;
+        if !placement::is_suitable(desired.spec, summary)
+            || !placement::is_permitted(desired.spec, &desired.intent, node, summary)
+        {
+            return Some(format!("it can't run {name}"));
+        }
+
+        let unmet = unmet_of(&self.gossip, node)?;
+        let cause = desired.spec.requirements().iter().find_map(|need| unmet.get(need))?;
+        Some(format!("it can't run {name} ({cause})"))
     }
 
     /// Returns the state of an address without a holder, and its cause.

@@ -157,6 +157,11 @@ impl Node {
     pub(super) fn is_domain_attempt_running(&self, attempts: &DomainAttempts) -> bool {
         let Some(node) = attempts.running else { return false };
 
+        // An attempt that this node began with its clock ahead would not time out until that date.
+        if node == self.me && self.now.wall.is_far_behind(attempts.at) {
+            return false;
+        }
+
         self.is_present_admin(node)
             && summary_of(&self.gossip, node).is_some_and(|summary| summary.started <= attempts.at)
             && self.now.wall.since(attempts.at) < ATTEMPT_TIMEOUT

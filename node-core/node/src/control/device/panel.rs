@@ -8,7 +8,7 @@ use std::time::Duration;
 use covey_node_logic::{Command, CommandError, Node, node::DeviceCommand};
 use covey_os::clock;
 use covey_types::{Name, NodeId};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::{is_admin, with_devices};
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// Interval at which an open request or subscription of a device checks its access again.
+/// Interval at which an open request or subscription under the domain checks its access again.
 const RECHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Panel that a device opens. A code or key for one of them is not valid for the other.
@@ -122,13 +122,16 @@ impl DevicePanel {
 impl AdmittedDevice {
     /// Waits until this node no longer admits the device, and returns the reason.
     pub(crate) async fn access_ended(&self, control: &Control) -> ApiError {
-        let keys = &control.node.parts.https.devices().keys;
+        let https = &control.node.parts.https;
+        let keys = &https.devices().keys;
         loop {
-            // The file of this node reports a revocation, which cuts the wait short.
-            if let Some(key) = keys.find(&self.secret) {
-                let _ = timeout(RECHECK_INTERVAL, keys.clone().wait_for_revocation(key)).await;
-            } else {
+            if self.panel == DevicePanel::Domain {
                 sleep(RECHECK_INTERVAL).await;
+            } else if let Some(key) = keys.find(&self.secret) {
+                tokio::select! {
+                    () = keys.clone().wait_for_revocation(key) => {}
+                    () = https.authority_removed() => {}
+                }
             }
 
             if let Err(error) = self.panel.admit(control, &self.secret).await {

@@ -227,7 +227,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::AddressRejected { reason } => Sentences {
             what: "Nothing was changed.",
             why: sentence(reason),
-            next: "`covey address` shows your addresses and networks.",
+            next: "`covey address` shows your addresses, and the next step.",
         },
         ErrorCode::RecoveryImpossible { reason } => Sentences {
             what: "Nothing was changed.",

@@ -118,7 +118,10 @@ impl AddressFacts {
             evidence.extend(address.note.iter().map(|note| format!("{ip}: {note}")));
             for computer in address.computers.iter().filter(|it| Some(it.node) != address.holder) {
                 let state = computer.obstacle.as_deref().unwrap_or("is ready to hold it");
-                evidence.push(format!("{ip}: {} {state}.", computer.name));
+                evidence.push(match &computer.caveat {
+                    Some(caveat) => format!("{ip}: {} {state}, but {caveat}.", computer.name),
+                    None => format!("{ip}: {} {state}.", computer.name),
+                });
             }
         }
         if evidence.is_empty() {
@@ -128,7 +131,8 @@ impl AddressFacts {
         let result = if self.addresses.iter().any(|address| address.note.is_some()) {
             check(Verdict::Warn, "An address depends on one computer").with_fix(
                 "Set up the address helper on a second Linux computer. For the cluster's address, \
-                 that computer must be an admin, and not portable. A stack must not be pinned.",
+                 that computer must be an admin, and not portable. A stack must be able to run \
+                 there, and not be pinned.",
             )
         } else {
             check(Verdict::Ok, "Another computer can take over each address in use")

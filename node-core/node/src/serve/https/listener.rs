@@ -147,6 +147,13 @@ impl Https {
         }
     }
 
+    /// Waits until [`Self::has_authority`] is `false`. Cancel safe.
+    pub(crate) async fn authority_removed(&self) {
+        let mut certificates = self.certificates.subscribe();
+        // The error cannot occur, because `self` owns the sender.
+        let _ = certificates.wait_for(|state| state.authority.is_none()).await;
+    }
+
     /// Returns `true` if the cluster has a certificate authority of its own.
     pub(crate) fn has_authority(&self) -> bool {
         self.certificates.borrow().authority.is_some()
