@@ -176,7 +176,7 @@ async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), S
     let control = Control::new(node.clone()).with_demo(command_line);
 
     let (endpoint, endpoint_file) =
-        match HttpEndpoint::open_in(control.clone(), address, &folder).await {
+        match Box::pin(HttpEndpoint::open_in(control.clone(), address, &folder)).await {
             Ok(endpoint_and_file) => endpoint_and_file,
             Err(failure) => {
                 node.stop("its control interface did not start").await;

@@ -31,7 +31,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
 
     let handle = covey_node::start(options).await?;
     let control = Control::new(handle.clone()).with_demo(env::current_exe().ok());
-    let result = HttpEndpoint::open_in(control.clone(), address, &data).await;
+    let result = Box::pin(HttpEndpoint::open_in(control.clone(), address, &data)).await;
     let (endpoint, control_file) = match result {
         Ok(endpoint_and_file) => endpoint_and_file,
         Err(error) => {

@@ -4,7 +4,7 @@
 //! with the cluster's own certificate *authority*. The port is open only while the cluster has an
 //! added certificate or an authority.
 //!
-//! The certificate of the user's domain is presented only at port 443: see [`web_ports`].
+//! The certificate of the user's domain is presented only at port 443: see `web_ports`.
 //!
 //! # Invariants
 //!
