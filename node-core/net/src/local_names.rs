@@ -46,18 +46,18 @@ impl Responder {
         let host = format!("{agent}.local.");
         let responder = Self { daemon, events, host };
 
-        // Agents are served to the LAN only over IPv4, so no other address is announced.
+        // Agents are served to the LAN only over IPv4, so no other address is announced. A
+        // virtual address is hidden from the whole daemon, which sends from any address it knows.
+        let virtual_ips = IfKind::Predicate(IfPredicate::new(|entry| is_virtual(entry.ip())));
         responder
             .daemon
-            .disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4])?;
+            .disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4, virtual_ips])?;
 
         let name = agent.as_str();
         let properties = &[("path", "/")][..];
         let kind = if port == Port::LAN { WEB_SERVICE } else { TCP_SERVICE };
         // `()` means no fixed addresses: with `enable_addr_auto`, the daemon uses this machine's.
-        let mut service = ServiceInfo::new(kind, name, &responder.host, (), port, properties)?;
-        let is_own = IfPredicate::new(|interface| !is_virtual(interface.ip()));
-        service.set_interfaces(vec![IfKind::Predicate(is_own)]);
+        let service = ServiceInfo::new(kind, name, &responder.host, (), port, properties)?;
         responder.daemon.register(service.enable_addr_auto())?;
 
         Ok(responder)

@@ -2,7 +2,9 @@
 
 use std::net::Ipv4Addr;
 
-use covey_cluster::{Cluster, Lan, Tap, api::ProblemKind, await_eq, await_ok, hold};
+use covey_cluster::{
+    Cluster, Lan, Tap, api::ProblemKind, await_eq, await_ok, hold, lan_port, site,
+};
 
 use super::{ADDRESS, OBSERVATION, SERVICE, assert_holders_stay, cluster_with_client};
 use crate::services::resolve;
@@ -93,6 +95,9 @@ fn address_of_a_printer_is_refused_and_later_yielded() {
 
 #[test]
 fn address_is_never_advertised_and_never_a_source() {
+    /// With this many, a random choice of the source address goes unnoticed in one run of 64.
+    const RESPONDERS: usize = 6;
+
     let Some((mut cluster, _)) = cluster_with_client(2) else {
         return;
     };
@@ -105,7 +110,16 @@ fn address_is_never_advertised_and_never_a_source() {
     cluster.nodes[peer].kill();
     cluster.nodes[peer].start();
     cluster.await_all();
-    let record = await_ok("the name resolves", || cluster.lan.inside(DEVICE, || resolve(SERVICE)));
+
+    // Each name has its own responder, which sends from any one of the addresses that it may use.
+    let names: Vec<String> = (0..RESPONDERS).map(|index| format!("{SERVICE}{index}")).collect();
+    for name in &names {
+        cluster.start(site(name).ports([lan_port()]).on(&cluster.nodes[holder]));
+    }
+    for name in &names {
+        let record = await_ok("the name resolves", || cluster.lan.inside(DEVICE, || resolve(name)));
+        assert!(!contains(&record, &ADDRESS.octets()), "{name}: {record:?}");
+    }
     let [at_peer, at_device] = taps.map(Tap::finish);
 
     let text = ADDRESS.to_string();
@@ -114,7 +128,6 @@ fn address_is_never_advertised_and_never_a_source() {
     for addresses in [advertised, holder.cli_ok(&["node", "invite"]).to_string()] {
         assert!(addresses.contains("10.77.0.") && !addresses.contains(&text), "{addresses}");
     }
-    assert!(!contains(&record, &ADDRESS.octets()), "{record:?}");
     assert!(!contains(&at_device, format!("/ip4/{text}").as_bytes()), "mDNS has the address");
 
     // An IPv4 header ends with the source and the destination.
