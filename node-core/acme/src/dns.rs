@@ -10,8 +10,11 @@ use covey_types::domain::DomainSettings;
 use hickory_resolver::{
     TokioResolver,
     config::{NameServerConfig, ResolverConfig},
-    net::{NetError, runtime::TokioRuntimeProvider},
-    proto::rr::{Record, RecordType},
+    net::{DnsError, NetError, runtime::TokioRuntimeProvider},
+    proto::{
+        op::ResponseCode,
+        rr::{Record, RecordType},
+    },
 };
 use tokio::time::{sleep, timeout};
 
@@ -53,18 +56,22 @@ pub async fn look_up_wildcard(settings: &DomainSettings, label: &str) -> Wildcar
         let records = query(&zone.servers, &name, RecordType::A).await.ok()?;
         Some(addresses(&records))
     });
-    let local = Box::pin(async {
-        match query(&[], &name, RecordType::A).await {
-            Ok(records) => Some(addresses(&records)),
-            // Some filters answer with an error code.
-            Err(NetError::Dns(_)) => Some(BTreeSet::new()),
-            Err(_) => None,
-        }
-    });
+    let local = Box::pin(async { local_answer(query(&[], &name, RecordType::A).await) });
 
     let (authoritative, local) =
         tokio::join!(timeout(CHECK_TIMEOUT, authoritative), timeout(CHECK_TIMEOUT, local));
     WildcardAnswers { authoritative: authoritative.ok().flatten(), local: local.ok().flatten() }
+}
+
+/// Returns the addresses that a resolver gives its clients; `None` if it could not look them up.
+fn local_answer(result: Result<Vec<Record>, NetError>) -> Option<BTreeSet<IpAddr>> {
+    match result {
+        Ok(records) => Some(addresses(&records)),
+        // Some filters refuse the query. In contrast, SERVFAIL means that the resolver got no usable
+        // answer itself, as after a restart of the router (RFC 1035, section 4.1.1).
+        Err(NetError::Dns(DnsError::ResponseCode(ResponseCode::Refused))) => Some(BTreeSet::new()),
+        Err(_) => None,
+    }
 }
 
 /// DNS zone that contains a name.
@@ -253,4 +260,17 @@ fn name_server(server: &SocketAddr) -> NameServerConfig {
         connection.port = server.port();
     }
     config
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failing_resolver_is_not_taken_for_a_filter() {
+        let answer = |code| local_answer(Err(DnsError::ResponseCode(code).into()));
+
+        assert_eq!(answer(ResponseCode::ServFail), None);
+        assert_eq!(answer(ResponseCode::Refused), Some(BTreeSet::new()));
+    }
 }
