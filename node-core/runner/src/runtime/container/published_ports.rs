@@ -6,6 +6,8 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    env,
+    ffi::OsStr,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -35,6 +37,8 @@ const WEB_RETENTION: Duration = Duration::from_mins(5);
 const SCAN_INTERVAL: Duration = Duration::from_mins(1);
 /// Interval between attempts to reach an engine.
 const CONNECT_INTERVAL: Duration = Duration::from_secs(5);
+/// Programs whose presence shows that an engine is installed, even if it does not run.
+const ENGINE_PROGRAMS: [&str; 3] = ["docker", "dockerd", "podman"];
 /// Path of the events that change ports: `{"event":["create","start","die"]}`, URL-encoded.
 const EVENTS: &str =
     "/events?filters=%7B%22event%22%3A%5B%22create%22%2C%22start%22%2C%22die%22%5D%7D";
@@ -71,11 +75,18 @@ pub(crate) async fn follow(home: &Path, ports: &watch::Sender<Option<BTreeSet<u1
     let foreign = stored.into_iter().map(|number| (number, Instant::now())).collect();
     let mut reserved = ReservedPorts { file, foreign, ..ReservedPorts::default() };
 
+    // Elsewhere, the search path of an app lacks the programs of Docker Desktop.
+    let search_path = env::var_os("PATH").filter(|_| cfg!(target_os = "linux"));
+
     loop {
-        if let Ok(engine) = Engine::find().await
-            && let Err(error) = reserved.follow_engine(&engine, ports).await
+        if let Ok(engine) = Engine::find().await {
+            if let Err(error) = reserved.follow_engine(&engine, ports).await {
+                tracing::debug!(%error, "cannot follow the ports of containers");
+            }
+        } else if let Some(search_path) = &search_path
+            && let Some(left) = reserved.expire_if_uninstalled(search_path, Instant::now()).await
         {
-            tracing::debug!(%error, "cannot follow the ports of containers");
+            ports.send_replace(Some(left));
         }
 
         // Until the first scan succeeds, the stored ports apply.
@@ -146,8 +157,31 @@ impl ReservedPorts {
             }
         }
 
+        let foreign = self.update_and_store(&own, Instant::now()).await;
+        Ok(foreign.union(&own).copied().collect())
+    }
+
+    /// Treats all containers as removed if `search_path` has no engine, and returns the ports that
+    /// are still reserved. Returns `None` if nothing can expire: a stopped engine keeps its ports.
+    async fn expire_if_uninstalled(
+        &mut self,
+        search_path: &OsStr,
+        now: Instant,
+    ) -> Option<BTreeSet<u16>> {
+        if self.foreign.is_empty() || is_engine_installed(search_path) {
+            return None;
+        }
+
+        // The retention of the containers that were seen last begins now.
+        let foreign = self.update_and_store(&BTreeSet::new(), now).await;
+        self.configured.clear();
+        Some(foreign)
+    }
+
+    /// Like [`Self::update`], and stores the foreign ports if they have changed.
+    async fn update_and_store(&mut self, own: &BTreeSet<u16>, now: Instant) -> BTreeSet<u16> {
         let before: BTreeSet<u16> = self.foreign.keys().copied().collect();
-        let foreign = self.update(&own, Instant::now());
+        let foreign = self.update(own, now);
         if foreign != before {
             let text = serde_json::to_vec(&foreign).unwrap_or_default();
             if let Err(error) = fs::write(&self.file, text).await {
@@ -155,7 +189,7 @@ impl ReservedPorts {
             }
         }
 
-        Ok(foreign.union(&own).copied().collect())
+        foreign
     }
 
     /// Refreshes and returns the foreign ports. `own` has the ports of Covey's containers. These
@@ -196,6 +230,11 @@ impl ListedPublisher {
     }
 }
 
+fn is_engine_installed(search_path: &OsStr) -> bool {
+    env::split_paths(search_path)
+        .any(|folder| ENGINE_PROGRAMS.iter().any(|program| folder.join(program).is_file()))
+}
+
 /// Returns the fixed TCP ports in the description of a container.
 fn configured_ports(description: &Value) -> Vec<u16> {
     let Some(Value::Object(ports)) = description.pointer("/HostConfig/PortBindings") else {
@@ -227,5 +266,30 @@ mod tests {
         assert_eq!(ports.update(&none, now + RETENTION / 2), [81, 8_080].into());
         assert_eq!(ports.update(&[81].into(), now + RETENTION / 2), [8_080].into());
         assert_eq!(ports.update(&none, now + RETENTION), none);
+    }
+
+    #[tokio::test]
+    async fn stopped_engine_keeps_its_ports_and_an_uninstalled_one_loses_them() {
+        let folder = tempfile::tempdir().unwrap();
+        let search_path = folder.path().as_os_str();
+        let docker = folder.path().join("docker");
+        fs::write(&docker, "").await.unwrap();
+        let mut ports = ReservedPorts {
+            file: folder.path().join("ports.json"),
+            configured: [("proxy".to_owned(), vec![443, 8_080])].into(),
+            ..ReservedPorts::default()
+        };
+        ports.update(&BTreeSet::new(), Instant::now());
+
+        let later = Instant::now() + RETENTION;
+        assert_eq!(ports.expire_if_uninstalled(search_path, later).await, None);
+
+        fs::remove_file(docker).await.unwrap();
+        let at_once = ports.expire_if_uninstalled(search_path, later).await;
+        let after_retention = ports.expire_if_uninstalled(search_path, later + WEB_RETENTION).await;
+
+        assert_eq!(at_once, Some([443, 8_080].into()));
+        assert_eq!(after_retention, Some([8_080].into()));
+        assert_eq!(fs::read_to_string(&ports.file).await.unwrap(), "[8080]");
     }
 }
