@@ -48,6 +48,8 @@ fn browser_opens_services_and_the_paired_panel_at_either_holder() {
     await_eq("port 80 redirects", redirect, Some(format!("{WIKI}a?b=c")));
 
     browser.open(PANEL, "This device is not paired");
+    // While the browser loads the machine, the holder's lease may have lapsed for a moment.
+    settled_holder(&cluster);
     let pairing: DeviceLink = cluster.nodes[second].cli_as(&["device", "pair", "phone"]);
     assert!(pairing.link.starts_with(PANEL), "{}", pairing.link);
     await_ok("the holder expects a device", || servers.curl(&[PANEL]));

@@ -51,6 +51,34 @@ fn address_moves_from_a_failed_holder_and_stays_for_every_seed() {
     }
 }
 
+/// A holder that has not caught up refuses paired devices.
+#[test]
+fn holder_must_catch_up_after_a_sleep_or_start_but_not_a_stall_for_every_seed() {
+    with_cluster_address("address::holder_must_catch_up", |home, first| {
+        let has_caught_up_after_pause = |home: &mut Home, seconds| {
+            home.world.freeze(first);
+            home.run_for(Duration::from_secs(seconds));
+            home.world.thaw(first);
+            home.run_for(Duration::from_millis(200));
+            assert!(!home.node(first).is_settled());
+            home.node(first).has_caught_up()
+        };
+        // A silent member makes each wait last until its timeout.
+        home.world.power_off((first + 1) % home.computers.len());
+
+        assert!(has_caught_up_after_pause(home, 1), "a stall");
+        assert!(has_caught_up_after_pause(home, 1), "a second stall");
+        assert!(!has_caught_up_after_pause(home, 60), "a sleep");
+
+        home.world.kill(first);
+        home.world.boot(first);
+        assert!(!has_caught_up_after_pause(home, 1), "a stall after the start");
+
+        home.run_for(SOON * 3);
+        assert!(home.node(first).has_caught_up());
+    });
+}
+
 #[test]
 fn holder_hands_over_before_it_stops_or_sleeps_for_every_seed() {
     let sleep = Command::HandOver { before: HandOverReason::Sleep, limit: Duration::from_secs(4) };

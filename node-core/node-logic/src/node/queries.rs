@@ -114,6 +114,13 @@ impl Node {
         self.supervision.is_settled()
     }
 
+    /// Returns `false` while this node learns what it missed before its start, before it joined, or
+    /// during a sleep. Unlike [`Self::is_settled`], it ignores the short stalls of a busy computer.
+    #[must_use]
+    pub fn has_caught_up(&self) -> bool {
+        self.supervision.has_caught_up() && !self.is_resuming()
+    }
+
     /// Returns the current generation of the cluster's Raft group; zero is the first.
     #[must_use]
     pub fn generation(&self) -> u64 {

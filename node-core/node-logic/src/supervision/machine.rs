@@ -113,6 +113,8 @@ pub struct Supervision {
     start_failures: BTreeMap<Name, FailedStart>,
     /// Time at which this node gives up waiting for the members; `None` once it has settled.
     settles_at: Option<Instant>,
+    /// `true` if that wait has no other cause than a stall, which is too short to miss much.
+    is_only_stalled: bool,
     /// Start of the current wait for members.
     waiting_since: Instant,
     /// Members with which this node has synchronized since `waiting_since`.
@@ -161,6 +163,7 @@ impl Supervision {
             ended_agents: BTreeMap::new(),
             start_failures: BTreeMap::new(),
             settles_at: if alone { None } else { Some(now.at + SETTLE_TIMEOUT) },
+            is_only_stalled: false,
             waiting_since: now.at,
             synced: BTreeSet::new(),
             restart_timers: BTreeSet::new(),
@@ -195,6 +198,11 @@ impl Supervision {
     /// start agents again.
     pub(crate) fn is_settled(&self) -> bool {
         self.settles_at.is_none() && !self.is_resuming
+    }
+
+    /// Like [`Self::is_settled`], but stays `true` after a stall.
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.is_settled() || self.is_only_stalled
     }
 
     /// Whether this node may start agents. It must have settled, and must not be in the middle of
@@ -327,9 +335,10 @@ impl Supervision {
                 self.on_liveness_change(now, *node, view);
             }
             InternalEvent::Synced(node) => self.on_synced(*node, view),
-            InternalEvent::Stalled => self.suspend_placements(now),
+            InternalEvent::Stalled => self.on_stall(now),
             InternalEvent::Resumed => {
                 self.is_resuming = true;
+                self.is_only_stalled = false;
                 // Leases may have run out during the sleep, while the clock stood still.
                 self.agent_leases.invalidate();
                 self.stop_expiring_agents(now, out);

@@ -56,8 +56,16 @@ impl Supervision {
     /// Suspends placements until the members have reported, or had time to report.
     pub fn suspend_placements(&mut self, now: Now) {
         self.settles_at = Some(now.at + SETTLE_TIMEOUT);
+        self.is_only_stalled = false;
         self.waiting_since = now.at;
         self.synced.clear();
+    }
+
+    /// Suspends placements after a pause of this process, without changing [`Self::has_caught_up`].
+    pub(super) fn on_stall(&mut self, now: Now) {
+        let has_caught_up = self.has_caught_up();
+        self.suspend_placements(now);
+        self.is_only_stalled = has_caught_up;
     }
 
     /// Settles if this node has synchronized with every member that is not known to be offline.

@@ -151,7 +151,7 @@ async fn read_pairings<T: Send + 'static>(
             return Err("this computer no longer serves the panel under this name");
         }
         // A device may have been paired or revoked while this computer was off or asleep.
-        if !node.is_settled() || node.is_resuming() {
+        if !node.has_caught_up() {
             return Err("this computer is catching up with the others; try again in a moment");
         }
         Ok(reader(node))
