@@ -116,7 +116,7 @@ fn address_is_never_advertised_and_never_a_source() {
     for name in &names {
         cluster.start(site(name).ports([lan_port()]).on(&cluster.nodes[holder]));
     }
-    for name in &names {
+    for name in names.iter().map(String::as_str).chain([SERVICE]) {
         let record = await_ok("the name resolves", || cluster.lan.inside(DEVICE, || resolve(name)));
         assert!(!contains(&record, &ADDRESS.octets()), "{name}: {record:?}");
     }
