@@ -13,20 +13,26 @@ fn hosts_reach_each_other_unless_a_cable_is_cut_or_the_network_is_split() {
     let Some(lan) = Lan::new(3) else { return };
     let [one, two, three] = [1, 2, 3].map(|number| host(&lan, number));
 
-    assert_eq!(receives(&one, [&two, &three]), [true, true]);
+    await_reachable(&one, &two);
+    await_reachable(&one, &three);
+
     lan.unplug(2);
-    assert_eq!(receives(&one, [&two, &three]), [false, true]);
+    assert!(!receives(&one, &two, "unplugged"));
+    await_reachable(&one, &three);
     lan.plug(2);
-    await_ok("the link is restored", || check_reachable(&one, &two));
+    await_reachable(&one, &two);
+
     lan.split(&[&[1], &[2, 3]]);
-    assert_eq!(receives(&one, [&two, &three]), [false, false]);
-    assert_eq!(receives(&two, [&three]), [true]);
+    await_reachable(&two, &three);
+    assert!(!receives(&one, &two, "split"));
+    assert!(!receives(&one, &three, "split"));
     lan.heal();
-    await_ok("the split is healed", || check_reachable(&one, &two));
+    await_reachable(&one, &two);
+
     lan.set_packet_loss(1, 100);
-    assert_eq!(receives(&one, [&two]), [false]);
+    assert!(!receives(&one, &two, "dropped"));
     lan.set_packet_loss(1, 0);
-    assert_eq!(receives(&one, [&two]), [true]);
+    await_reachable(&one, &two);
 }
 
 #[test]
@@ -78,20 +84,28 @@ fn host(lan: &Lan, number: u8) -> Host {
     Host { number, socket }
 }
 
-/// Sends a datagram from `sender` to each of `receivers`, and returns `true` for each that receives
-/// it.
-fn receives<const N: usize>(sender: &Host, receivers: [&Host; N]) -> [bool; N] {
-    receivers.map(|receiver| {
-        // A send that the system refuses counts as not received.
-        let _result = sender.socket.send_to(b"hear", (Lan::address(receiver.number), PORT));
-        receiver.socket.recv(&mut [0; 16]).is_ok()
-    })
+/// Sends `text` in a datagram, and returns `true` if it arrives. Earlier datagrams, which may have
+/// waited for an ARP reply, are skipped.
+fn receives(sender: &Host, receiver: &Host, text: &str) -> bool {
+    // A send that the system refuses counts as not received.
+    let _result = sender
+        .socket
+        .send_to(text.as_bytes(), (Lan::address(receiver.number), PORT));
+
+    let mut buffer = [0; 16];
+    while let Ok(length) = receiver.socket.recv(&mut buffer) {
+        if &buffer[..length] == text.as_bytes() {
+            return true;
+        }
+    }
+    false
 }
 
-fn check_reachable(sender: &Host, receiver: &Host) -> Result<(), String> {
-    if receives(sender, [receiver]) == [true] {
-        Ok(())
-    } else {
-        Err("nothing arrives".to_owned())
-    }
+/// Waits until a datagram arrives. A port of the switch drops packets for a moment after a change.
+fn await_reachable(sender: &Host, receiver: &Host) {
+    await_ok("a datagram arrives", || {
+        receives(sender, receiver, "hello")
+            .then_some(())
+            .ok_or("nothing arrives")
+    });
 }

@@ -15,6 +15,7 @@ use std::{
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 use crate::{
+    await_ok,
     cleanup::{NAMESPACES, PREFIX, remove, sweep},
     ip::{filter, in_namespace, ip, shape},
     privileges,
@@ -74,6 +75,10 @@ impl Lan {
             );
             in_namespace(&namespace, &host);
         }
+
+        for host in 1..=hosts {
+            lan.await_link(&format!("p{host}"), &lan.namespace(host));
+        }
         Some(Arc::new(lan))
     }
 
@@ -97,7 +102,25 @@ impl Lan {
         for host in 1..=hosts {
             lan.configure_interfaces(host, &format!("route add default via {}\n", Self::ROUTER));
         }
+
+        lan.await_link("router", &router);
         Some(lan)
+    }
+
+    /// Waits until the new cable between a `port` of the switch and `namespace` carries packets.
+    ///
+    /// The kernel activates a link in the background, after `ip` has returned. Until then, which
+    /// can take a second on a busy machine, packets are dropped.
+    fn await_link(&self, port: &str, namespace: &str) {
+        await_ok("the link carries packets", || {
+            let near_end = ip(&["-n", &self.switch(), "-details", "link", "show", "dev", port]);
+            let far_end = ip(&["-n", namespace, "link", "show", "dev", "eth0"]);
+            if near_end.contains("state forwarding") && far_end.contains("state UP") {
+                Ok(())
+            } else {
+                Err(format!("{near_end}{far_end}"))
+            }
+        });
     }
 
     /// Switches the router off; all links stay up. The hosts in `wired` share a switch and still
