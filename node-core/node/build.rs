@@ -9,6 +9,9 @@ const PLACEHOLDER: &str = "<!doctype html>
 </html>
 ";
 
+/// Level of Zstandard. Higher ones take seconds, and gain little.
+const COMPRESSION_LEVEL: i32 = 12;
+
 fn main() -> io::Result<()> {
     let panel = Path::new("../../ui/dist");
     println!("cargo::rerun-if-changed={}", panel.display());
@@ -18,14 +21,20 @@ fn main() -> io::Result<()> {
         fs::write(page, PLACEHOLDER)?;
     }
 
-    let mut files = Vec::new();
-    collect_files(&panel.canonicalize()?, "", &mut files)?;
     let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("cargo sets OUT_DIR"))?;
+    let mut files = Vec::new();
+    collect_files(&panel.canonicalize()?, "", Path::new(&out), &mut files)?;
     fs::write(Path::new(&out).join("panel.rs"), format!("&[{}]", files.concat()))
 }
 
-/// Appends the files below `folder`, as values of `File` in `src/endpoints/http/panel.rs`.
-fn collect_files(folder: &Path, prefix: &str, files: &mut Vec<String>) -> io::Result<()> {
+/// Appends the files below `folder`, as values of `File` in `src/endpoints/http/panel.rs`. Writes
+/// their compressed content into the folder `out`.
+fn collect_files(
+    folder: &Path,
+    prefix: &str,
+    out: &Path,
+    files: &mut Vec<String>,
+) -> io::Result<()> {
     let mut entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
     // A stable order makes builds reproducible.
     entries.sort_by_key(fs::DirEntry::file_name);
@@ -33,14 +42,19 @@ fn collect_files(folder: &Path, prefix: &str, files: &mut Vec<String>) -> io::Re
         let path = entry.path();
         let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
         if path.is_dir() {
-            collect_files(&path, &format!("{name}/"), files)?;
+            collect_files(&path, &format!("{name}/"), out, files)?;
             continue;
         }
+
+        let content = fs::read(&path)?;
+        let compressed = out.join(format!("{}.zst", files.len()));
+        fs::write(&compressed, zstd::bulk::compress(&content, COMPRESSION_LEVEL)?)?;
+
         let mut hasher = DefaultHasher::new();
-        hasher.write(&fs::read(&path)?);
+        hasher.write(&content);
         let tag = format!("\"{:016x}\"", hasher.finish());
         files.push(format!(
-            "File {{ name: {name:?}, tag: {tag:?}, data: include_bytes!({path:?}) }},\n"
+            "File {{ name: {name:?}, tag: {tag:?}, compressed: include_bytes!({compressed:?}) }},\n"
         ));
     }
     Ok(())

@@ -1,15 +1,16 @@
 //! Life cycle of the app: starts the node, opens the window, and ends both together.
 //!
-//! The desktop app is a Tauri program with a node embedded in its process. The window shows the
+//! The desktop app is a Tauri program that runs a node as its child process. The window shows the
 //! panel, which reaches the node through `ipc`. The app outlives its window and stays in the tray,
 //! so that agents keep running.
 
+use covey_node::endpoints::pipe::End;
 use tauri::{App, AppHandle, Builder, Context, Manager as _, RunEvent, Wry, plugin::TauriPlugin};
 
 use crate::{
     arguments::Arguments,
-    embedded_node::{Core, End},
-    ipc, links,
+    failure, ipc, links,
+    node_process::Core,
     subscriptions::Subscriptions,
     tray::{self, watch},
     tray_support,
@@ -118,20 +119,15 @@ fn start(app: &App, arguments: &Arguments) {
     let core = match Core::start(&arguments.profile, move |end| on_end(&handle, end)) {
         Ok(core) => core,
         Err(failure) => {
-            tracing::warn!(error = %failure, "node did not start");
-            notice::show(app, &failure.notice());
+            tracing::warn!(error = %failure.detail, "node did not start");
+            notice::show(app, &failure::notice(failure));
             return;
         }
     };
 
     app.manage(arguments.clone());
     tray::create(app);
-    match watch::follow(app, &core) {
-        Ok(subscriptions) => {
-            app.manage(subscriptions);
-        }
-        Err(error) => tracing::error!(%error, "cannot subscribe to the node's status"),
-    }
+    app.manage(watch::follow(app, &core));
     app.manage(core);
 
     // Without a tray icon, a hidden app would be out of reach, so the window opens anyway.

@@ -2,10 +2,9 @@
 
 use std::{process::ExitCode, sync::mpsc};
 
-use crate::{
-    embedded_node::{Core, End},
-    failure, print_error,
-};
+use covey_node::endpoints::pipe::End;
+
+use crate::{node_process::Core, print_error};
 
 /// Runs the node until a signal, a command or a fault stops it.
 pub(crate) fn run(profile: &str) -> ExitCode {
@@ -13,13 +12,13 @@ pub(crate) fn run(profile: &str) -> ExitCode {
 
     let (end_sender, end_receiver) = mpsc::sync_channel(1);
     let started = Core::start(profile, move |end| {
-        // The send cannot fail, because the receiver outlives the thread of the node.
+        // The send cannot fail, because the receiver outlives the reading thread.
         let _ = end_sender.send(end);
     });
     let core = match started {
         Ok(core) => core,
         Err(error) => {
-            print_error(&failure::chain(&error));
+            print_error(&error.detail);
             return ExitCode::FAILURE;
         }
     };
@@ -34,7 +33,7 @@ pub(crate) fn run(profile: &str) -> ExitCode {
     ExitCode::FAILURE
 }
 
-/// Describes an end that was not requested. `end` is `None` if the thread of the node panicked.
+/// Describes an end that was not requested. `end` is `None` if the reading thread panicked.
 fn fault_of(end: Option<End>) -> Option<String> {
     match end {
         Some(End::Requested) => None,

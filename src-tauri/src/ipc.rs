@@ -8,15 +8,16 @@
     reason = "Tauri's macro calls a command by value, and drops what it has sent"
 )]
 
-use std::sync::atomic::Ordering;
-
-use covey_node::control::{ApiError, CommandRequest as _, Frame, StartDemo};
+use covey_node::{
+    control::{CommandRequest as _, StartDemo},
+    endpoints::pipe::JsonText,
+};
 use serde_json::Value;
 use tauri::{AppHandle, State, WebviewWindow, ipc::Channel};
 
 use crate::{
-    embedded_node::Core,
     files::{self, PathRequest},
+    node_process::Core,
     subscriptions::{PageSubscription, Subscriptions},
     switches::{self, Switch},
     tray,
@@ -30,12 +31,13 @@ pub(crate) async fn call(
     core: State<'_, Core>,
     command: String,
     args: Value,
-) -> Result<Value, Box<ApiError>> {
+) -> Result<JsonText, JsonText> {
     let starts_demo = command == StartDemo::COMMAND;
-    let reply = core.local().call(command, args).await?;
+    let reply = core.client().call(command, args).await?;
 
     if starts_demo
-        && let Some(address) = reply.get("url").and_then(Value::as_str)
+        && let Ok(started) = serde_json::from_str::<Value>(reply.get())
+        && let Some(address) = started.get("url").and_then(Value::as_str)
         && let Ok(url) = address.parse()
     {
         demo::show(&app, url);
@@ -52,23 +54,23 @@ pub(crate) fn subscribe(
     subscriptions: State<'_, Subscriptions>,
     topic: &str,
     params: Value,
-    channel: Channel<Frame>,
-) -> Result<u64, Box<ApiError>> {
-    let id = subscriptions.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-    let watching = core
-        .local()
-        .subscribe(id, topic, params, move |frame| channel.send(frame).is_ok())?;
+    channel: Channel<JsonText>,
+) -> u64 {
+    let watching = core.client().subscribe(topic, params, move |frame| {
+        let _page_gone = channel.send(frame);
+    });
+    let id = watching.id;
 
     let subscription = PageSubscription { window: window.label().to_owned(), watching };
     subscriptions.lock().insert(id, subscription);
-    Ok(id)
+    id
 }
 
 /// Reports the ids of the visible rows of a subscription; `None` stands for all rows.
 #[tauri::command]
 pub(crate) fn see(subscriptions: State<'_, Subscriptions>, id: u64, rows: Option<Vec<String>>) {
     if let Some(subscription) = subscriptions.lock().get(&id) {
-        subscription.watching.viewport().set_visible(rows);
+        subscription.watching.set_visible(rows);
     }
 }
 

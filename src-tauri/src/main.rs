@@ -1,6 +1,6 @@
-//! Covey in a window: the node on a dedicated thread, and the panel.
+//! Covey in a window: the node in a child process, and the panel.
 //!
-//! Start reading at `app`, which ties together the node (`embedded_node`), the `window` and the
+//! Start reading at `app`, which ties together the node (`node_process`), the `window` and the
 //! `tray`. With `--headless`, the program runs the node alone.
 
 #![cfg_attr(not(debug_assertions), windows_subsystem = "windows")]
@@ -8,13 +8,14 @@
 mod app;
 mod arguments;
 mod autostart;
-mod embedded_node;
+mod client;
 mod environment;
 mod failure;
 mod files;
 mod headless;
 mod ipc;
 mod links;
+mod node_process;
 mod notification;
 mod preferences;
 mod subscriptions;
@@ -29,11 +30,6 @@ use arguments::Arguments;
 use covey_node::base::desktop;
 
 fn main() -> ExitCode {
-    // The same executable also serves as the guard of agents.
-    if let Some(code) = covey_runner::guard_main() {
-        return code;
-    }
-
     let arguments = Arguments::read();
     if arguments.headless {
         return headless::run(&arguments.profile);

@@ -2,16 +2,14 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use covey_node::control::Watching;
+use crate::client::Watching;
 
 /// Subscriptions of the panel. Each ends with the page that made it.
 #[derive(Debug, Default)]
 pub(crate) struct Subscriptions {
-    /// Id of the latest subscription.
-    pub(crate) last_id: AtomicU64,
     /// Open subscriptions by id.
     open: Mutex<BTreeMap<u64, PageSubscription>>,
 }

@@ -18,7 +18,7 @@ use tauri::{
 };
 
 use crate::{
-    embedded_node::Core,
+    node_process::Core,
     switches,
     tray::watch::Status,
     tray_support::IconCreated,
@@ -197,11 +197,11 @@ fn freeze(app: &AppHandle) {
     let Some(core) = app.try_state::<Core>() else { return };
 
     let item = tray.freeze.clone();
-    let local = core.local().clone();
+    let client = core.client().clone();
     let on = item.is_checked().unwrap_or_default();
 
     let command = async move {
-        let result = local.call("placement.freeze".to_owned(), json!({ "on": on })).await;
+        let result = client.call("placement.freeze".to_owned(), json!({ "on": on })).await;
         if let Err(error) = result {
             tracing::warn!(%error, "placement could not be changed");
             // Undo the check mark; nothing more can be done if that fails too.

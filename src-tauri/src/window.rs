@@ -24,8 +24,8 @@ use tauri::{
 #[cfg(target_os = "linux")]
 use crate::environment;
 use crate::{
-    embedded_node::Core,
     files,
+    node_process::Core,
     preferences::{self, WindowSize},
     subscriptions::Subscriptions,
 };

@@ -102,7 +102,7 @@ fn person_continues_from_the_standby_after_a_power_cut() {
     let volumes: Vec<Volume> = cluster
         .nodes
         .iter()
-        .map(|node| Volume::journaled(node, 400))
+        .map(|node| Volume::journaled(&node.data(), 400))
         .collect();
     cluster.nodes.iter_mut().for_each(Node::start);
     let scratch = tempfile::tempdir().unwrap();

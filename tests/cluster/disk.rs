@@ -22,7 +22,7 @@ fn full_disk_is_reported_and_recovers_when_space_is_freed() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     cluster.nodes[2].kill();
-    let volume = Volume::under(&cluster.nodes[2], SMALL_VOLUME_MIB);
+    let volume = Volume::under(&cluster.nodes[2].data(), SMALL_VOLUME_MIB);
     cluster.nodes[2].start();
     cluster.await_all();
     cluster.await_voters(3);
@@ -65,7 +65,7 @@ fn lone_node_starts_and_runs_its_agents_on_a_full_disk() {
     node.kill();
     // The copy to the volume would make the file sparse.
     fs::remove_file(node.data().join("reserve")).unwrap();
-    let volume = Volume::under(node, LARGE_VOLUME_MIB);
+    let volume = Volume::under(&node.data(), LARGE_VOLUME_MIB);
     node.start();
     let mark = node.data().with_extension("mark");
     let script =
@@ -144,7 +144,7 @@ fn read_only_disk_stops_the_start_with_its_reason() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     cluster.nodes[2].kill();
-    let volume = Volume::under(&cluster.nodes[2], SMALL_VOLUME_MIB);
+    let volume = Volume::under(&cluster.nodes[2].data(), SMALL_VOLUME_MIB);
     volume.make_read_only();
 
     let start = cluster.nodes[2].cli(&["node"]);
@@ -164,7 +164,7 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.await_full_voter_set();
     cluster.nodes[2].kill();
-    let volume = Volume::read_only_after_error(&cluster.nodes[2], LARGE_VOLUME_MIB);
+    let volume = Volume::read_only_after_error(&cluster.nodes[2].data(), LARGE_VOLUME_MIB);
     cluster.nodes[2].start();
     cluster.await_all();
     cluster.await_voters(3);

@@ -37,6 +37,7 @@ const EXCLUDED_PAGES: &[(&str, &str)] = &[
     ("how-to/stack-networks.md", REASON_STACK),
     ("how-to/bring-stack-home.md", REASON_STACK),
     ("how-to/resolve-data-conflict.md", REASON_STACK),
+    ("how-to/sync-replication.md", REASON_STACK),
     ("how-to/restore-files.md", REASON_BACKUP),
     ("how-to/back-up.md", REASON_NEW_CLUSTER),
     ("how-to/restore-backup.md", REASON_NEW_CLUSTER),

@@ -71,7 +71,7 @@ fn gigabyte_reaches_four_nodes_although_its_publisher_leaves_half_way() {
 fn full_disk_damage_and_quota_stop_nothing_else() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
     cluster.nodes[2].kill();
-    let _volume = Volume::under(&cluster.nodes[2], VOLUME_MIB);
+    let _volume = Volume::under(&cluster.nodes[2].data(), VOLUME_MIB);
     cluster.nodes[2].start();
     cluster.await_all();
     let [source, holder, full_node] = &cluster.nodes[..] else {
@@ -123,7 +123,11 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
 fn chunks_of_old_snapshots_leave_room_for_a_film() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     cluster.nodes.iter_mut().for_each(Node::kill);
-    let _volumes: Vec<Volume> = cluster.nodes.iter().map(|node| Volume::under(node, 200)).collect();
+    let _volumes: Vec<Volume> = cluster
+        .nodes
+        .iter()
+        .map(|node| Volume::under(&node.data(), 200))
+        .collect();
     cluster.nodes.iter_mut().for_each(Node::start);
     cluster.await_all();
     let folder = start_with_data(&cluster.nodes[0]);

@@ -187,6 +187,8 @@ mod spares;
 #[cfg(test)]
 mod stacks;
 #[cfg(test)]
+mod sync_replication;
+#[cfg(test)]
 mod systems;
 #[cfg(test)]
 mod tasks;

@@ -109,6 +109,38 @@ test("waiting agent names its computer, and starts after a confirmation", async 
   });
 });
 
+test("synchronous replication shows its refusal, its limits and its state", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const preview = node.replyTo("agent.preview");
+    const uncovered = ["TCP port 5432"];
+    const turnOn = page.getByRole("button", { name: "Turn on…" });
+    node.stub("agent.update", []);
+    node.stub("agent.history", []);
+
+    preview.sync_coverage = { refusal: "it needs an HTTP port", uncovered };
+    await go("#/agents/notes?tab=data");
+    await page.getByText("Not available: it needs an HTTP port.").waitFor();
+    assert.ok(await turnOn.isDisabled());
+
+    preview.sync_coverage = { refusal: null, uncovered };
+    node.patch("agents", "notes", { updated: Date.now() });
+    await page.getByText("Not covered: TCP port 5432.").waitFor();
+    await turnOn.click();
+    await page.getByText("Restarts notes.").waitFor();
+    await page.getByRole("button", { name: "Turn on", exact: true }).click();
+    await expect
+      .poll(() => node.requestsOf("agent.update")[0]?.spec.data.synchronous)
+      .toBe(true);
+
+    const text = "In sync with attic.";
+    node.patch("agents", "notes", {
+      replication: { state: "in_sync", text, uncovered },
+    });
+    await page.getByText(text).waitFor();
+    await page.getByRole("button", { name: "Turn off…" }).waitFor();
+  });
+});
+
 test("data of a removed agent is found from the list of agents", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const history = historyOf(node);

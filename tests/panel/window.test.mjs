@@ -146,6 +146,17 @@ describe("the window", () => {
     await desktop.call("status.get");
   });
 
+  test("reports a crash of the node", async () => {
+    const app = await desktop.open();
+
+    desktop.crashNode();
+
+    await app.switchToWindow("has stopped");
+    await until("the window gives the reason", async () =>
+      (await app.text()).includes("SIGKILL"),
+    );
+  });
+
   test("reports that another Covey uses the data folder", async () => {
     await desktop.open();
 
@@ -187,6 +198,14 @@ describe("without a display", () => {
 
     assert.equal(result.code, 1);
     assert.match(result.stderr, /covey node/);
+  });
+
+  test("the node stops in order after a crash of the app", async () => {
+    await desktop.openHeadless();
+
+    process.kill(desktop.pids().app, "SIGKILL");
+
+    await until("the node has ended", () => desktop.isGone());
   });
 
   test("--headless runs the node and prints the address of its panel", async () => {

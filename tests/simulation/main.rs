@@ -105,6 +105,8 @@ mod succession;
 #[cfg(test)]
 mod supervision;
 #[cfg(test)]
+mod synchronous;
+#[cfg(test)]
 mod takeover;
 #[cfg(test)]
 mod updates;

@@ -129,7 +129,8 @@ fn restore_of_a_conflict_decides_it() {
     }
     world.run_for(SOON);
     world.boot(SERVER);
-    world.run_for(Duration::from_secs(120));
+    // The agent moves back after two minutes, which would void an order of that moment.
+    world.run_for(Duration::from_secs(150));
     let side = conflicts(&world).remove(0).snapshot;
 
     let (_, command) = world.restore_command(&notes(), &side, true);

@@ -32,9 +32,6 @@ const EXCEPTIONS: Record<string, readonly string[]> = {
   ],
   "Programs send the contents of jobs and workflows; a person chooses files, through map.start and workflow.start_file.":
     ["job.run", "workflow.start"],
-  "Scripts change single fields; the form Edit also chooses the computer, through agent.start.": [
-    "agent.update",
-  ],
   "The repair of a damaged Raft store discards state, and follows the guide about disks.": [
     "coordination.quarantine",
   ],

@@ -1,4 +1,4 @@
-//! `cargo xtask bench`: builds a release and measures its performance.
+//! `cargo xtask bench`: measures the programs as they are shipped.
 //!
 //! The measurements are grouped into *areas*, which are named on the command line. The area `scale`
 //! runs in the simulator; all others are measured by the program in `tests/bench`.
@@ -6,6 +6,10 @@
 use std::path::PathBuf;
 
 use crate::{
+    bundle::{
+        self, Profile,
+        headless::{self, Architecture},
+    },
     javascript,
     packages::{self, BROWSER, DISPLAY, NETWORKS, PYTHON, WINDOW},
     places, run,
@@ -19,6 +23,8 @@ pub(crate) fn exists() -> bool {
 
 /// Name of the benchmark area that runs in the simulator, and needs neither a network nor a node.
 const SCALE: &str = "scale";
+/// Name of the only area that runs the app.
+const START: &str = "start";
 /// Option that installs comparable programs of other projects, and measures them alternately with
 /// Covey.
 const PEERS: &str = "--peers";
@@ -42,24 +48,23 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
         measure_scale(arguments)?;
     }
     if wants_all || areas.iter().any(|area| *area != SCALE) {
-        measure_release(arguments)?;
+        measure_release(arguments, wants_all || areas.contains(&START))?;
     }
 
     Ok(())
 }
 
 /// Builds a release, and measures the areas other than `scale` with it.
-fn measure_release(arguments: &[String]) -> Result<(), Failure> {
+fn measure_release(arguments: &[String], needs_app: bool) -> Result<(), Failure> {
     packages::ensure(&[WINDOW, NETWORKS, PYTHON, BROWSER, DISPLAY].concat())?;
     let with_peers = arguments.iter().any(|argument| argument == PEERS);
     let peers = if with_peers { Some(install_peers()?) } else { None };
 
     run::build_panel()?;
     javascript::install("tests/panel")?;
-    print_line("a release build takes some 20 minutes on two cores");
-    cargo().words("build --release --workspace --bins").run()?;
+    print_line("a release build takes half an hour or more on two cores");
+    let bench = build(needs_app)?.join("covey-bench");
 
-    let bench = places::target().join("release/covey-bench");
     let mut bench_arguments = arguments.to_vec();
     bench_arguments.retain(|argument| argument != SCALE && argument != PEERS);
 
@@ -69,6 +74,23 @@ fn measure_release(arguments: &[String]) -> Result<(), Failure> {
         Some(folder) => command.arg(PEERS).arg(folder).run_redirected(),
         None => command.run_redirected(),
     }
+}
+
+/// Builds the benchmark and the programs that it measures, and returns their folder.
+fn build(needs_app: bool) -> Result<PathBuf, Failure> {
+    let Some(architecture) = Architecture::native() else {
+        let names = [&bundle::PROGRAMS[..], &[bundle::APP, "covey-bench"]].concat();
+        return bundle::build(Profile::Dist, &names);
+    };
+
+    // The benchmark is static too, so that all libraries are compiled once.
+    let programs = headless::build(architecture, "-p covey-bench")?;
+    if needs_app {
+        let app = bundle::build(Profile::Dist, &[bundle::APP])?.join(bundle::APP);
+        cmd("cp").arg(app).arg(&programs).run()?;
+    }
+
+    Ok(programs)
 }
 
 /// Installs the programs of other projects. Returns the virtual environment of `LiteLLM`.

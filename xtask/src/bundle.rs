@@ -25,7 +25,10 @@ cargo xtask bundle linux-x64 | linux-arm64   static archive and headless .deb; o
 cargo xtask bundle windows                   installer for Windows; on Debian or Ubuntu";
 
 /// Executables of a node without a window.
-const PROGRAMS: [&str; 3] = ["covey", "covey-guard", "covey-address-helper"];
+pub(crate) const PROGRAMS: [&str; 3] = ["covey", "covey-guard", "covey-address-helper"];
+
+/// Executable of the window, which runs the `covey` beside it.
+pub(crate) const APP: &str = "covey-desktop";
 
 /// Packages of the app and the command line, as arguments of cargo.
 const DESKTOP_PACKAGES: &str = "-p covey-cli -p covey-desktop";
@@ -35,8 +38,8 @@ const DESKTOP_PACKAGES: &str = "-p covey-cli -p covey-desktop";
 pub(crate) enum Profile {
     /// Development profile, for the check of the package.
     Debug,
-    /// Release profile.
-    Release,
+    /// Profile of the packages that are shipped.
+    Dist,
 }
 
 impl Profile {
@@ -44,7 +47,7 @@ impl Profile {
     fn folder(self) -> &'static str {
         match self {
             Self::Debug => "debug",
-            Self::Release => "release",
+            Self::Dist => "dist",
         }
     }
 }
@@ -88,7 +91,7 @@ fn for_release<'a>(programs: &'a Path, output: &'a Path) -> Packing<'a> {
 }
 
 fn make_headless(architecture: Architecture, output: &Path) -> Result<(), Failure> {
-    let programs = headless::build(architecture)?;
+    let programs = headless::build(architecture, "")?;
     headless::pack(&for_release(&programs, output), architecture)
 }
 
@@ -99,43 +102,52 @@ fn make_windows(output: &Path) -> Result<(), Failure> {
 
 fn make_desktop(output: &Path) -> Result<(), Failure> {
     packages::ensure(packages::WINDOW)?;
-    let package_paths = make(Profile::Release)?;
+    let package_paths = make(Profile::Dist)?;
     cmd("cp").args(&package_paths).arg(output).run()
+}
+
+/// Builds programs for this system, and returns their folder.
+///
+/// They get the features of the whole workspace, so that all such builds share their dependencies.
+pub(crate) fn build(profile: Profile, programs: &[&str]) -> Result<PathBuf, Failure> {
+    let mut call = cargo().words("build --workspace");
+    if profile == Profile::Dist {
+        call = call.words("--profile dist");
+    }
+    for name in programs {
+        call = call.arg("--bin").arg(name);
+    }
+
+    call.run()?;
+    Ok(places::target().join(profile.folder()))
 }
 
 /// Builds and packs the command line and the app; returns the packages.
 pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
-    let release: &[&str] = if profile == Profile::Release {
-        &["--release"]
-    } else {
-        &[]
-    };
-    // Build all programs in one call, with the features of the whole workspace. A build by the
-    // bundler would compile the dependencies again.
-    cargo()
-        .words("build --workspace --bin covey --bin covey-guard --bin covey-desktop")
-        .words("--bin covey-address-helper")
-        .args(release)
-        .run()?;
-    stage(profile)?;
+    let programs = build(profile, &[&PROGRAMS[..], &[APP]].concat())?;
+    stage(&programs)?;
+
+    // The bundler knows no custom profile, so it gets a target folder with the app in `release`.
+    let staging = places::target().join("staging/desktop");
+    let release = files::empty_folder(staging.join("release"))?;
+    cmd("cp").arg(programs.join(APP)).arg(&release).run()?;
 
     // The app for macOS gets the ad-hoc signature of `tauri.conf.json`.
     let kinds = match profile {
         _ if cfg!(target_os = "macos") => "dmg",
         Profile::Debug => "deb --no-sign",
-        Profile::Release => "deb,rpm --no-sign",
+        Profile::Dist => "deb,rpm --no-sign",
     };
-    let debug: &[&str] = if profile == Profile::Debug { &["--debug"] } else { &[] };
 
     javascript::install("src-tauri")?;
     javascript::js("npm")?
         .words("exec -- tauri bundle --ci --bundles")
         .words(kinds)
-        .args(debug)
+        .env("CARGO_TARGET_DIR", &staging)
         .folder("src-tauri")
         .run()?;
 
-    let folder = places::target().join(profile.folder()).join("bundle");
+    let folder = release.join("bundle");
     let mut package_paths = Vec::new();
     for extension in [".deb", ".rpm", ".dmg"] {
         package_paths.extend(files::below(&folder, extension)?);
@@ -145,12 +157,12 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Puts the command line, its helpers and the generated files where the bundler expects them.
-fn stage(profile: Profile) -> Result<(), Failure> {
+fn stage(programs: &Path) -> Result<(), Failure> {
     let folder = places::root().join("src-tauri/bundle");
     fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
 
     for name in PROGRAMS {
-        let from = places::target().join(profile.folder()).join(name);
+        let from = programs.join(name);
         fs::copy(&from, folder.join(name)).map_err(|source| io_failure(&from, source))?;
     }
 

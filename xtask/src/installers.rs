@@ -2,6 +2,7 @@
 //!
 //! This module packs debug builds as the versions 1 and 2. The scripts in `tests/installers`
 //! install, upgrade and remove them, each in a network namespace with nothing but loopback.
+//! The package for ARM64 is also tested in the build that is shipped.
 
 use std::{
     fs,
@@ -48,6 +49,22 @@ pub(crate) fn check() -> Result<(), Failure> {
     check_debian(&folder)?;
     let prefix = Prefix::prepare("installer")?;
     prefix.apply(script("windows.sh", &folder)).run()
+}
+
+/// Builds the package for ARM64 as it is shipped, and runs it under qemu. Needs root.
+pub(crate) fn check_arm64() -> Result<(), Failure> {
+    if !packages::is_root() {
+        return Err(Failure::Unsupported("this user is not root".to_owned()));
+    }
+
+    run::build_panel()?;
+    let programs = headless::build(Architecture::Arm64, "")?;
+    let folder = files::empty_folder(places::target().join("arm64-package"))?;
+    let packing =
+        Packing { programs: &programs, version: "1", output: &folder, is_for_check: true };
+    headless::pack(&packing, Architecture::Arm64)?;
+
+    script("arm64.sh", &folder).run()
 }
 
 /// Returns the command for a script. The script runs in its own process namespace, so that no

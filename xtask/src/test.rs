@@ -77,6 +77,10 @@ const DEEP: &[Stage] = &[
     Stage::step("workflows", "workflows for hosted runners", workflows),
     Stage::step("installers", "archives, headless package, Windows", |_| installers::check())
         .needs(&[WINDOW, packages::CROSS, packages::EMULATORS, packages::INSTALLERS]),
+    Stage::step("arm64", "the optimised package for ARM64 under qemu", |_| {
+        installers::check_arm64()
+    })
+    .needs(&[NETWORKS, packages::CROSS, packages::EMULATORS]),
     Stage::step("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
     Stage::tests("versions", "two versions in one cluster", two_versions).needs(&[NETWORKS]),
 ];

@@ -52,8 +52,8 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
     // New message to each connected peer.
     (
         "node-core/node-logic/src/message.rs",
-        "    Events(EventSync),\n",
-        "    Events(EventSync),\n    Tide(u32),\n",
+        "    TakeoverLease(Name, Box<LeaseMessage>),\n",
+        "    TakeoverLease(Name, Box<LeaseMessage>),\n    Tide(u32),\n",
     ),
     (
         "node-core/node-logic/src/message.rs",

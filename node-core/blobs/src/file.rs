@@ -13,7 +13,7 @@ use std::{
 };
 
 use covey_types::{ContentId, content::ObjectId};
-use fastcdc::v2020::StreamCDC;
+use fastcdc::v2020::{FastCDC, StreamCDC};
 
 use crate::{
     ContentError, ContentStore, disk,
@@ -270,6 +270,15 @@ impl Read for FileReader<'_> {
 /// Returns an iterator over the content-defined chunks of `source`.
 pub(crate) fn cut_into_chunks<R: Read>(source: R) -> StreamCDC<R> {
     StreamCDC::new(source, MIN_CHUNK_SIZE, AVERAGE_CHUNK_SIZE, ContentStore::MAX_OBJECT_LEN)
+}
+
+/// Returns the first chunk of `bytes`, which must reach to the end of their file, or beyond the
+/// longest possible chunk.
+pub(crate) fn first_chunk(bytes: &[u8]) -> &[u8] {
+    FastCDC::new(bytes, MIN_CHUNK_SIZE, AVERAGE_CHUNK_SIZE, ContentStore::MAX_OBJECT_LEN)
+        .next()
+        .and_then(|chunk| bytes.get(..chunk.length))
+        .unwrap_or(bytes)
 }
 
 /// Splits `bytes`, which start at `offset` in a file, into alternating runs of zeros and of data.

@@ -13,6 +13,8 @@
 #[cfg_attr(not(target_os = "linux"), path = "file_proxy/no_channel.rs")]
 mod channel;
 pub(crate) mod draft_step;
+#[cfg(target_os = "linux")]
+pub(crate) mod inspection;
 pub(crate) mod outside;
 mod server;
 #[cfg(test)]
@@ -72,6 +74,12 @@ enum Request {
     Move { to: Bytes, selection: FileSelection },
     /// Works on files elsewhere on the computer. The node attaches its file descriptor for `/`.
     Outside(OutsideRequest),
+    /// Keeps the attached inotify instance for the inspections of this connection.
+    #[cfg(target_os = "linux")]
+    LendQueue,
+    /// Inspects a place, or else the folder. The node attaches its file descriptor for `/`.
+    #[cfg(target_os = "linux")]
+    Inspect(Option<Box<crate::OutsidePlace>>, inspection::Inspection),
 }
 
 /// Result of a request.
@@ -108,6 +116,8 @@ pub(crate) enum Response {
     },
     /// Sorted paths of the entries of one folder.
     Paths(Vec<TreePath>),
+    #[cfg(target_os = "linux")]
+    Inspected(inspection::Findings),
 }
 
 impl FileProxy {

@@ -12,6 +12,8 @@
 //! The references of a page are counted once, however many kept trees share the page. The cost of
 //! keeping or releasing a tree is thus proportional to its difference from the other kept trees.
 
+mod changes;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
@@ -83,6 +85,8 @@ struct KeptPage {
     references: u32,
     /// Objects that the page refers to; `None` until the page could be read.
     children: Option<Box<[Reference]>>,
+    /// `true` if all objects below the page are synced, which a pin alone does not ensure.
+    is_durable: bool,
 }
 
 /// File of an object that was found at startup. Files sort by their time first.
@@ -245,11 +249,6 @@ impl Index {
         self.change(id, |object| object.is_verified = true);
     }
 
-    /// Records that an object survives a power failure.
-    pub(crate) fn mark_synced(&mut self, id: &ObjectId) {
-        self.change(id, |object| object.is_synced = true);
-    }
-
     /// Marks all objects as unverified, so that each is compared with its hash at its next use.
     pub(crate) fn mark_all_unverified(&mut self) {
         for object in self.objects.values_mut() {
@@ -258,7 +257,7 @@ impl Index {
     }
 
     /// Adds one reference to each object in `pending`, and recursively to the children of pages
-    /// that become kept. Returns the newly kept objects that are not synced.
+    /// that become kept.
     ///
     /// `read` returns the references of a page, or `None` if the page is unreadable.
     pub(crate) fn retain(
@@ -266,18 +265,14 @@ impl Index {
         mut pending: Vec<Reference>,
         class: Class,
         read: impl Fn(&ObjectId) -> Option<Vec<Reference>>,
-    ) -> Vec<ObjectId> {
-        let mut unsynced = Vec::new();
-
+    ) {
         while let Some(Reference { id, kind }) = pending.pop() {
             let retained = self.change(&id, |object| {
                 object.references += 1;
                 object.class = object.class.max(class);
             });
-            match retained {
-                Some(object) if object.references == 1 && !object.is_synced => unsynced.push(id),
-                Some(_) => {}
-                None => *self.absent.entry(id).or_default() += 1,
+            if retained.is_none() {
+                *self.absent.entry(id).or_default() += 1;
             }
 
             if kind == ReferenceKind::Inner {
@@ -285,8 +280,6 @@ impl Index {
                 pending.extend(self.expand(&id, &read));
             }
         }
-
-        unsynced
     }
 
     /// Reads the children of a kept page, and returns them for the caller to count. Returns nothing

@@ -36,7 +36,8 @@
 //!   damaged object is deleted and counts as missing.
 //! - **O2 Complete.** An object appears under its name once all bytes are written.
 //! - **O3 Kept.** Eviction deletes no object of a tree with an owner or a pin, and none that an
-//!   operation in progress has used.
+//!   operation in progress has used. The exception is what a [`Journal`] has superseded a gigabyte
+//!   ago, so a long read of such a tree needs a pin.
 //! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link. A
 //!   scan reads no file outside of its folder. Both hold while a program changes the folder.
 //! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
@@ -54,6 +55,7 @@
 mod archive;
 mod builder;
 mod database_files;
+mod delta;
 mod disk;
 mod error;
 mod excluded_files;
@@ -66,6 +68,7 @@ mod in_place;
 mod incremental;
 mod index;
 mod install;
+mod journal;
 mod links;
 mod listing;
 mod merge_paths;
@@ -92,6 +95,7 @@ mod verify;
 mod walk;
 
 pub use covey_types::content::ObjectId;
+pub use delta::Delta;
 pub use error::ContentError;
 pub use excluded_files::{FileSelection, move_files};
 pub use extract::extract_files;
@@ -100,6 +104,7 @@ pub use file_proxy::FileProxy;
 pub use file_proxy::outside::OutsideFiles;
 pub use in_place::{PlaceUpdate, TreeOrigin};
 pub use install::Installation;
+pub use journal::Journal;
 pub use links::LinkSearch;
 pub use listing::{FileChange, FileInfo, FileKind};
 pub use outside_place::{OutsidePlace, PathKind, PathProbe};
@@ -107,7 +112,7 @@ pub use owners::TreePin;
 pub use page::{Attributes, FileOwner};
 pub use path::{Bytes, is_same_database};
 pub use program::append_files;
-pub use scan::{CopyProgress, FrozenFolder, ScanSource};
+pub use scan::{CopyProgress, FirstPass, FirstPassOutcome, FolderWatch, FrozenFolder, ScanSource};
 pub use stamps::FolderStamps;
 pub use store::{ContentStore, EvictionGuard};
 pub use stream::draft::{Draft, DraftTarget};

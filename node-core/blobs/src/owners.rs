@@ -13,6 +13,7 @@ use std::{
     fs,
     io::{self, ErrorKind},
     path::PathBuf,
+    thread,
 };
 
 use covey_os::{folder, volume};
@@ -27,6 +28,8 @@ use crate::{
 
 /// Name of the folder with a file for each owner of trees.
 const OWNERS_FOLDER: &str = "owners";
+/// Number of threads that sync files at the same time, so that the file system groups the syncs.
+const SYNC_THREADS: usize = 16;
 
 /// Protection of one tree from eviction, until this value is dropped or the node stops. Unlike a
 /// guard, it lets the store delete everything else, and so may last for hours. Dropping it may
@@ -34,36 +37,41 @@ const OWNERS_FOLDER: &str = "owners";
 #[derive(Debug)]
 pub struct TreePin {
     store: ContentStore,
-    id: ContentId,
+    pub(crate) id: ContentId,
 }
 
 impl Drop for TreePin {
     fn drop(&mut self) {
         if let Ok(mut index) = self.store.index() {
+            // This use gives a reader that has chosen the tree the time to protect it.
+            index.touch(&self.id.into(), self.store.next_use(), Class::Unknown);
             index.release(&[self.id]);
         }
     }
 }
 
 impl ContentStore {
-    /// Pins a tree that is kept or complete.
+    /// Pins a tree that is kept or complete. The cost follows its difference from the kept trees.
     ///
     /// # Errors
     ///
     /// [`ContentError::Missing`] for any other tree, and I/O errors.
     pub fn pin(&self, id: ContentId) -> Result<TreePin, ContentError> {
-        let _owner_lock = self.0.owner_change.lock();
         let _guard = self.guard();
+        // The use protects the tree if its last owner releases it meanwhile.
+        self.index()?.touch(&id.into(), self.next_use(), Class::Unknown);
         let is_kept = self.index()?.unchecked_references(&id.into()).is_some();
         if !is_kept {
             self.complete_root(id)?;
         }
 
-        let unsynced = self.retain(&mut *self.index()?, &[id]);
-        let pin = TreePin { store: self.clone(), id };
-        // A later owner takes every object with a reference for synced.
-        self.sync_objects(&unsynced)?;
-        Ok(pin)
+        Ok(self.pin_unchecked(id)?)
+    }
+
+    /// Pins a tree whose objects are verified or missing.
+    pub(crate) fn pin_unchecked(&self, id: ContentId) -> io::Result<TreePin> {
+        self.retain(&mut *self.index()?, &[id]);
+        Ok(TreePin { store: self.clone(), id })
     }
 
     /// Protects `trees` from eviction on behalf of `owner`, and replaces the owner's previous list.
@@ -73,7 +81,7 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::Missing`] if a tree that no owner keeps yet is incomplete, and I/O errors.
+    /// [`ContentError::Missing`] if a tree without an owner or a pin is incomplete, and I/O errors.
     /// The previous list then stays in effect.
     pub fn keep(&self, owner: &str, trees: &[ContentId]) -> Result<(), ContentError> {
         let _owner_lock = self.0.owner_change.lock();
@@ -85,14 +93,18 @@ impl ContentStore {
         }
 
         let kept_trees: BTreeSet<ContentId> = owners.into_values().flatten().collect();
-        let new_trees: Vec<ContentId> =
-            trees.iter().copied().filter(|id| !kept_trees.contains(id)).collect();
+        let mut new_trees = trees.to_vec();
+        let index = self.index()?;
+        new_trees.retain(|id| {
+            !kept_trees.contains(id) && index.unchecked_references(&ObjectId::from(*id)).is_none()
+        });
+        drop(index);
         for id in &new_trees {
             self.complete_root(*id)?;
         }
 
-        let unsynced = self.retain(&mut *self.index()?, trees);
-        let result = self.make_durable(owner, trees, &new_trees, &unsynced);
+        self.retain(&mut *self.index()?, trees);
+        let result = self.make_durable(owner, trees, &new_trees);
 
         let mut index = self.index()?;
         // Releases the previous list after a success, and undoes the `retain` above after a
@@ -198,9 +210,11 @@ impl ContentStore {
                 Ok((owner, trees)) => {
                     // The objects were synced before the list was written, so no power failure can
                     // have damaged them.
-                    for id in self.retain(index, &trees) {
-                        index.mark_synced(&id);
-                        index.mark_verified(&id);
+                    self.retain(index, &trees);
+                    let synced = index.unsynced(&trees);
+                    index.mark_synced(&synced);
+                    for id in &synced.objects {
+                        index.mark_verified(id);
                     }
                     index.owners.insert(owner, trees);
                 }
@@ -220,9 +234,8 @@ impl ContentStore {
         Some(Page::decode(&bytes).map(|page| page.references()).unwrap_or_default())
     }
 
-    /// Counts a reference to each tree. Returns the newly kept objects that are not synced.
-    fn retain(&self, index: &mut Index, trees: &[ContentId]) -> Vec<ObjectId> {
-        let mut unsynced = Vec::new();
+    /// Counts a reference to each tree.
+    fn retain(&self, index: &mut Index, trees: &[ContentId]) {
         for tree in trees {
             // The root page tells us the eviction policy (`Class`). If the tree is kept already,
             // its objects have their policy, so we skip that read; `Unknown` changes nothing.
@@ -235,10 +248,8 @@ impl ContentStore {
             };
 
             let root = vec![Reference::root(*tree)];
-            unsynced.extend(index.retain(root, class, |id| self.references(id)));
+            index.retain(root, class, |id| self.references(id));
         }
-
-        unsynced
     }
 
     /// Returns `true` if an object is readable, and is the root of an agent's data folder.
@@ -247,15 +258,16 @@ impl ContentStore {
         Self::agent_of(&bytes).is_some()
     }
 
-    /// Syncs the `unsynced` objects, and only then writes the owner's list of `trees`.
+    /// Syncs the objects of `trees`, and only then writes the owner's list of them.
     fn make_durable(
         &self,
         owner: &str,
         trees: &[ContentId],
         new_trees: &[ContentId],
-        unsynced: &[ObjectId],
     ) -> Result<(), ContentError> {
-        self.sync_objects(unsynced)?;
+        let unsynced = self.index()?.unsynced(trees);
+        self.sync_objects(&unsynced.objects)?;
+        self.index()?.mark_synced(&unsynced);
 
         // An object may have turned out to be damaged since the new trees were checked.
         let damaged = self.index()?.damaged(new_trees).pop();
@@ -267,7 +279,7 @@ impl ContentStore {
     }
 
     /// Makes objects durable. If that fails, they all count as missing.
-    fn sync_objects(&self, objects: &[ObjectId]) -> Result<(), ContentError> {
+    fn sync_objects(&self, objects: &BTreeSet<ObjectId>) -> Result<(), ContentError> {
         if objects.is_empty() {
             return Ok(());
         }
@@ -279,19 +291,45 @@ impl ContentStore {
             .filter_map(|path| Some(path.parent()?.to_owned()))
             .collect();
         paths.extend(shards);
-        let result = disk::sync_paths(&self.0.folder, &paths);
 
-        let mut index = self.index()?;
-        for id in objects {
-            match &result {
-                Ok(()) => index.mark_synced(id),
-                // Retrying is not safe: the system reports a failed write only once, so a second
-                // sync would succeed although the bytes never reached the disk.
-                Err(_) => index.remove(id),
+        // Many paths are normally synced with their whole volume. After a journal's commits, that
+        // would also write all the objects that they have superseded.
+        let has_much_garbage = self.index()?.garbage_count() > paths.len().max(SYNC_THREADS);
+        let result = if has_much_garbage && paths.len() <= SYNC_THREADS * disk::MAX_SINGLE_SYNCS {
+            self.sync_concurrently(&paths)
+        } else {
+            disk::sync_paths(&self.0.folder, &paths)
+        };
+
+        // Retrying is not safe: the system reports a failed write only once, so a second sync would
+        // succeed although the bytes never reached the disk.
+        if result.is_err() {
+            let mut index = self.index()?;
+            for id in objects {
+                index.remove(id);
             }
         }
 
         Ok(result?)
+    }
+
+    /// Syncs each of `paths`, of which there is at least one.
+    fn sync_concurrently(&self, paths: &[PathBuf]) -> io::Result<()> {
+        let folder = &self.0.folder;
+        thread::scope(|scope| {
+            let mut threads = Vec::new();
+            for share in paths.chunks(paths.len().div_ceil(SYNC_THREADS)) {
+                let sync = move || disk::sync_paths(folder, share);
+                match thread::Builder::new().spawn_scoped(scope, sync) {
+                    Ok(thread) => threads.push(thread),
+                    Err(_) => sync()?,
+                }
+            }
+
+            threads.into_iter().try_for_each(|thread| {
+                thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            })
+        })
     }
 
     fn write_owner(&self, owner: &str, trees: &[ContentId]) -> io::Result<()> {

@@ -103,8 +103,8 @@ impl ContentStore {
         Ok(FolderRecord { leaves, ..FolderRecord::default() })
     }
 
-    /// Replaces the record of a folder.
-    pub(crate) fn remember(&self, mut record: FolderRecord) {
+    /// Replaces the record of a folder, and returns the new one.
+    pub(crate) fn remember(&self, mut record: FolderRecord) -> Arc<FolderRecord> {
         // To limit memory, drop the cached entries except for the leaves with the most file data,
         // which would take longest to read again.
         let mut cached_leaves: Vec<_> = record
@@ -117,9 +117,11 @@ impl ContentStore {
             leaf.entries = None;
         }
 
+        let record = Arc::new(record);
         let mut records = self.0.records.lock();
         records.retain(|existing| existing.folder != record.folder);
         records.truncate(MAX_RECORDS - 1);
-        records.push_front(Arc::new(record));
+        records.push_front(Arc::clone(&record));
+        record
     }
 }

@@ -3,20 +3,24 @@
 //! A scan first lists all files, and then stores them in the order of their paths. The result is a
 //! *tree*, whose file list is split into pages called *leaves*. For an agent's data folder, the
 //! scan also leaves a *record* with a *stamp* (a hash of the metadata) for each file, so that the
-//! next scan reads only the files whose stamps have changed.
+//! next scan reads only the files whose stamps have changed. With a [`FolderWatch`], it does not
+//! even list the others.
 //!
 //! A program is paused while a consistent snapshot of its folder is taken. To shorten the pause,
-//! the folder can be *frozen*: the changed files are cloned, and read after the program resumes.
+//! the folder can be *frozen*: see `freeze`.
 
 mod estimate;
+mod freeze;
+mod merge;
 mod source;
 mod stamp_file;
+#[cfg_attr(not(target_os = "linux"), path = "scan/no_watch.rs")]
+mod watch;
 
 use std::{
-    cmp::Reverse,
     collections::BTreeMap,
     fs,
-    io::{self, ErrorKind, Read as _},
+    io::{self, ErrorKind},
     mem,
     path::Path,
     sync::{Arc, atomic::Ordering},
@@ -25,17 +29,22 @@ use std::{
 use covey_os::clock;
 use covey_types::{ContentId, Name, Wall};
 
-pub use self::source::{CopyProgress, ScanSource};
+pub use self::{
+    freeze::{FirstPass, FirstPassOutcome, FrozenFolder},
+    source::{CopyProgress, ScanSource},
+    watch::FolderWatch,
+};
 use self::{
     source::{CountedReader, ScannedPlaces},
     stamp_file::StampFile,
+    watch::WatchedScan,
 };
 use crate::{
-    ContentError, ContentStore, EvictionGuard, FileProxy, StoredFolder,
+    ContentError, ContentStore, FileProxy, StoredFolder,
     builder::TreeBuilder,
     disk::{self, FileId, FolderHandle, Stat, StatKind},
     file_proxy::ProxySession,
-    incremental::LARGE_FILE_SIZE,
+    incremental::VersionSource,
     index::Class,
     open_entry::{OpenEntry, Source},
     page::{Attributes, Entry, EntryKind, FileContent},
@@ -45,24 +54,8 @@ use crate::{
     walk::{self, DiskEntry},
 };
 
-/// Maximum number of changed files that a frozen folder captures. Each takes a file descriptor, or
-/// up to one chunk of memory.
-const MAX_CAPTURED_FILES: usize = 128;
-
-/// State of a data folder at one instant, which later writes do not change.
-#[derive(Debug)]
-pub struct FrozenFolder {
-    state: FrozenState,
-    _guard: EvictionGuard,
-}
-
-#[derive(Debug)]
-enum FrozenState {
-    /// The files were not cloned, so the scan has run to its end.
-    Stored(StoredFolder),
-    /// Scan that holds clones of the changed files.
-    Captured(Box<Scan>),
-}
+/// Minimum size in bytes of a previous version that is worth comparing a changed file with.
+const MIN_COMPARED_SIZE: u64 = 512 << 10;
 
 /// Scan of a folder whose files are listed, but not read yet.
 #[derive(Debug)]
@@ -80,7 +73,9 @@ pub(crate) struct Scan {
     identity: Option<FileId>,
     /// Agent and folder attributes, if this is a data folder.
     data: Option<(Name, Attributes)>,
+    /// All entries, or with a watch only those that may differ from the previous tree.
     disk_entries: Vec<DiskEntry>,
+    watched: Option<WatchedScan>,
     /// Record of the previous scan or update, which tells us the files that are unchanged.
     previous_record: Arc<FolderRecord>,
     /// Time before the files were listed.
@@ -88,6 +83,8 @@ pub(crate) struct Scan {
     /// Clones or copies of the changed files, if the folder was frozen. The scan then reads these
     /// instead of the folder.
     captured_files: Option<BTreeMap<TreePath, OpenEntry>>,
+    /// Changed files that keep their previous entries, because a later pass reads them.
+    deferred_files: Vec<TreePath>,
 }
 
 impl ContentStore {
@@ -164,34 +161,6 @@ impl ContentStore {
         Scan::list_source(self, source, Some(agent), last)?.finish()
     }
 
-    /// Does the part of [`scan_data`](Self::scan_data) that needs the program to be
-    /// paused. Where the file system has reflinks, large files are cloned, and
-    /// [`FrozenFolder::store`] reads the clones.
-    ///
-    /// # Errors
-    ///
-    /// See [`ContentError`].
-    pub fn freeze_data(
-        &self,
-        agent: &Name,
-        source: ScanSource<'_>,
-        last: Option<ContentId>,
-    ) -> Result<FrozenFolder, ContentError> {
-        let _guard = self.guard();
-        let mut scan = Scan::list_source(self, source, Some(agent), last)?;
-
-        // A file must be synced before it gets a new stamp, which would prolong the pause. Only
-        // files older than `started` get one, so we set that to zero to rule out all of them.
-        scan.started = Wall(0);
-        scan.captured_files = scan.capture_changes()?;
-
-        let state = match scan.captured_files {
-            Some(_) => FrozenState::Captured(Box::new(scan)),
-            None => FrozenState::Stored(scan.finish()?),
-        };
-        Ok(FrozenFolder { state, _guard })
-    }
-
     /// Stores bytes as a tree with one file.
     ///
     /// # Errors
@@ -210,26 +179,6 @@ impl ContentStore {
         let (agent, folder_attributes) = (None, None);
         let (stored, _leaves) = tree.finish(agent, folder_attributes)?;
         Ok(stored.content)
-    }
-}
-
-impl FrozenFolder {
-    /// Returns `true` if [`store`](Self::store) has clones to read.
-    #[cfg(test)]
-    pub(crate) fn has_clones(&self) -> bool {
-        matches!(self.state, FrozenState::Captured(_))
-    }
-
-    /// Stores the files as they were when the folder was frozen.
-    ///
-    /// # Errors
-    ///
-    /// See [`ContentError`].
-    pub fn store(self) -> Result<StoredFolder, ContentError> {
-        match self.state {
-            FrozenState::Stored(stored) => Ok(stored),
-            FrozenState::Captured(scan) => scan.finish(),
-        }
     }
 }
 
@@ -274,13 +223,6 @@ impl Scan {
         let folder = FolderHandle::open(&real_path).map_err(with_path)?;
         let proxy = proxy.map(|proxy| proxy.session(folder.path())).transpose()?;
 
-        let mut disk_entries = match (single_file, &proxy) {
-            (Some(file), _) => vec![file],
-            (None, Some(proxy)) => proxy.walk(&folder, exclude)?,
-            (None, None) => walk::walk(&folder, exclude)?,
-        };
-        let places = ScannedPlaces::merge(source, &mut disk_entries)?;
-        disk_entries.retain(|file| file.stat.kind != StatKind::Special);
         let identity = folder.root().stat().map_err(with_path)?.id();
 
         // A record with stamps lets us skip unchanged files. Without one, the last snapshot at
@@ -298,20 +240,35 @@ impl Scan {
         };
 
         let data = agent.map(|agent| (agent.clone(), attributes));
-        Ok(Self {
+        let mut scan = Self {
             store: store.clone(),
             folder,
             proxy,
-            places,
+            places: None,
             stamp_file,
             progress: source.progress.cloned().unwrap_or_default(),
             identity,
             data,
-            disk_entries,
+            disk_entries: Vec::new(),
+            watched: None,
             previous_record,
             started,
             captured_files: None,
-        })
+            deferred_files: Vec::new(),
+        };
+
+        scan.watched = WatchedScan::list(&mut scan, source);
+        if scan.watched.is_none() {
+            scan.disk_entries = match (single_file, &scan.proxy) {
+                (Some(file), _) => vec![file],
+                (None, Some(proxy)) => proxy.walk(&scan.folder, exclude)?,
+                (None, None) => walk::walk(&scan.folder, exclude)?,
+            };
+            scan.places = ScannedPlaces::merge(source, &mut scan.disk_entries)?;
+            scan.disk_entries.retain(|file| file.stat.kind != StatKind::Special);
+        }
+
+        Ok(scan)
     }
 
     /// Reads the changed files, and stores the tree.
@@ -323,7 +280,10 @@ impl Scan {
         let store = self.store.clone();
         let class = self.class();
         let mut tree = TreeBuilder::new(&store, class);
-        let stamped_bytes = self.add_entries(&mut tree)?;
+        let stamped_bytes = match self.watched.as_mut().and_then(WatchedScan::take_replaced) {
+            Some(replaced) => self.merge_entries(&mut tree, &replaced)?,
+            None => self.add_entries(&mut tree)?,
+        };
 
         // Fails if the folder was renamed or replaced during the scan, because its files would then
         // seem to have vanished.
@@ -331,14 +291,19 @@ impl Scan {
             return Err(ContentError::Io(ErrorKind::NotFound.into()).at(self.folder.path()));
         }
 
-        let (agent, attributes) = self.data.unzip();
+        let (agent, attributes) = self.data.clone().unzip();
         let (stored, leaves) = tree.finish(agent, attributes)?;
-        if let Some(file) = &self.stamp_file {
-            file.remember(&store, leaves, stamped_bytes);
+        let record = if let Some(file) = &self.stamp_file {
+            file.remember(&store, leaves, stamped_bytes)
         } else if class == Class::Data {
-            store.remember(FolderRecord { folder: self.identity, is_written: false, leaves });
-        }
+            store.remember(FolderRecord { folder: self.identity, is_written: false, leaves })
+        } else {
+            return Ok(stored);
+        };
 
+        if let Some(watched) = &self.watched {
+            watched.conclude(&self, stored.content, &record);
+        }
         Ok(stored)
     }
 
@@ -374,33 +339,48 @@ impl Scan {
                 continue;
             }
 
-            // Otherwise, the entry of this one file is reused on the same conditions.
             rest = tail;
-            let previous = reader.entry(file)?;
-            let is_current = previous.as_ref().is_some_and(|previous| previous.is_current);
-            let entry = match previous.map(|previous| previous.entry) {
-                Some(entry) if is_current && store.has_all(entry.references(), class)? => {
-                    Some(entry)
-                }
-                previous => self.store_entry(file, previous.as_ref(), &mut linked_contents)?,
-            };
-
-            // A file that changed very recently gets no stamp, because another write within the
-            // same tick of the file system's clock would go unnoticed.
-            let is_settled = is_current || file.is_older_than(self.started);
-            let stamp = if is_settled { file.stamp } else { None };
-            if let Some(entry) = entry {
-                tree.push(entry, stamp)?;
-            }
-
+            stamped_bytes += self.add_entry(tree, file, &mut reader, &mut linked_contents)?;
             done_bytes += file.file_size();
-            if stamp.is_some() && !is_current {
-                stamped_bytes += file.file_size();
-            }
         }
 
         self.progress.done_bytes.store(total_bytes, Ordering::Relaxed);
         Ok(stamped_bytes)
+    }
+
+    /// Adds one file to `tree`. Returns its size if it got a new stamp, and 0 otherwise.
+    fn add_entry(
+        &mut self,
+        tree: &mut TreeBuilder<'_>,
+        file: &DiskEntry,
+        reader: &mut RecordReader<'_>,
+        linked_contents: &mut BTreeMap<FileId, FileContent>,
+    ) -> Result<u64, ContentError> {
+        // Reuses the previous entry if the file is unchanged and its objects are still stored.
+        let previous = reader.entry(file)?;
+        let is_current = previous.as_ref().is_some_and(|previous| previous.is_current);
+        let entry = match previous.map(|previous| previous.entry) {
+            Some(entry)
+                if is_current && self.store.has_all(entry.references(), self.class())? =>
+            {
+                Some(entry)
+            }
+            previous => self.store_entry(file, previous.as_ref(), linked_contents)?,
+        };
+
+        // A file that changed very recently gets no stamp, because another write within the same
+        // tick of the file system's clock would go unnoticed.
+        let is_settled = is_current || file.is_older_than(self.started);
+        let stamp = if is_settled { file.stamp } else { None };
+        if let Some(entry) = entry {
+            tree.push(entry, stamp)?;
+        }
+
+        Ok(if stamp.is_some() && !is_current {
+            file.file_size()
+        } else {
+            0
+        })
     }
 
     /// Syncs the files that are about to get a new stamp.
@@ -433,6 +413,13 @@ impl Scan {
         Ok(())
     }
 
+    /// Returns the entries that [`Self::finish`] will open, unless the store has lost others.
+    fn changed_entries(&self) -> impl Iterator<Item = &DiskEntry> {
+        self.disk_entries
+            .iter()
+            .filter(|file| !self.previous_record.is_current(file))
+    }
+
     fn gets_new_stamp(&self, file: &DiskEntry) -> bool {
         file.stat.kind == StatKind::File
             && file.is_older_than(self.started)
@@ -456,6 +443,10 @@ impl Scan {
         previous: Option<&Entry>,
         linked_contents: &mut BTreeMap<FileId, FileContent>,
     ) -> Result<Option<Entry>, ContentError> {
+        if self.deferred_files.contains(&file.path) {
+            return Ok(previous.cloned());
+        }
+
         let open_entry = match &mut self.captured_files {
             Some(captured_files) => {
                 // Unchanged files were not captured. We get here for one only if its stored copy is
@@ -496,17 +487,24 @@ impl Scan {
             None
         };
         let linked_content = link_id.and_then(|id| linked_contents.get(&id));
+        let previous_parts = match previous.and_then(Entry::content) {
+            Some(FileContent::Parts(parts)) if parts.size() >= MIN_COMPARED_SIZE => Some(parts),
+            _ => None,
+        };
 
         let content = match (source, linked_content) {
             (Source::Folder, _) => return Ok(EntryKind::Folder),
             (Source::Link(target), _) => return Ok(EntryKind::Link { target }),
             (Source::File(_) | Source::Bytes(_), Some(content)) => content.clone(),
-            (Source::Bytes(bytes), None) => self.store.put_file(bytes.as_slice(), class)?,
+            (Source::Bytes(bytes), None) => match previous_parts {
+                Some(parts) => {
+                    self.store.put_version(VersionSource::Bytes(&bytes), parts, class)?
+                }
+                None => self.store.put_file(bytes.as_slice(), class)?,
+            },
             (Source::File(reader), None) => {
-                if let Some(FileContent::Parts(parts)) = previous.and_then(Entry::content)
-                    && parts.size() >= LARGE_FILE_SIZE
-                {
-                    self.store.put_version(&reader, parts, class)?
+                if let Some(parts) = previous_parts {
+                    self.store.put_version(VersionSource::File(&reader), parts, class)?
                 } else {
                     let counted = CountedReader { reader, progress: &self.progress };
                     self.store.put_file(counted, class)?
@@ -526,6 +524,10 @@ impl Scan {
     /// Opens a file; `None` if it has vanished. A vanished folder still gets an entry, because it
     /// may be created again and the listed files below it need a parent.
     fn open(&self, file: &DiskEntry) -> Result<Option<OpenEntry>, ContentError> {
+        if let Some(watched) = &self.watched {
+            watched.drain();
+        }
+
         let path = self.folder.path().join(file.path.to_path());
         let kind = file.stat.kind;
         let opened_outside = self.places.as_ref().and_then(|places| places.open(file));
@@ -543,61 +545,6 @@ impl Scan {
             }
             Err(_) => Ok(None),
         }
-    }
-
-    /// Captures all changed files: large ones as reflink clones, and the others as bytes in memory.
-    /// Returns `None` if that is impossible, or would save no time.
-    fn capture_changes(&self) -> Result<Option<BTreeMap<TreePath, OpenEntry>>, ContentError> {
-        if self.disk_entries.iter().all(|file| file.stat.size < LARGE_FILE_SIZE) {
-            return Ok(None);
-        }
-
-        let mut changed_files: Vec<&DiskEntry> = self
-            .disk_entries
-            .iter()
-            .filter(|file| !self.previous_record.is_current(file))
-            .take(MAX_CAPTURED_FILES + 1)
-            .collect();
-        let has_large_change = changed_files.iter().any(|file| file.stat.size >= LARGE_FILE_SIZE);
-        if changed_files.len() > MAX_CAPTURED_FILES || !has_large_change {
-            return Ok(None);
-        }
-
-        // The largest file comes first, so that a file system without reflinks is detected before
-        // anything is copied.
-        changed_files.sort_by_key(|file| Reverse(file.stat.size));
-
-        let mut captured_files = BTreeMap::new();
-        for file in changed_files {
-            let Some(mut open_entry) = self.open(file)? else {
-                return Ok(None);
-            };
-            if let Source::File(source) = &mut open_entry.source {
-                open_entry.source = if file.stat.size <= ContentStore::MAX_OBJECT_LEN as u64 {
-                    let mut bytes = Vec::new();
-                    source.read_to_end(&mut bytes)?;
-                    Source::Bytes(bytes)
-                } else if let Some(clone) = disk::clone_file(source, &self.store.0.folder) {
-                    Source::File(clone)
-                } else {
-                    return Ok(None);
-                };
-            }
-            captured_files.insert(file.path.clone(), open_entry);
-        }
-
-        // All other files will be taken from the previous tree, which must therefore be complete.
-        let leaves = self
-            .previous_record
-            .leaves
-            .iter()
-            .map(|leaf| leaf.child.reference())
-            .collect();
-        if !self.store.has_all(leaves, Class::Data)? {
-            return Ok(None);
-        }
-
-        Ok(Some(captured_files))
     }
 }
 

@@ -47,6 +47,8 @@ pub(crate) struct StoreInner {
     pub(crate) owner_change: Mutex<()>,
     /// Logical clock that advances with each use of an object, and orders objects for eviction.
     next_use: AtomicU64,
+    /// Size of the objects that were added since the store was opened, in bytes.
+    written_bytes: AtomicU64,
     /// Values of `next_use` at the last calls of `trim` and of `trim_cache`.
     pub(crate) last_trim: AtomicU64,
     pub(crate) last_cache_trim: AtomicU64,
@@ -89,6 +91,7 @@ impl ContentStore {
             index: Mutex::default(),
             owner_change: Mutex::default(),
             next_use: AtomicU64::new(Index::FIRST_USE),
+            written_bytes: AtomicU64::default(),
             last_trim: AtomicU64::default(),
             last_cache_trim: AtomicU64::default(),
             guards: Mutex::default(),
@@ -102,6 +105,12 @@ impl ContentStore {
         let first_use = self.next_use();
         self.0.guards.lock().insert(first_use);
         EvictionGuard { store: self.clone(), first_use }
+    }
+
+    /// Returns the size of all objects that were added since the store was opened. Never blocks.
+    #[must_use]
+    pub fn written_bytes(&self) -> u64 {
+        self.0.written_bytes.load(Ordering::Relaxed)
     }
 
     /// Returns the bytes of an object; `None` if it is missing here, or does not match its hash.
@@ -193,6 +202,11 @@ impl ContentStore {
         let size = bytes.len() as u64;
         let mut index = self.index()?;
 
+        // Another thread may have added and synced it meanwhile, which a second write would undo.
+        if index.touch(&id, self.next_use(), class).is_some() {
+            return Ok(());
+        }
+
         // Replacing an object that a kept tree has lost is a repair, which may exceed the quota.
         let is_repair = index.is_needed_but_missing(&id);
         if !(is_repair && self.has_room_for_repair(size)) {
@@ -210,6 +224,7 @@ impl ContentStore {
     /// its children become kept too.
     pub(crate) fn register(&self, index: &mut Index, id: ObjectId, size: u64, class: Class) {
         index.add(id, size, self.next_use(), class);
+        self.0.written_bytes.fetch_add(size, Ordering::Relaxed);
 
         let children = index.expand(&id, |page| self.references(page));
         index.retain(children, class, |page| self.references(page));
@@ -235,7 +250,7 @@ impl ContentStore {
     /// Writes the draft file and renames it to `path`, so that no reader sees a partial object.
     /// Syncs it if `sync` is set. The caller must hold the index lock, because all writes share one
     /// draft file.
-    fn write(&self, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
+    pub(crate) fn write(&self, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
         let draft = self.0.folder.join(DRAFT);
 
         let result = self.write_and_rename(&draft, path, bytes, sync);

@@ -1,9 +1,12 @@
 //! Store of one node, on a real disk.
 
+#[cfg(target_os = "linux")]
+mod cost;
 mod damage;
 mod database;
 #[cfg(unix)]
 mod files;
+mod journal;
 mod pages;
 #[cfg(target_os = "linux")]
 mod power;

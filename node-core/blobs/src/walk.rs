@@ -4,6 +4,9 @@
 //! metadata, with an earlier one to find the files that have changed. A walk can also list a
 //! *place*: a folder elsewhere on this computer that snapshots treat as part of a data folder.
 
+#[cfg(target_os = "linux")]
+pub(crate) mod partial;
+
 use std::{
     collections::BTreeMap,
     io::{self, ErrorKind},
@@ -39,6 +42,8 @@ pub(crate) struct DiskEntry {
     pub(crate) same_as: Option<TreePath>,
     /// `None` on systems without inodes, where changes cannot be detected from metadata.
     pub(crate) stamp: Option<Stamp>,
+    /// Time after a change from which `stamp` can be trusted, in milliseconds.
+    margin_ms: u64,
 }
 
 /// Hash of the path and the metadata of a file. A changed stamp shows that the file has changed.
@@ -46,6 +51,7 @@ pub(crate) struct DiskEntry {
 pub(crate) struct Stamp([u8; 16]);
 
 /// Glob patterns of the paths that a tree leaves out.
+#[derive(Debug)]
 pub(crate) struct Exclusions(Vec<Pattern>);
 
 /// Depth-first walk in progress.
@@ -87,7 +93,7 @@ impl DiskEntry {
     /// Describes the file at `path`, and computes its stamp.
     pub(crate) fn new(path: TreePath, stat: Stat, same_as: Option<TreePath>) -> Self {
         let stamp = Stamp::of(&path, &stat, same_as.as_ref());
-        Self { path, stat, same_as, stamp }
+        Self { path, stat, same_as, stamp, margin_ms: TIME_MARGIN_MS }
     }
 
     /// Returns the size of a regular file in bytes; 0 for other entries.
@@ -107,14 +113,34 @@ impl DiskEntry {
             return false;
         };
 
-        changed_ms + TIME_MARGIN_MS < started.0
+        changed_ms + self.margin_ms < started.0
     }
 }
 
-impl Walk<'_> {
-    /// Adds everything below `folder`, which is a path relative to the root of the walk.
-    fn descend(&mut self, folder: &TreePath) -> Result<(), ContentError> {
-        let files = match list_folder(self.root, folder) {
+impl<'a> Walk<'a> {
+    fn new(
+        root: &'a FolderHandle,
+        place: Option<&'a OutsidePlace>,
+        exclude: &[String],
+    ) -> Result<Self, ContentError> {
+        Ok(Self {
+            root,
+            place,
+            exclude: Exclusions::parse(exclude)?,
+            entries: Vec::new(),
+            excluded: Vec::new(),
+            linked: BTreeMap::new(),
+        })
+    }
+
+    /// Adds everything below `folder`, which is a path relative to the root of the walk. Calls
+    /// `on_enter` before it lists a folder.
+    fn descend(
+        &mut self,
+        folder: &TreePath,
+        on_enter: &mut impl FnMut(&TreePath) -> io::Result<()>,
+    ) -> Result<(), ContentError> {
+        let files = match on_enter(folder).and_then(|()| list_folder(self.root, folder)) {
             Ok(files) => files,
             // A running program may delete a subfolder during the walk.
             Err(error) if has_vanished(&error) && !folder.is_root() => return Ok(()),
@@ -125,33 +151,38 @@ impl Walk<'_> {
         };
 
         for (path, stat) in files {
-            if self.is_excluded(&path) && !self.is_needed_journal(&path, &stat) {
-                self.excluded.push(path);
-                continue;
-            }
-
-            let subfolder = if stat.kind == StatKind::Folder {
-                Some(path.clone())
-            } else {
-                None
-            };
-            let tree_path = self.in_tree(path);
-
-            // The walk of a place does not enter other file systems.
-            if let Some(place) = self.place
-                && (place.mount_at(&tree_path).is_some() || place.is_on_other_device(&stat))
-            {
-                continue;
-            }
-
-            let same_as = self.track_hard_link(&tree_path, &stat);
-            self.entries.push(DiskEntry::new(tree_path, stat, same_as));
-            if let Some(subfolder) = subfolder {
-                self.descend(&subfolder)?;
+            if let Some(subfolder) = self.add(path, stat) {
+                self.descend(&subfolder, on_enter)?;
             }
         }
 
         Ok(())
+    }
+
+    /// Adds one entry, unless it is left out. Returns `path` if it has added a folder.
+    fn add(&mut self, path: TreePath, stat: Stat) -> Option<TreePath> {
+        if self.is_excluded(&path) && !self.is_needed_journal(&path, &stat) {
+            self.excluded.push(path);
+            return None;
+        }
+
+        let subfolder = if stat.kind == StatKind::Folder {
+            Some(path.clone())
+        } else {
+            None
+        };
+        let tree_path = self.in_tree(path);
+
+        // The walk of a place does not enter other file systems.
+        if let Some(place) = self.place
+            && (place.mount_at(&tree_path).is_some() || place.is_on_other_device(&stat))
+        {
+            return None;
+        }
+
+        let same_as = self.track_hard_link(&tree_path, &stat);
+        self.entries.push(DiskEntry::new(tree_path, stat, same_as));
+        subfolder
     }
 
     /// Remembers the first path of a file with hard links. Returns that path if `path` is a later
@@ -256,17 +287,8 @@ fn complete_walk<'a>(
     place: Option<&'a OutsidePlace>,
     exclude: &[String],
 ) -> Result<Walk<'a>, ContentError> {
-    let exclude = Exclusions::parse(exclude)?;
-    let mut walk = Walk {
-        root,
-        place,
-        exclude,
-        entries: Vec::new(),
-        excluded: Vec::new(),
-        linked: BTreeMap::new(),
-    };
-
-    walk.descend(&TreePath::default())?;
+    let mut walk = Walk::new(root, place, exclude)?;
+    walk.descend(&TreePath::default(), &mut |_: &TreePath| Ok(()))?;
     Ok(walk)
 }
 

@@ -51,7 +51,7 @@ use super::{
     client::{Client, RESPONSE_TIMEOUT, TopicTable},
     data, find_node, mcp, moves, node,
     out::{Out, table},
-    spec,
+    spec, sync_replication,
     text::{self, NodeNameTable},
     unprotected, wait,
 };
@@ -520,6 +520,9 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
             check_stays_up(client, &agent).await?;
         }
         print_started(client, out, &agent, names.len()).await?;
+    }
+    if args.data.sync_replication {
+        sync_replication::print(client, out, Some(&agent_name)).await?;
     }
 
     warn_of_lan();

@@ -485,8 +485,16 @@ pub(super) enum Verb {
         arguments: serde_json::Value,
     },
     /// Print the control interface in TypeScript
+    // Without this command, the linker drops the generator from the packages.
+    #[cfg(debug_assertions)]
     #[command(hide = true)]
     Bindings,
+    /// Run Covey for the app, which controls it through standard input and output
+    #[command(hide = true, name = covey_node::endpoints::pipe::COMMAND)]
+    AppNode {
+        /// Name of the profile
+        name: String,
+    },
     /// Print the script for Tab completion in your shell
     #[command(after_help = "The packages install these scripts. Without a package:
   source <(covey completion bash)     in ~/.bashrc

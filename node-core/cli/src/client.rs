@@ -549,7 +549,9 @@ impl<T: DeserializeOwned> TopicTable<T> {
 
         let mut rows = BTreeMap::new();
         for (id, row) in &self.view.0 {
-            rows.insert(id.clone(), T::deserialize(row).map_err(CliError::malformed)?);
+            // Reading from a reference would compile a second deserialiser for every view.
+            let row = serde_json::from_value(row.clone()).map_err(CliError::malformed)?;
+            rows.insert(id.clone(), row);
         }
 
         self.rows = rows;

@@ -33,7 +33,7 @@ use crate::{
     client::{Client, MAX_TIMEOUT},
     node,
     out::Out,
-    text, unprotected,
+    sync_replication, text, unprotected,
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult<()> {
@@ -210,6 +210,7 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
         })
         .await?;
     let all_agents = None;
+    sync_replication::print(client, out, all_agents).await?;
     unprotected::print(client, out, all_agents).await
 }
 
@@ -225,6 +226,7 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     tables::remarks(&history, &names)
         .iter()
         .for_each(|remark| out.note(remark));
+    sync_replication::print(client, out, Some(&history.name)).await?;
     unprotected::print(client, out, Some(&history.name)).await?;
 
     let request = ListLeftovers { agent: Some(history.name), ..ListLeftovers::default() };

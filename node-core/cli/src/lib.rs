@@ -7,6 +7,9 @@
 
 mod address;
 mod agent;
+#[cfg(target_os = "linux")]
+mod allocator;
+mod app_node;
 mod archive;
 mod args;
 mod assistant;
@@ -50,6 +53,7 @@ mod session;
 mod setting;
 mod spec;
 mod suggestion;
+mod sync_replication;
 mod task;
 #[cfg(test)]
 mod tests;
@@ -91,6 +95,10 @@ pub fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => return out.fail(&CliError::Io { what: "start threads", source: error }),
     };
+
+    #[cfg(target_os = "linux")]
+    let _purging =
+        covey_os::task::Task::spawn_on(allocator::purge_periodically(), runtime.handle());
 
     match runtime.block_on(Box::pin(run(covey, &out))) {
         Ok(()) => ExitCode::SUCCESS,
@@ -201,6 +209,8 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
             out.result(&serde_json::json!({ "version": version }), || format!("covey {version}"));
             Ok(())
         }
+        Verb::AppNode { name } => Box::pin(app_node::run(&name)).await,
+        #[cfg(debug_assertions)]
         Verb::Bindings => {
             out.text(covey_node::control::bindings::generate().trim_end());
             Ok(())

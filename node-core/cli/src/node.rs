@@ -34,7 +34,7 @@ use super::{
     client::{self, Client},
     find_node, moves,
     out::{Out, table},
-    pairing, reserved,
+    pairing, reserved, sync_replication,
     text::{self, NodeNameTable},
 };
 
@@ -129,6 +129,10 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     }
     lines.extend(reservations.iter().map(|view| reserved::status_line(view, &names)));
     out.result(&status, || lines.join("\n"));
+
+    // The status is still of use to a program that may not list the agents.
+    let all_agents = None;
+    let _ = sync_replication::print(client, out, all_agents).await;
 
     let is_healthy = status.problems.iter().all(ProblemView::is_notice);
     if is_healthy { Ok(()) } else { Err(CliError::UNHEALTHY) }

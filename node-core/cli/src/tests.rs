@@ -547,6 +547,15 @@ fn failed_start_shows_the_last_line_that_the_program_wrote() {
 }
 
 #[test]
+fn sync_replication_needs_data_and_excludes_lossy_options() {
+    let args = start(&["--port", "0", "--keep-data", "--sync-replication", "--", "python3"]);
+
+    assert!(spec::from_args(&args).unwrap().is_synchronous());
+    assert!(parse("start a --sync-replication -- python3").is_err());
+    assert!(parse("start a --keep-data --sync-replication --unattended -- python3").is_err());
+}
+
+#[test]
 fn missing_file_is_a_usage_error() {
     let error = spec::from_args(&start(&["--file", "/no/such/file", "--", "python3"])).unwrap_err();
 

@@ -4,6 +4,7 @@
 //! with it. The result has one step for each agent and schedule, and lists the obstacles that
 //! prevent the plan from being applied. Nothing in this module changes the cluster.
 
+mod sync_replication;
 mod text;
 
 use std::{
@@ -155,7 +156,13 @@ impl ClusterContents {
             spec.set_document(Some(current.clone()));
         }
 
+        // The plan decides on synchronous replication, even if it inherits the folder.
+        let is_synchronous = spec.is_synchronous();
         spec.inherit_data_folder(old);
+        if let Some(data) = &mut spec.data {
+            data.synchronous = is_synchronous;
+        }
+
         if let (Runtime::Project(new), Runtime::Project(old)) = (&mut spec.runtime, &old.runtime) {
             new.inherit_mounts(old);
         }

@@ -102,7 +102,9 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
         let stack = ImportedAgent { mount_choices, ..stack };
         agents.push(stack.with_sources(StackSources::of(source, variables)));
     } else if extension.has_project() && root.pairs_of("services").is_empty() {
-        return Err("x-covey: `project` needs `services`".to_owned());
+        return Err(
+            "x-covey: `project`, `updates` and `sync_replication` need `services`".to_owned()
+        );
     }
 
     // `x-covey` may add further agents, and schedules.
@@ -238,6 +240,14 @@ fn project_agent(
     }
 
     network::separate_replicas(&mut agent.spec);
+    for port in agent.spec.relayed_ports() {
+        let note = format!(
+            "for synchronous replication, Covey opens port {} as a proxy; a firewall must allow it",
+            port.number
+        );
+        notes.add(ImportNoteKind::Changed, Some(port.service), note);
+    }
+
     access::derive(&mut agent, origins, notes)?;
     for variable in variables {
         if !agent.access.contains(&variable) {

@@ -176,7 +176,7 @@ fn non_default_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> 
                 fields.remove(&key);
             }
 
-            if T::deserialize(&shorter).is_ok_and(|parsed| parsed == *item) {
+            if T::deserialize(shorter.clone()).is_ok_and(|parsed| parsed == *item) {
                 root = shorter;
             } else if key != "files" {
                 // The field is needed, but may have defaults inside. `files` is not searched: each

@@ -35,6 +35,8 @@ pub(crate) struct Extension {
     /// Folders and volumes that an automatic update may change, although a rollback can't restore
     /// them.
     update_without_rollback: Vec<String>,
+    /// Short form of `project.data.synchronous`.
+    sync_replication: Option<bool>,
     agents: Map<String, Value>,
     schedules: Map<String, Value>,
     /// The class that the user has chosen for each mount, by its path or volume name in the file.
@@ -58,7 +60,7 @@ impl Extension {
 
     /// Whether `x-covey` has any settings for the stack itself.
     pub(crate) fn has_project(&self) -> bool {
-        !self.project.is_empty() || self.updates.is_some()
+        !self.project.is_empty() || self.updates.is_some() || self.sync_replication.is_some()
     }
 
     /// Returns the policy for image updates, if the file sets one.
@@ -101,9 +103,28 @@ impl Extension {
             return Err(format!("x-covey: project: `{key}` follows from the rest of the file"));
         }
 
+        let mut spec = spec.clone();
+        if self.sync_replication == Some(true) {
+            spec.data.get_or_insert_default().synchronous = true;
+        }
+
         let name = spec.name.to_string();
-        build_agent(name, self.project.clone(), |fields| overlay(spec, &fields))
-            .map_err(|error| format!("x-covey: project: {error}"))
+        let agent = build_agent(name, self.project.clone(), |fields| overlay(&spec, &fields))
+            .map_err(|error| format!("x-covey: project: {error}"))?;
+        if self
+            .sync_replication
+            .is_some_and(|is_on| is_on != agent.spec.is_synchronous())
+        {
+            return Err(
+                "x-covey: `project.data` contradicts `sync_replication`; remove one".to_owned()
+            );
+        }
+
+        let long_form = self
+            .project
+            .get("data")
+            .and_then(|data| data.get("synchronous")?.as_bool());
+        Ok(ImportedAgent { sync_replication: self.sync_replication.or(long_form), ..agent })
     }
 
     /// Returns the agents under `agents`. Their variables become secrets if the values come from

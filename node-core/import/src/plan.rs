@@ -94,6 +94,10 @@ pub struct ImportedAgent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub pinning_address: Option<IpAddr>,
+    /// What a stack's file says about synchronous replication; `None` if it says nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub sync_replication: Option<bool>,
 }
 
 /// Mount of a planned stack.
@@ -218,6 +222,7 @@ impl ImportedAgent {
             taken_over: BTreeSet::new(),
             adoption: None,
             pinning_address: None,
+            sync_replication: None,
             access: Vec::new(),
             secrets: Vec::new(),
             mount_choices: BTreeMap::new(),

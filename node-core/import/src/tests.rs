@@ -255,6 +255,25 @@ fn misspelled_field_of_the_extension_is_refused() {
 }
 
 #[test]
+fn sync_replication_is_planned_and_exported() {
+    let options = ImportOptions::default();
+    let plan = |port: &str, extension: &str| {
+        let service = format!("{{ image: x, ports: ['{port}'] }}");
+        compose(&format!("services: {{ web: {service} }}\nx-covey: {{ {extension} }}"), &options)
+    };
+    let contradiction = "sync_replication: false, project: { data: { synchronous: true } }";
+
+    let on = plan("7000:7777", "sync_replication: true").unwrap();
+    let off = plan("7000:7777", "sync_replication: false").unwrap();
+
+    assert!(on.agents[0].spec.is_synchronous() && !off.agents[0].spec.is_synchronous());
+    assert!(cluster_of(&on).export().text.contains("synchronous: true"));
+    assert!(plan("7000:7777", contradiction).is_err());
+    let refusal = plan("5432:5432", "sync_replication: true").unwrap_err().message;
+    assert!(refusal.contains("HTTP port"), "{refusal}");
+}
+
+#[test]
 fn part_of_a_volume_is_refused() {
     let mount = "{ source: data, target: /data, volume: { subpath: db } }";
     let text = format!("services: {{ db: {{ image: x, volumes: [{mount}] }} }}");

@@ -7,7 +7,7 @@
 use std::{
     fs, io,
     path::{Path, PathBuf},
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use covey_os::{
@@ -67,6 +67,8 @@ pub(super) async fn run(
     let mut tick = Ticker::new(SAME_MACHINE_INTERVAL);
     let mut written_addresses = Vec::new();
     let mut was_failing = false;
+    // Modification time of the folder before the last scan, and the result of that scan.
+    let mut last_scan: Option<(SystemTime, Vec<LocalInstance>)> = None;
 
     loop {
         tokio::select! {
@@ -75,6 +77,17 @@ pub(super) async fn run(
         }
 
         let lobby = own_addresses.borrow_and_update().clone();
+        let modified_at = settled_modification(&folder);
+        if let Some((scanned_version, instances)) = &last_scan
+            && modified_at == Some(*scanned_version)
+            && lobby == written_addresses
+        {
+            if neighbours.send(Ok(instances.clone())).await.is_err() {
+                break;
+            }
+            continue;
+        }
+
         let scanned_folder = folder.clone();
         let own_file = file.clone();
         // A single blocking task writes and scans, because each hand-over between threads costs two
@@ -88,6 +101,7 @@ pub(super) async fn run(
             break;
         };
         written_addresses = addresses;
+        last_scan = modified_at.zip(result.as_ref().ok().cloned());
 
         // A lasting failure is logged only once.
         if let Err(error) = &result
@@ -108,6 +122,16 @@ pub(super) async fn run(
     }
 
     remove(&file).await;
+}
+
+/// Returns the time at which a file in `folder` was last added, replaced or removed. Returns `None`
+/// if that is so recent that a further change could get the same time.
+fn settled_modification(folder: &Path) -> Option<SystemTime> {
+    /// Exceeds the coarsest resolution of file times.
+    const MIN_AGE: Duration = Duration::from_secs(5);
+
+    let modified_at = fs::metadata(folder).ok()?.modified().ok()?;
+    (modified_at.elapsed().ok()? >= MIN_AGE).then_some(modified_at)
 }
 
 /// Rewrites this instance's file if it is missing or outdated, and reads the other files.

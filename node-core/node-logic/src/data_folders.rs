@@ -35,9 +35,13 @@
 //! - **D7 Edits wait for a person.** Someone may edit a stack's original folders after the stack is
 //!   known to have continued on another node. Such edits do not displace the running stack, and are
 //!   not overwritten. This does not apply to changes that the stack's crashed instance made.
+//! - **D8 Takeover under a lease.** With synchronous replication, a member declares the holder lost
+//!   only under a lease, during which the holder acknowledges no write that this member lacks.
+//! - **D9 No start behind a successor.** With synchronous replication, a holder that has restarted
+//!   or slept does not continue by itself while its standby may have taken over.
 //!
 //! `tests/simulation/year.rs`, `tests/simulation/lineage.rs` and `tests/simulation/originals.rs`
-//! check them.
+//! check them, and `tests/simulation/synchronous.rs` checks the last two.
 //!
 //! # Not here
 //!
@@ -49,12 +53,14 @@ mod local;
 mod machine;
 mod protection;
 mod replacement;
+mod replicator;
 mod rollback;
 mod standby;
 mod status;
 mod takeover;
+mod takeover_lease;
 
-pub use crate::outbox::DataError;
+pub use crate::{outbox::DataError, records::ReplicationStatus};
 pub use machine::DataService;
 pub(crate) use protection::Protection;
 pub use replacement::ReplacementProgress;

@@ -42,6 +42,7 @@ mod machine;
 mod overdue;
 mod peer;
 mod probe;
+mod rest;
 mod roster;
 mod sleep;
 mod suspicion;

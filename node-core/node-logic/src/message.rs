@@ -10,6 +10,7 @@ mod gossip;
 mod lobby;
 mod migration;
 mod seq_range;
+mod takeover_lease;
 #[cfg(test)]
 mod tests;
 
@@ -25,10 +26,11 @@ pub use lobby::{
 };
 pub use migration::{MigrationMessage, TransferId};
 pub use seq_range::SeqRange;
+pub use takeover_lease::{LeaseGrant, LeaseMessage, LeaseRequest};
 
 use std::sync::Arc;
 
-use covey_types::event::EventRecord;
+use covey_types::{event::EventRecord, ids::Name};
 use serde::{Deserialize, Serialize};
 
 /// Message to one member.
@@ -42,6 +44,8 @@ pub enum Message {
     Migration(MigrationMessage),
     /// Acknowledgements of events.
     Events(EventSync),
+    /// Takeover lease of the named agent.
+    TakeoverLease(Name, Box<LeaseMessage>),
 }
 
 /// Message to all members by gossip, without guaranteed delivery.
@@ -71,7 +75,7 @@ impl Message {
     #[must_use]
     pub fn lane(&self) -> Lane {
         match self {
-            Self::Detector(_) | Self::Events(_) => Lane::Detect,
+            Self::TakeoverLease(..) | Self::Detector(_) | Self::Events(_) => Lane::Detect,
             Self::Repair(_) => Lane::Repair,
             Self::Migration(_) => Lane::Move,
         }

@@ -49,6 +49,7 @@ mod secrets;
 mod service_addresses;
 mod settings;
 mod succession;
+mod sync_replication;
 mod takeovers;
 mod task_candidates;
 #[cfg(test)]
@@ -72,9 +73,10 @@ pub use model_keys::{ModelKeyCommand, ModelKeyState};
 pub use restore::{Machine, Restore, StoredState};
 pub use service_addresses::{ServiceAccessError, ServiceAddressView};
 pub use succession::SuccessionView;
+pub use sync_replication::{SyncReplicationState, SyncReplicationView};
 pub use versions::{SpecVersionState, SpecVersionView};
 pub use view::{
     AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView,
     GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,
-    StatusView, TakeoverView,
+    SlowdownView, StatusView, TakeoverView,
 };

@@ -38,7 +38,10 @@ pub use backup::{
     RunningBackup, SpareFiles, VerifiedBackup,
 };
 pub use clock::{Causality, VectorClock};
-pub use data::{DataRecord, Discarded, ReplacementOrder, ReplacementRecord};
+pub use data::{
+    DataRecord, Discarded, ReplacementOrder, ReplacementRecord, ReplicationRecord,
+    ReplicationStatus,
+};
 pub use device::{DeviceId, DeviceRecord, DeviceRole};
 pub use domain::{DomainAttempts, DomainCertificate, DomainConfig, DomainRound};
 pub use images::{ImageCheck, ImageFinding, ImagePresence, ImageReport};

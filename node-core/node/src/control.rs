@@ -3,7 +3,7 @@
 //! One list ([`COMMANDS`]) defines the arguments, reply, role and confirmation tier of each
 //! command; dispatch, routes, permissions, TypeScript and the command palette derive from the list.
 //! Two endpoints serve the commands alike: [`http`](crate::endpoints::http) for browsers and the
-//! command line, [`Local`] for the window.
+//! command line, [`pipe`](crate::endpoints::pipe) for the window.
 //!
 //! # Invariants
 //!
@@ -54,7 +54,6 @@ mod image;
 mod import;
 pub(crate) mod job;
 mod leftover;
-mod local;
 mod map;
 mod market;
 mod message;
@@ -101,7 +100,6 @@ pub use command::{CommandEntry, CommandRequest, ConfirmationLevel};
 pub use commands::COMMANDS;
 pub use error::{ApiError, ApiResult, ErrorCode};
 pub use frame::{Frame, FrameError, FrameRows, TopicView};
-pub use local::{Local, Watching};
 pub use subscription::Subscription;
 pub use token::Token;
 pub use topic::Topic;

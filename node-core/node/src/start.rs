@@ -47,7 +47,7 @@ use crate::{
     },
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        exec, images, jobs, leftovers, maps, messages::Messages, mounts, power, preflight,
+        commits, exec, images, jobs, leftovers, maps, messages::Messages, mounts, power, preflight,
         retirement, schedules, snapshot_catalogs, snapshots, stack_services, stacks, tasks,
     },
 };
@@ -109,7 +109,8 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     let content = open_content(&options, &settings, &net)?;
 
     // The host runs the agents of this node, and `rpc` carries calls to agents on any node.
-    let agent_api = Arc::new(AgentApi::new(call_limiter.clone(), content.clone()));
+    let tunnels = commits::CommitTunnels(net.clone());
+    let agent_api = Arc::new(AgentApi::new(call_limiter.clone(), content.clone(), tunnels));
     let (host, from_host) =
         Host::start(host_config(&options, id, &content, guard_program, Arc::clone(&agent_api)));
 
@@ -247,6 +248,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     tasks::start(&base, messages.clone(), settings);
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
     snapshot_catalogs::start(&base);
+    commits::start(&base);
     snapshots::start(&base, &rpc);
     stack_services::start(&base, &rpc);
     mounts::start(&base, &rpc);

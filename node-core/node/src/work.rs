@@ -1,5 +1,6 @@
 //! Work that the cluster distributes: tasks, jobs, schedules, and the data of agents.
 
+pub(crate) mod commits;
 pub(crate) mod event_feeds;
 pub(crate) mod exec;
 pub(crate) mod images;

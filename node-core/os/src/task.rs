@@ -53,6 +53,8 @@ pub struct TaskPanic {
 impl<T: Send + 'static> Task<T> {
     /// Spawns a task on the current runtime.
     pub fn spawn(future: impl Future<Output = T> + Send + 'static) -> Self {
+        // With one type of future, Tokio's code for a task is not compiled for each caller.
+        let future: Pin<Box<dyn Future<Output = T> + Send>> = Box::pin(future);
         Self(tokio::spawn(future))
     }
 

@@ -1,24 +1,29 @@
 //! Coalesced timers, for periodic work that needs no exact time.
 //!
-//! The event loop of a node wakes up ten times a second for its failure detector. A timer of this
-//! module fires at such a wake-up if one is close to its due time, and so causes no wake-up itself.
-//! It fires at most 10 ms early, and at most a tenth of its period late, even if the event loop
-//! stalls. Without [`enable_coalescing`], as in simulations, the timers are exact.
+//! The event loop of a node wakes up for its failure detector: twice a second at rest, and
+//! otherwise ten times. A timer of this module fires at such a wake-up if one is close to its due
+//! time, and so causes no wake-up itself. It fires at most a tenth of its period early or late,
+//! even if the event loop stalls. Without [`enable_coalescing`], as in simulations, the timers are
+//! exact.
+
+mod alarm;
 
 use std::{
     sync::{Mutex, MutexGuard, OnceLock, PoisonError},
     time::Duration,
 };
 
+use covey_types::limits::HEARTBEAT_INTERVAL;
 use tokio::{
     sync::oneshot,
     time::{Instant, Interval, MissedTickBehavior, interval, interval_at, sleep_until, timeout_at},
 };
 
+pub use self::alarm::Alarm;
+
 /// How early a timer may fire. A task sets its next timer slightly after a wake-up. Without this
-/// margin, a 100 ms timer would not be quite due at the next wake-up, 100 ms later, and would miss
-/// it.
-const MAX_ADVANCE: Duration = Duration::from_millis(10);
+/// margin, the timer would not be quite due at the wake-up one period later, and would miss it.
+const MAX_ADVANCE: Duration = Duration::from_millis(50);
 
 /// Waiting timers of this process; set once coalescing is enabled.
 static WAITERS: OnceLock<Waiters> = OnceLock::new();
@@ -61,8 +66,19 @@ pub fn share_wakeup() {
 /// Waits for about `period`. Returns how much later than allowed the wait ended, which shows for
 /// how long the process was stalled.
 pub async fn pause(period: Duration) -> Duration {
+    pause_between(period, period).await
+}
+
+/// Like [`pause`], but while the event loop rests, waits for its next wake-up: about half a second
+/// at most. For polls of state that seldom changes without ending that rest.
+pub async fn pause_lazily(period: Duration) -> Duration {
+    pause_between(period, period.max(HEARTBEAT_INTERVAL)).await
+}
+
+/// Waits for the first shared wake-up after about `period`, and for about `limit` at most.
+async fn pause_between(period: Duration, limit: Duration) -> Duration {
     if let Some(waiters) = WAITERS.get() {
-        let (wakeup, latest) = waiters.add(period);
+        let (wakeup, latest) = waiters.add(period, limit);
         // The pause is over either way: by a shared wake-up, or by the timeout.
         let _ = timeout_at(latest, wakeup).await;
         return latest.elapsed();
@@ -76,10 +92,10 @@ pub async fn pause(period: Duration) -> Duration {
 impl Waiters {
     /// Adds a timer. Returns a receiver that completes at a suitable shared wake-up, and the
     /// deadline at which the caller must wake up by itself if none has come.
-    fn add(&self, period: Duration) -> (oneshot::Receiver<()>, Instant) {
+    fn add(&self, period: Duration, limit: Duration) -> (oneshot::Receiver<()>, Instant) {
         let now = Instant::now();
-        let earliest = now + period.saturating_sub(MAX_ADVANCE);
-        let latest = now + period + period / 10;
+        let earliest = now + period.saturating_sub(MAX_ADVANCE.min(period / 10));
+        let latest = now + limit + limit / 10;
         let (sender, receiver) = oneshot::channel();
 
         // Forget the timers that were cancelled, or that have timed out on their own.
@@ -122,11 +138,12 @@ impl Ticker {
         }
 
         if let Some(waiters) = self.waiters {
-            let (wakeup, latest) = waiters.add(self.interval.period());
+            let period = self.interval.period();
+            let (wakeup, latest) = waiters.add(period, period);
             self.wakeup = Some(wakeup);
             // The interval is replaced, because after a `reset` Tokio would still wake up at the
             // former deadline.
-            self.interval = interval_at(latest, self.interval.period());
+            self.interval = interval_at(latest, period);
         }
     }
 }

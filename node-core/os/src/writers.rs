@@ -4,6 +4,8 @@
 //! without any error. A node therefore looks for such processes before it replaces or removes a
 //! folder. The search reads `/proc`, and finds nothing on systems other than Linux.
 
+#[cfg(target_os = "linux")]
+use std::collections::BTreeSet;
 use std::{
     fs, io,
     path::{Path, PathBuf},
@@ -111,4 +113,105 @@ fn written_file(process_dir: &Path, dir: &Path) -> Option<PathBuf> {
     }
 
     None
+}
+
+/// Returns the inode numbers of all files that a process has open for writing, or mapped as shared
+/// memory, on any disk. `proc_dir` is the path of `/proc`. Blocks.
+///
+/// Processes that this one may not inspect are left out. Returns `None` if one of them is its
+/// descendant, such as a program with file capabilities, or if `/proc` cannot be read.
+#[cfg(target_os = "linux")]
+#[must_use]
+pub fn written_inodes(proc_dir: &Path) -> Option<BTreeSet<u64>> {
+    let own_id: u32 = proc_dir.join("self").read_link().ok()?.to_str()?.parse().ok()?;
+    let mut inodes = BTreeSet::new();
+
+    // A second pass finds a file that moved to another process or descriptor during the first.
+    for _ in 0..2 {
+        for entry in fs::read_dir(proc_dir).ok()? {
+            let entry = entry.ok()?;
+            let Ok(id) = entry.file_name().to_string_lossy().parse::<u32>() else {
+                continue;
+            };
+            let Err(error) = add_written_inodes(&entry.path(), &mut inodes) else {
+                continue;
+            };
+
+            let is_harmless = if error.kind() == io::ErrorKind::PermissionDenied {
+                let mut line = std::iter::successors(Some(id), |id| parent_of(proc_dir, *id));
+                !line.any(|ancestor| ancestor == own_id)
+            } else {
+                is_gone(&error)
+            };
+            if !is_harmless {
+                return None;
+            }
+        }
+    }
+
+    Some(inodes)
+}
+
+/// Does the work of [`written_inodes`] for one process. Descriptors come first, because a program
+/// may map a file and then close it.
+#[cfg(target_os = "linux")]
+fn add_written_inodes(process_dir: &Path, inodes: &mut BTreeSet<u64>) -> io::Result<()> {
+    for link in fs::read_dir(process_dir.join("fd"))? {
+        match written_inode(process_dir, &link?) {
+            Err(error) if is_gone(&error) => {}
+            inode => inodes.extend(inode?),
+        }
+    }
+
+    // The fields are address, permissions, offset, device and inode, see `proc_pid_maps(5)`.
+    let maps = fs::read(process_dir.join("maps"))?;
+    for line in String::from_utf8_lossy(&maps).lines() {
+        let mut fields = line.split(' ');
+        if fields.nth(1).is_some_and(|permissions| permissions.ends_with('s')) {
+            inodes.extend(fields.nth(2).and_then(|inode| inode.parse::<u64>().ok()));
+        }
+    }
+
+    Ok(())
+}
+
+/// Returns the inode number behind a link in `fd`, if that is a file which is open for writing.
+#[cfg(target_os = "linux")]
+fn written_inode(process_dir: &Path, link: &fs::DirEntry) -> io::Result<Option<u64>> {
+    use std::os::unix::fs::MetadataExt as _;
+
+    if link.metadata()?.permissions().readonly() || !link.path().read_link()?.is_absolute() {
+        return Ok(None);
+    }
+
+    // Asking the file itself may block on a dead network share, but is the only way before
+    // Linux 5.14.
+    let info = fs::read(process_dir.join("fdinfo").join(link.file_name()))?;
+    let listed: Option<u64> = String::from_utf8_lossy(&info)
+        .lines()
+        .find_map(|line| line.strip_prefix("ino:")?.trim().parse().ok());
+    Ok(listed.or_else(|| fs::metadata(link.path()).ok().map(|file| file.ino())))
+}
+
+/// Returns the parent of a process; `None` if the process is exiting or has ended.
+#[cfg(target_os = "linux")]
+fn parent_of(proc_dir: &Path, id: u32) -> Option<u32> {
+    let status = fs::read(proc_dir.join(format!("{id}/status"))).ok()?;
+    let status = String::from_utf8_lossy(&status);
+
+    // An exiting process gives up its memory first.
+    if !status.contains("\nVmSize:") {
+        return None;
+    }
+    status
+        .lines()
+        .find_map(|line| line.strip_prefix("PPid:")?.trim().parse().ok())
+}
+
+/// Returns `true` if a process has ended, or has closed the descriptor in question.
+#[cfg(target_os = "linux")]
+fn is_gone(error: &io::Error) -> bool {
+    use rustix::io::Errno;
+
+    matches!(Errno::from_io_error(error), Some(Errno::NOENT | Errno::SRCH))
 }

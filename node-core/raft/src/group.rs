@@ -58,6 +58,7 @@ use super::{
     packet::{RaftRequest, RaftResponse},
     peer_client::{RaftCallError, RaftCalls, RaftTransport},
     proposal_numbers::{ProposalNumber, ProposalNumbers},
+    runtime,
     state_machine::{LogEnd, StateMachine},
     types::{Metrics, Raft, RaftGroupId, RaftId, ServerMetrics},
     view::{GroupView, RaftMemberView, RaftRole},
@@ -206,7 +207,8 @@ impl RaftGroup {
         let calls = Arc::new(RaftCalls::new(transport, group_id)?);
         let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone() };
 
-        let raft = Raft::new(id, Arc::new(config), links, log.clone(), state.clone())
+        let create = Raft::new(id, Arc::new(config), links, log.clone(), state.clone());
+        let raft = runtime::start(Box::pin(create))
             .await
             .map_err(|error| ConsensusError::Raft(error.to_string()))?;
         // Elections stay disabled until the reconciler finds a majority reachable.
@@ -241,10 +243,8 @@ impl RaftGroup {
 
         let reconciler = VoterReconciler::new(&group, thresholds).run();
         group.calls.tasks.spawn_critical("Raft voters", reconciler);
-        group
-            .calls
-            .tasks
-            .spawn_critical("Raft elections", election::run(Arc::downgrade(&group)));
+        let elections = election::run(Arc::downgrade(&group), group.raft.server_metrics());
+        group.calls.tasks.spawn_critical("Raft elections", elections);
         Ok(group)
     }
 

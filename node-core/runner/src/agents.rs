@@ -8,6 +8,7 @@
 //! Some agents can export their in-memory state, so that it moves with them to another node. This
 //! is a *hand-off*, and only instances of such agents have a `handoff`.
 
+mod commit;
 mod data;
 mod exec;
 mod handoff;
@@ -55,6 +56,7 @@ use crate::{
     runtime::{
         agent::{EndpointServer, InstanceRuntime, RunningAgent},
         builtin,
+        commit::CommitTable,
         host_state::{ExitCounts, HostInner},
         instance::{Instance, MailboxSlot},
         launch,
@@ -71,6 +73,7 @@ use crate::{
 pub struct Host {
     inner: Arc<HostInner>,
     table: Arc<InstanceTable>,
+    commits: Arc<CommitTable>,
 }
 
 /// Buffer size in bytes of the pipe to a client of an MCP server or an API. It holds many typical
@@ -102,7 +105,7 @@ impl Host {
             container_networks,
         };
 
-        (Self { inner: Arc::new(inner), table: Arc::default() }, receiver)
+        (Self { inner: Arc::new(inner), table: Arc::default(), commits: Arc::default() }, receiver)
     }
 
     /// Returns the tasks of the host. After a [panic](TaskSet::panic) in one of them, the host no
@@ -179,6 +182,7 @@ impl Host {
 
         match self.table.add(Arc::clone(&agent)) {
             Ok(()) => {
+                self.begin_commits(&agent, &spec);
                 let run = self.clone().run_instance(agent, spec, orders);
                 self.inner.tasks.spawn_critical("agent instance", run);
             }
@@ -449,6 +453,20 @@ impl Host {
         Some(ports)
     }
 
+    /// Returns `true` if an instance is here and is not stopping.
+    #[must_use]
+    pub fn accepts_requests(&self, name: &Name, epoch: Epoch) -> bool {
+        self.active_agent(name, epoch).is_some()
+    }
+
+    /// Lets the program of an instance run for `time` from now, even if a graceful stop begins
+    /// meanwhile. `time` must be short, because it also delays a kill that follows that stop.
+    pub fn expect_requests(&self, name: &Name, epoch: Epoch, time: Duration) {
+        if let Some(agent) = self.active_agent(name, epoch) {
+            agent.instance.expect_requests(time);
+        }
+    }
+
     /// Connects a client to the MCP server of an agent; `None` if this node does not run the
     /// instance, or the agent is not an MCP server.
     ///
@@ -605,6 +623,7 @@ impl Host {
         drop(spec);
 
         self.inner.exits.record(&name, &exit.reason);
+        self.commits.end(&name, epoch);
         agent.instance.end();
         self.table.remove(&name, epoch);
         self.inner.ended.notify_waiters();

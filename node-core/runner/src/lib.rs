@@ -74,10 +74,12 @@ pub use log::AgentLogStore;
 pub use machine_load::{MachineMeasure, SampleError, Sampler};
 pub use method_counters::MethodMeasure;
 pub use node_api::{
-    AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
+    AgentIdentity, AgentSecrets, CommitTunnel, FetchError, HostQuestion, NodeApi, NodeApiError,
+    NodeApiResult, PortRelay,
 };
 pub use process_guard::{GuardProgram, guard_main};
 pub use requirement_check::RequirementCheck;
+pub use runtime::commit::CommitError;
 pub use runtime::container::image::{ImageError, ImageStore, LoginCheck, RegistryLogin};
 pub use runtime::container::mount_survey::{
     MountSurvey, SurveyedContainer, SurveyedMount, SurveyedVolume,

@@ -4,10 +4,11 @@
 //! on other members or the answer of a person, it gets through [`NodeApi`]. The node implements the
 //! trait, and passes it in the host's configuration.
 
-use std::{fmt, path::PathBuf};
+use std::{fmt, io, net::IpAddr, path::PathBuf};
 
 use bytes::Bytes;
 use covey_cluster_logic::questions::AnswerForm;
+use covey_os::task::Task;
 use covey_types::{
     ContentId, Epoch, Name, NodeId,
     agent::DataStart,
@@ -15,6 +16,7 @@ use covey_types::{
     trace::TraceContext,
 };
 use futures::future::BoxFuture;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::LocalCallError;
 
@@ -46,6 +48,16 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
         Box::pin(async { true })
     }
 
+    /// Listens at published ports of an instance in place of the engine, until the returned tasks
+    /// are dropped. The error names the cause and the remedy.
+    fn relay_ports(
+        &self,
+        _agent: AgentIdentity,
+        _ports: Vec<PortRelay>,
+    ) -> BoxFuture<'_, io::Result<Vec<Task>>> {
+        Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
+    }
+
     /// Returns the newest snapshot of an agent's data that a reachable member has, and the nodes
     /// from which it can be fetched.
     fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>>;
@@ -53,6 +65,20 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// Fetches the missing parts of a tree into the content store, from `sources` first.
     fn fetch(&self, tree: ContentId, sources: Vec<NodeId>)
     -> BoxFuture<'_, Result<(), FetchError>>;
+
+    /// Opens a tunnel to [`Host::receive_commits`](crate::Host::receive_commits) on the standby.
+    fn open_commit_tunnel(
+        &self,
+        _agent: Name,
+        _standby: NodeId,
+    ) -> BoxFuture<'_, io::Result<Box<dyn CommitTunnel>>> {
+        Box::pin(async { Err(io::ErrorKind::NotConnected.into()) })
+    }
+
+    /// Returns `true` if both this node and the sender of a commit may have the agent's data.
+    fn may_replicate(&self, _agent: Name, _sender: NodeId) -> BoxFuture<'_, bool> {
+        Box::pin(async { false })
+    }
 
     /// Writes the stored files of an agent that starts to `folder`, which does not exist yet. The
     /// error names the cause and the remedy.
@@ -68,6 +94,21 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// Stores the OAuth tokens of an agent as a secret of this node. The error names the cause.
     fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>>;
 }
+
+/// TCP port at which the node accepts the clients of a container.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PortRelay {
+    /// Address of the computer; `None`: all addresses.
+    pub address: Option<IpAddr>,
+    pub number: u16,
+    /// Port on loopback that leads to the container.
+    pub private: u16,
+}
+
+/// Byte stream between the node of an agent with synchronous replication and its standby.
+pub trait CommitTunnel: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> CommitTunnel for T {}
 
 /// Question about an agent that the host asks the cluster's operators and admins.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -70,6 +70,11 @@ impl ProcessSetup {
 
     /// Applies the setup to this process. After an error the program must not be executed.
     pub(crate) fn apply(self) -> io::Result<()> {
+        // The allocator of the node has turned huge pages off, and a child inherits that. Programs
+        // such as model servers are faster with them.
+        #[cfg(target_os = "linux")]
+        let _unsupported = rustix::thread::disable_transparent_huge_pages(false);
+
         if let Some(percent) = self.cpu_percent {
             cpu_limit::enter_scope(percent)?;
         }

@@ -17,10 +17,11 @@
 //!    [`data`] snapshots and restores their [`folders`].
 //! 4. The runtimes.
 //! 5. [`agent`] joins an instance with its runtime, [`table`] lists these pairs, and [`launch`]
-//!    runs them.
+//!    runs them. [`commit`] replicates their writes.
 
 pub(crate) mod agent;
 pub(crate) mod builtin;
+pub(crate) mod commit;
 pub(crate) mod container;
 pub(crate) mod data;
 mod ended_instances;

@@ -35,6 +35,7 @@ mod spare;
 mod spec;
 mod state;
 mod status;
+mod sync_coverage;
 mod unprotected;
 
 use serde::{Deserialize, Serialize};
@@ -44,7 +45,7 @@ pub use catalog::{
 };
 pub use confinement::{Confinement, Isolation};
 pub use continuity::ContinuityError;
-pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
+pub use data::{CommitPolicy, DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;
 pub use lineage::{
     Amendment, Change, DataSetId, DataSnapshot, DataTrial, Holder, HolderState, SnapshotCause,
@@ -54,14 +55,14 @@ pub use log::{LogFilter, LogLine, LogPosition, LogStream};
 pub use mcp::McpOptions;
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
-pub use precedence::{Confirmation, SideRecord};
+pub use precedence::{Confirmation, ReplicatedSince, SideRecord};
 pub use project::{
     AdoptedContainer, BindingProtocol, ComposeContainer, ComposeMount, ComposeState, DataRoot,
     InlineFile, LeaseTimes, Mount, MountClass, MountReason, MountRecord, NetworkEndpoint,
     NetworkSubnet, PortBinding, Project, ProjectDocument, ProjectHealth, ProjectNetwork,
-    ProjectService, PublishedPort, ServiceAction, ServiceCheck, ServiceCondition, ServiceGpus,
-    ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit, StackLease,
-    SystemPath, path_within,
+    ProjectService, PublishedPort, RelayedPort, ServiceAction, ServiceCheck, ServiceCondition,
+    ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,
+    StackLease, SystemPath, path_within,
 };
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};
@@ -73,6 +74,7 @@ pub use runtime::{Builtin, Program, Runtime, RuntimeKind, SpecFile, Stdio, relat
 pub use spec::{AgentLimits, AgentSpec, SpecError};
 pub use state::AgentState;
 pub use status::{AgentExit, AgentPhase, AgentStatus, ExitReason};
+pub use sync_coverage::SyncCoverage;
 pub use unprotected::{UnprotectedLocation, may_hold_data};
 
 use crate::ids::NodeId;

@@ -28,7 +28,8 @@ pub const SILENCE_TIMEOUT: Duration = Duration::from_millis(7_000);
 /// other members report their observations, and let this node detect a local fault.
 pub const UNCONFIRMED_SILENCE_TIMEOUT: Duration = Duration::from_millis(9_000);
 
-/// Interval of the failure detector's checks.
+/// Interval of the failure detector's checks. While nothing happens, it checks only when it sends
+/// its heartbeats.
 pub const DETECT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Time by which periodic work may be delayed so that it shares a wake-up with the next check of

@@ -9,13 +9,14 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use covey_node::control::{ApiError, Frame, TopicView, Watching};
+use covey_node::control::{Frame, TopicView};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tauri::AppHandle;
 
 use crate::{
-    embedded_node::Core,
+    client::Watching,
+    node_process::Core,
     notification::{self, DesktopNotification},
     preferences::{self, Subject},
     tray, window,
@@ -282,15 +283,11 @@ fn new_notification(subject: Subject, title: String, text: String) -> DesktopNot
 }
 
 /// Follows the node until the returned subscriptions are dropped.
-///
-/// # Errors
-///
-/// See [`Local::subscribe`](covey_node::control::Local::subscribe).
-pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<ApiError>> {
+pub(crate) fn follow(app: &AppHandle, core: &Core) -> [Watching; 2] {
     let last_status: Arc<Mutex<Option<Status>>> = Arc::default();
-    let status = follow_topic(app, core, "status", Arc::clone(&last_status), Status::read)?;
-    let pairing = follow_topic(app, core, "pairing", last_status, Status::read_pairing)?;
-    Ok([status, pairing])
+    let status = follow_topic(app, core, "status", Arc::clone(&last_status), Status::read);
+    let pairing = follow_topic(app, core, "pairing", last_status, Status::read_pairing);
+    [status, pairing]
 }
 
 /// Subscribes to `topic`, and merges each of its updates into `last_status`.
@@ -300,19 +297,17 @@ fn follow_topic(
     topic: &str,
     last_status: Arc<Mutex<Option<Status>>>,
     merge: MergeRow,
-) -> Result<Watching, Box<ApiError>> {
+) -> Watching {
     let app = app.clone();
     let mut view = TopicView::default();
 
-    let subscription = core.local().subscribe(0, topic, json!({}), move |frame| {
-        if let Some(row) = row(&mut view, frame) {
+    core.client().subscribe(topic, json!({}), move |text| {
+        if let Ok(frame) = serde_json::from_str(text.get())
+            && let Some(row) = row(&mut view, frame)
+        {
             on_row(&app, &last_status, row, merge);
         }
-        // Stay subscribed.
-        true
-    })?;
-
-    Ok(subscription)
+    })
 }
 
 /// Applies `frame` and returns the only row of the topic.

@@ -8,7 +8,7 @@ use std::{fs, path::PathBuf, thread};
 use tauri::{AppHandle, Manager as _};
 
 use crate::{
-    embedded_node::Core,
+    node_process::Core,
     tray_support,
     window::{
         self,

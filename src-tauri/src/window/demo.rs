@@ -10,7 +10,7 @@ use tauri::{
     webview::NewWindowResponse,
 };
 
-use crate::{embedded_node::Core, preferences::WindowSize};
+use crate::{node_process::Core, preferences::WindowSize};
 
 const PANEL_LABEL: &str = "demo";
 /// Label of the window for a link in the demo, such as that to the guest book.
@@ -36,7 +36,7 @@ pub(crate) fn show(app: &AppHandle, url: Url) {
 /// Ends the demo and closes its second window. Blocks until the node has answered.
 fn end_demo(app: &AppHandle) {
     let core = app.state::<Core>();
-    let end = async { core.local().call(EndDemo::COMMAND.to_owned(), json!({})).await };
+    let end = async { core.client().call(EndDemo::COMMAND.to_owned(), json!({})).await };
     if let Err(error) = tauri::async_runtime::block_on(end) {
         tracing::warn!(%error, "demo did not end");
     }

@@ -72,6 +72,10 @@ pub(crate) enum Area {
     Jobs,
     /// Snapshots: pause of the program, age, traffic, gap of a move, first snapshot beside restic
     Data,
+    /// Synchronous replication: added latency, rate, and the wait after a power loss
+    DataSync,
+    /// Snapshots of a database of 1 GiB: share of the time paused, and bytes read
+    DataLarge,
     /// Backups to a folder: first and unchanged run beside restic, and memory
     Backup,
     /// Stored files: time to another node, from one holder and from three
@@ -83,7 +87,7 @@ pub(crate) enum Area {
 }
 
 impl Area {
-    pub(crate) const ALL: [Self; 20] = [
+    pub(crate) const ALL: [Self; 22] = [
         Self::Start,
         Self::Idle,
         Self::Join,
@@ -100,6 +104,8 @@ impl Area {
         Self::Address,
         Self::Jobs,
         Self::Data,
+        Self::DataSync,
+        Self::DataLarge,
         Self::Backup,
         Self::Store,
         Self::Mcp,
@@ -123,7 +129,7 @@ impl Area {
             Self::Gateway => "gateway",
             Self::Address => "address",
             Self::Jobs => "jobs",
-            Self::Data => "data",
+            Self::Data | Self::DataSync | Self::DataLarge => "data",
             Self::Backup => "backup",
             Self::Store => "store",
             Self::Mcp => "mcp",
@@ -158,6 +164,8 @@ impl Area {
             Self::Address => address::measure(report, peers.is_some()).await,
             Self::Jobs => jobs::measure(report, peers.is_some()).await,
             Self::Data => data::measure(report, private, peers).await,
+            Self::DataSync => data::sync::measure(report).await,
+            Self::DataLarge => data::large_database::measure(report).await,
             Self::Backup => backup::measure(report, peers.is_some()).await,
             Self::Store => store::measure(report, private).await,
             Self::Mcp => mcp::measure(report).await,

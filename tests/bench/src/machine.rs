@@ -1,4 +1,4 @@
-//! Load of the machine, memory of a process, and shared clock.
+//! Load of the machine, memory and CPU time of a process, and shared clock.
 
 use std::{
     fs,
@@ -39,6 +39,49 @@ fn memory_mib(pid: u32, field: &str) -> Result<f64, BenchError> {
         line.and_then(|line| line.trim().strip_suffix("kB")?.trim().parse().ok());
     kib.map(|kib| f64::from(kib) / 1_024.0)
         .ok_or(BenchError::Ended { node: format!("process {pid}") })
+}
+
+/// Amount that a process has read so far, from the disk or its cache, in MiB.
+pub(crate) fn read_mib(pid: u32) -> Result<f64, BenchError> {
+    let counters = fs::read_to_string(format!("/proc/{pid}/io"));
+    let counters = counters.map_err(BenchError::io("read the I/O counters of a node"))?;
+    let line = counters.lines().find_map(|line| line.strip_prefix("rchar: "));
+    line.and_then(|bytes| bytes.parse::<f64>().ok())
+        .map(|bytes| bytes / 1_048_576.0)
+        .ok_or(BenchError::Ended { node: format!("process {pid}") })
+}
+
+/// CPU time that a process has used, in the kernel too, without that of its children.
+pub(crate) fn cpu_time(pid: u32) -> Result<Duration, BenchError> {
+    /// Unit of the times in `/proc`, which is the same on all common architectures.
+    const TICK: Duration = Duration::from_millis(10);
+    const USER_TIME: usize = 14;
+    const SYSTEM_TIME: usize = 15;
+
+    match (stat_field(pid, USER_TIME), stat_field(pid, SYSTEM_TIME)) {
+        (Some(user), Some(system)) => Ok(TICK * (user + system)),
+        _ => Err(BenchError::Ended { node: format!("process {pid}") }),
+    }
+}
+
+/// Ids of the children of a process.
+pub(crate) fn child_processes(parent: u32) -> Result<Vec<u32>, BenchError> {
+    const PARENT_ID: usize = 4;
+
+    let entries = fs::read_dir("/proc").map_err(BenchError::io("list the processes"))?;
+    let ids = entries
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    Ok(ids
+        .filter(|pid| stat_field(*pid, PARENT_ID) == Some(parent))
+        .collect())
+}
+
+/// Field of `/proc/PID/stat`, by its number in proc(5). The second field may contain spaces.
+fn stat_field(pid: u32, number: usize) -> Option<u32> {
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let (_, from_third) = stat.rsplit_once(')')?;
+    from_third.split_whitespace().nth(number - 3)?.parse().ok()
 }
 
 /// Bytes transmitted over loopback, headers included.

@@ -31,6 +31,11 @@ use clap::Parser;
 
 use crate::{area::Area, error::BenchError, figure::Report};
 
+/// Workers run a node in this program, so it has the allocator of `covey`.
+#[cfg(target_os = "linux")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Time limit of an area.
 const AREA_TIMEOUT: Duration = Duration::from_secs(600);
 

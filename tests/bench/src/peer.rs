@@ -9,7 +9,7 @@ use std::{
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::error::BenchError;
+use crate::{error::BenchError, machine::child_processes};
 
 /// Time that a server gets to exit after SIGTERM. Without clients, it exits almost at once.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -29,6 +29,11 @@ impl PeerServer {
                 .map(|child| Some(Self(child)))
                 .map_err(BenchError::io("run a server")),
         }
+    }
+
+    /// Returns the ids of the server's child processes.
+    pub(crate) fn workers(&self) -> Result<Vec<u32>, BenchError> {
+        child_processes(self.0.id())
     }
 }
 

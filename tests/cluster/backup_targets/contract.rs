@@ -28,7 +28,7 @@ impl Disk {
     fn new(lan: &Arc<Lan>) -> Self {
         let node = Node::new(lan, SERVER, "disk", "");
         Self {
-            volume: Volume::under(&node, 32),
+            volume: Volume::under(&node.data(), 32),
             repository: node.data().join("my backups/covey"),
             _node: node,
         }

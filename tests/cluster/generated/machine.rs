@@ -43,7 +43,7 @@ impl Machine {
         let mut node = Node::new(lan, host, &format!("computer{computer}"), &settings);
         node.set_program(env::var_os("COVEY_BIN").map(PathBuf::from).as_deref());
 
-        let volume = Volume::journaled(&node, DISK_MIB);
+        let volume = Volume::journaled(&node.data(), DISK_MIB);
         Self {
             volume,
             node,

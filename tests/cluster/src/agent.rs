@@ -112,6 +112,14 @@ pub fn site(name: &str) -> TestAgent {
     python(name, "site.py", include_bytes!("../agents/site.py"), &[]).ports([Port::default()])
 }
 
+/// A web service with a data folder, which stores numbered rows without a sync. `storage` is
+/// `sqlite`, `mmap`, or `flood`, which overflows the queue of inotify.
+pub fn row_store(name: &str, storage: &str) -> TestAgent {
+    python(name, "rows.py", include_bytes!("../agents/rows.py"), &[storage])
+        .ports([Port::default()])
+        .keep_data()
+}
+
 /// A web service that calls the agents `m2` and `m3` for each request, and submits a task to a
 /// messenger.
 pub fn front(name: &str) -> TestAgent {

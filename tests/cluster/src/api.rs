@@ -64,7 +64,7 @@ pub use covey_node_logic::{
     name_registry::{NameQuery, NameTerm},
     node::{
         AgentTraffic, AgentView, FailoverTargetView, ImageState, ImagesView, NodeState, NodeView,
-        SpecVersionState, SpecVersionView, StatusView,
+        SpecVersionState, SpecVersionView, StatusView, SyncReplicationState,
     },
     pairing::{NearbyView, OwnRequestPhase, PairingView},
     problems::ProblemView,

@@ -13,7 +13,7 @@ use rustix::process::{Pid, Signal, kill_process};
 /// Folder in which iproute2 registers namespaces.
 pub(crate) const NAMESPACES: &str = "/run/netns";
 
-/// Name prefix of all test namespaces.
+/// Name prefix of all test namespaces and disk images. The id of their process follows.
 pub(crate) const PREFIX: &str = "covey-";
 
 /// Name prefixes of the folders of nodes and of container engines.
@@ -26,17 +26,36 @@ const RETENTION: Duration = Duration::from_hours(24);
 /// Maximum number of attempts to remove a folder to which agents still write.
 const MAX_REMOVAL_ATTEMPTS: usize = 100;
 
-/// Removes the namespaces of ended test processes, with the nodes inside, and old folders.
+/// Removes the namespaces and disks of ended test processes, with their nodes, and old folders.
 pub(crate) fn sweep() {
+    remove_abandoned_disks();
     remove_old_folders();
     let Ok(names) = fs::read_dir(NAMESPACES) else { return };
     for name in names.flatten() {
         let Ok(name) = name.file_name().into_string() else {
             continue;
         };
-        if creator_pid(&name).is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists())
-        {
+        if is_abandoned(&name) {
             remove(&name);
+        }
+    }
+}
+
+/// Unmounts the disks of ended test processes. The kernel frees each loop device with its last user.
+fn remove_abandoned_disks() {
+    let mounts = fs::read_to_string("/proc/self/mounts").unwrap_or_default();
+    for line in mounts.lines().filter_map(|line| line.strip_prefix("/dev/loop")) {
+        let mut fields = line.split(' ');
+        let (Some(number), Some(folder)) = (fields.next(), fields.next()) else {
+            continue;
+        };
+
+        let image = fs::read_to_string(format!("/sys/block/loop{number}/loop/backing_file"));
+        let image = image.unwrap_or_default();
+        let name = image.rsplit('/').next().unwrap_or_default();
+        if name.contains(".image") && is_abandoned(name) {
+            // Another test may do the same at this moment.
+            drop(Command::new("umount").args(["--lazy", folder]).output());
         }
     }
 }
@@ -66,9 +85,13 @@ pub(crate) fn remove_folder(folder: &Path) {
         (0..MAX_REMOVAL_ATTEMPTS).any(|_| !fs::remove_dir_all(folder).is_err_and(is_not_empty));
 }
 
-/// Id of the process that created a namespace, from its name.
-fn creator_pid(namespace: &str) -> Option<u32> {
-    namespace.strip_prefix(PREFIX)?.split('-').next()?.parse().ok()
+/// Returns `true` if the process that created the namespace or disk image of this name has ended.
+fn is_abandoned(name: &str) -> bool {
+    creator_pid(name).is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists())
+}
+
+fn creator_pid(name: &str) -> Option<u32> {
+    name.strip_prefix(PREFIX)?.split('-').next()?.parse().ok()
 }
 
 /// Kills the processes in a namespace and removes it. Errors are ignored: another test may do the

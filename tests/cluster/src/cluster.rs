@@ -63,7 +63,7 @@ impl Cluster {
     }
 
     /// Starts and pairs the nodes; `prepare` is called with each node before its start.
-    fn prepared(role: Role, size: u8, lan: Arc<Lan>, prepare: impl Fn(&mut Node)) -> Self {
+    pub fn prepared(role: Role, size: u8, lan: Arc<Lan>, prepare: impl Fn(&mut Node)) -> Self {
         let mut nodes: Vec<_> = (1..=size)
             .zip('a'..)
             .map(|(host, name)| Node::new(&lan, host, &name.to_string(), "programs = \"cluster\""))
@@ -198,7 +198,13 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn first(&self) -> &Node {
+    /// Returns the node that founded the cluster.
+    ///
+    /// # Panics
+    ///
+    /// If the cluster has no node.
+    #[must_use]
+    pub fn first(&self) -> &Node {
         self.nodes
             .first()
             .unwrap_or_else(|| panic!("the cluster has no node"))

@@ -1,8 +1,13 @@
 //! Ways in which a node goes away, and returns.
 
+use std::path::Path;
+
 use rustix::process::Signal;
 
-use crate::{Node, TIMEOUT};
+use crate::{Node, TIMEOUT, Volume};
+
+/// Size of a disk of [`Node::mount_disk`]. Its image takes only the space that is written.
+const DISK_MIB: u32 = 4_096;
 
 /// Cause of the absence of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,15 +51,34 @@ impl Node {
         }
     }
 
+    /// Moves an unused folder to a disk of its own, whose unsynced writes [`Self::pull_plug`]
+    /// discards. Needs root.
+    pub fn mount_disk(&mut self, folder: &Path) {
+        self.disks.push(Volume::ext4(folder, DISK_MIB, "has_journal"));
+    }
+
     /// Disconnects the host, and ends all its processes and virtual addresses.
     pub fn pull_plug(&mut self) {
+        self.pull_plug_with(|| ());
+    }
+
+    /// Like [`Self::pull_plug`]; `end_engine` ends the containers, which are outside of the host.
+    pub(crate) fn pull_plug_with(&mut self, end_engine: impl FnOnce()) {
+        // A node that went on for a moment could make up for a sync that it owes.
+        if !self.disks.is_empty() {
+            drop(self.lan().freeze(self.host()));
+        }
         self.unplug();
+        self.disks.iter().for_each(Volume::cut_power);
+
+        end_engine();
         self.lan().kill_all(self.host());
 
         if self.is_running() {
             self.kill();
         }
         self.address_helper.cut_power();
+        self.disks.iter().for_each(Volume::remount);
     }
 
     /// Connects the host, and starts its address helper and its node, after [`Self::pull_plug`].

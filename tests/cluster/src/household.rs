@@ -40,6 +40,8 @@ pub struct Household {
     kind: EngineKind,
     resolver: Option<Ipv4Addr>,
     files: TempDir,
+    /// Prepares each node before its first start.
+    prepare: fn(&mut Node),
 }
 
 impl Household {
@@ -54,12 +56,23 @@ impl Household {
     }
 
     /// Like [`Self::new`], with `resolver` as the DNS server of all nodes and engines.
-    ///
-    /// # Panics
-    ///
-    /// If the folder for the user's files cannot be created.
     #[must_use]
     pub fn with_resolver(kind: EngineKind, resolver: Option<Ipv4Addr>) -> Option<(Self, Computer)> {
+        Self::create(kind, resolver, |_| ())
+    }
+
+    /// Like [`Self::new`], with the data of each node on a [disk](Node::mount_disk) that loses
+    /// unsynced writes.
+    #[must_use]
+    pub fn with_disks(kind: EngineKind) -> Option<(Self, Computer)> {
+        Self::create(kind, None, |node| node.mount_disk(&node.data()))
+    }
+
+    fn create(
+        kind: EngineKind,
+        resolver: Option<Ipv4Addr>,
+        prepare: fn(&mut Node),
+    ) -> Option<(Self, Computer)> {
         require_root()?;
         let lan = Lan::with_router(Self::DEVICE)?;
 
@@ -73,7 +86,8 @@ impl Household {
             .and_then(|()| mount.status());
         assert!(status.is_ok_and(|status| status.success()), "{mount:?} has failed");
 
-        let home = Self { registry: Registry::on(&lan, Self::DEVICE), lan, kind, resolver, files };
+        let registry = Registry::on(&lan, Self::DEVICE);
+        let home = Self { registry, lan, kind, resolver, files, prepare };
         let desk = home.start_computer(1, "desk", None)?;
         Some((home, desk))
     }
@@ -142,6 +156,7 @@ impl Household {
         if let Some(resolver) = self.resolver {
             node.set_resolver(resolver);
         }
+        (self.prepare)(&mut node);
         node.prepare_without_root(hidden);
         let engine = Docker::of_kind(self.kind, &node, hidden)?;
         node.start();
@@ -168,8 +183,7 @@ impl Computer {
     /// Returns a published port of this computer.
     #[must_use]
     pub fn site(&self, port: u16) -> Site {
-        let address = (Lan::address(self.node.host()), port).into();
-        Site { lan: Arc::clone(self.node.lan()), client: Household::DEVICE, address }
+        Site::new(&self.node, port, Household::DEVICE)
     }
 
     /// Waits until two computers have a snapshot of `stack` that is taken after this call. The stack
@@ -182,13 +196,11 @@ impl Computer {
         });
     }
 
-    /// Ends the node, the engine and all containers at once. Unsynced writes stay on the disk.
+    /// Ends the node, the engine and all containers at once. Unsynced writes stay, except on the
+    /// disks of [`Node::mount_disk`].
     pub fn pull_plug(&mut self) {
-        self.node.unplug();
         drop(self.node.lan().freeze(self.node.host()));
-
-        self.engine.cut_power();
-        self.node.pull_plug();
+        self.node.pull_plug_with(|| self.engine.cut_power());
     }
 
     /// Starts the engine, and then the node, after [`Self::pull_plug`].

@@ -2,8 +2,8 @@
 //!
 //! A [`Lan`] is a switch with hosts; a [`Node`] is a process on a host with its own data folder; a
 //! [`Cluster`] is a set of paired nodes. A test removes its namespaces and folders at its end. Later
-//! tests remove the namespaces of a killed test, and after a day its folders. No packet leaves the
-//! machine: no namespace has a route outside.
+//! tests remove the namespaces and disks of a killed test, and after a day its folders. No packet
+//! leaves the machine: no namespace has a route outside.
 //!
 //! The harness needs `ip`, `nft` and the right to create network namespaces, which `cargo xtask test`
 //! gets from a user namespace if it is not root. Without them, [`Lan::new`] reports the test as
@@ -77,8 +77,8 @@ mod watcher;
 mod writer;
 
 pub use agent::{
-    author, builtin, bystander, clerk, delegate, front, keeper, messenger, model_endpoint, scribe,
-    site, test_program, worker,
+    author, builtin, bystander, clerk, delegate, front, keeper, messenger, model_endpoint,
+    row_store, scribe, site, test_program, worker,
 };
 pub use capture::Tap;
 pub use census::{AgentProcess, all_processes, processes_of};

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
-    Lan, TIMEOUT,
+    Lan, TIMEOUT, Volume,
     address_helper::AddressHelper,
     api::NodeId,
     cleanup::{NODE_FOLDER, remove_folder},
@@ -41,6 +41,8 @@ pub struct Node {
     endpoint: Option<ControlEndpoint>,
     id: Option<NodeId>,
     pub(crate) address_helper: AddressHelper,
+    /// Disks that lose their unsynced writes with the power.
+    pub(crate) disks: Vec<Volume>,
 }
 
 /// Result of a command line call.
@@ -85,6 +87,7 @@ impl Node {
             process: None,
             endpoint: None,
             id: None,
+            disks: Vec::new(),
         };
         // The battery of the machine that runs the test must not make the node portable.
         let portable_setting = if settings.contains("portable") {
@@ -515,6 +518,7 @@ impl Drop for Node {
             drop(child.kill());
             drop(child.wait());
         }
+        self.disks.clear();
 
         let log = self.log();
         if std::thread::panicking() {

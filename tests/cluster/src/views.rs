@@ -10,7 +10,7 @@ use crate::{
         AgentLogs, AgentPhase, AgentView, CoordinationView, EventKind, EventQuery, EventRecord,
         GetCoordination, GetPairing, GetStatus, GroupView, ListAgents, ListModels, ListNodes,
         ListSettings, LogLine, ModelCatalog, NodeId, NodeState, NodeView, PairingView, ProblemKind,
-        ProblemView, StatusView, Wall, Witness,
+        ProblemView, StatusView, SyncReplicationState, Wall, Witness,
     },
     await_eq, await_ok, await_some, await_state, named,
 };
@@ -26,6 +26,8 @@ pub trait AgentViewExt {
     fn runs_on(&self, host: &Node) -> bool;
     /// Returns the time of the newest snapshot, if a second node has a copy.
     fn copied_at(&self) -> Option<Wall>;
+    /// Returns `true` if a standby has every acknowledged write, and may take over.
+    fn is_in_sync(&self) -> bool;
 }
 
 impl AgentViewExt for AgentView {
@@ -42,6 +44,12 @@ impl AgentViewExt for AgentView {
             .as_ref()
             .filter(|data| !data.nodes.is_empty())
             .map(|data| data.taken)
+    }
+
+    fn is_in_sync(&self) -> bool {
+        self.replication
+            .as_ref()
+            .is_some_and(|replication| replication.state == SyncReplicationState::InSync)
     }
 }
 

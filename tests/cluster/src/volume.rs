@@ -4,12 +4,12 @@ use std::{
     fs::{self, File},
     io::Write as _,
     path::{Path, PathBuf},
-    process::Command,
+    process::{self, Command},
 };
 
 use rustix::fs::{FallocateFlags, fallocate};
 
-use crate::{Node, until};
+use crate::{cleanup::PREFIX, until};
 
 /// Bytes per write when filling a volume; less than a page stays free.
 const CHUNK_SIZE: usize = 4_096;
@@ -23,15 +23,15 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// Mounts a volume of `mib` mebibytes in memory over the data folder of `node`, which must not
+    /// Mounts a volume of `mib` mebibytes in memory over `folder`, whose node must not
     /// run.
     ///
     /// # Panics
     ///
     /// If the volume cannot be mounted.
     #[must_use]
-    pub fn under(node: &Node, mib: u32) -> Self {
-        let volume = Self { path: node.data(), image: None };
+    pub fn under(folder: &Path, mib: u32) -> Self {
+        let volume = Self { path: folder.to_owned(), image: None };
         volume.mount_over_folder(|path| {
             mount(&["-t", "tmpfs", "-o", &format!("size={mib}m,mode=0700"), "covey"], path);
         });
@@ -44,9 +44,9 @@ impl Volume {
     ///
     /// If the volume cannot be created or mounted.
     #[must_use]
-    pub fn read_only_after_error(node: &Node, mib: u32) -> Self {
+    pub fn read_only_after_error(folder: &Path, mib: u32) -> Self {
         // A journal would take most of the space.
-        Self::ext4(node, mib, "^has_journal")
+        Self::ext4(folder, mib, "^has_journal")
     }
 
     /// Mounts an ext4 volume that survives [`Self::cut_power`].
@@ -55,8 +55,8 @@ impl Volume {
     ///
     /// If the volume cannot be created or mounted.
     #[must_use]
-    pub fn journaled(node: &Node, mib: u32) -> Self {
-        Self::ext4(node, mib, "has_journal")
+    pub fn journaled(folder: &Path, mib: u32) -> Self {
+        Self::ext4(folder, mib, "has_journal")
     }
 
     /// Drops all writes that were not synced, and refuses further ones until [`Self::remount`].
@@ -71,12 +71,14 @@ impl Volume {
         run("shutdown", Command::new("python3").args(["-c", script]).arg(&self.path));
     }
 
-    fn ext4(node: &Node, mib: u32, features: &str) -> Self {
-        let image = node.data().with_extension("image");
+    pub(crate) fn ext4(folder: &Path, mib: u32, features: &str) -> Self {
+        // By this name, a later test finds the disks of a killed one.
+        let name = folder.file_name().unwrap_or_default().display();
+        let image = folder.with_file_name(format!("{PREFIX}{}-{name}.image", process::id()));
         let result = File::create(&image).and_then(|file| file.set_len(u64::from(mib) << 20));
         result.unwrap_or_else(|error| panic!("no {}: {error}", image.display()));
         run("mkfs.ext4", Command::new("mkfs.ext4").args(["-q", "-O", features]).arg(&image));
-        let volume = Self { path: node.data(), image: Some(image) };
+        let volume = Self { path: folder.to_owned(), image: Some(image) };
         volume.mount_over_folder(|_| volume.mount_image());
         volume
     }
@@ -142,6 +144,11 @@ impl Volume {
         let result = fs::remove_dir(&self.path).and_then(|()| fs::create_dir(&self.path));
         result.unwrap_or_else(|error| panic!("cannot renew {}: {error}", self.path.display()));
 
+        // While the loop device exists, a mount would get the broken file system again.
+        until("the kernel has released the volume", || {
+            let output = Command::new("losetup").arg("--associated").args(&self.image).output();
+            output.is_ok_and(|output| output.stdout.is_empty())
+        });
         self.mount_image();
     }
 
@@ -239,5 +246,5 @@ fn mount(arguments: &[&str], path: &Path) {
 
 fn run(name: &str, command: &mut Command) {
     let status = command.status();
-    assert!(status.as_ref().is_ok_and(std::process::ExitStatus::success), "{name}: {status:?}");
+    assert!(status.as_ref().is_ok_and(process::ExitStatus::success), "{name}: {status:?}");
 }

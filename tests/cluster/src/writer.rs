@@ -12,7 +12,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::{Lan, await_ok, hold, until};
+use rustix::net::sockopt;
+
+use crate::{Lan, Node, TIMEOUT, await_ok, hold};
 
 /// Pause between two writes. Each costs a process of PostgreSQL.
 const WRITE_INTERVAL: Duration = Duration::from_millis(250);
@@ -20,25 +22,35 @@ const WRITE_INTERVAL: Duration = Duration::from_millis(250);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout of a response, which a snapshot may delay.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
+/// Interval of the probes that tell a lost computer from a response that is held.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
+/// Time without an answer to the probes after which a connection fails, in milliseconds.
+const SILENCE_TIMEOUT_MS: u32 = 3_000;
 
 /// A published port of one computer, as a device without Covey sees it.
 #[derive(Clone, Debug)]
 pub struct Site {
-    pub(crate) lan: Arc<Lan>,
+    lan: Arc<Lan>,
     /// Host from which the requests come.
-    pub(crate) client: u8,
-    pub(crate) address: SocketAddr,
+    client: u8,
+    address: SocketAddr,
 }
 
 impl Site {
+    /// Returns a port of the computer of `node`, as the host `client` sees it.
+    #[must_use]
+    pub fn new(node: &Node, port: u16, client: u8) -> Self {
+        let address = (Lan::address(node.host()), port).into();
+        Self { lan: Arc::clone(node.lan()), client, address }
+    }
+
     /// Requests a page once, and returns its body.
     ///
     /// # Errors
     ///
     /// The connection fails, or the status is not 200.
     pub fn get(&self, path: &str) -> io::Result<String> {
-        let connect = || TcpStream::connect_timeout(&self.address, CONNECT_TIMEOUT);
-        let mut stream = self.lan.inside(self.client, connect)?;
+        let mut stream = self.connect()?;
         stream.set_read_timeout(Some(READ_TIMEOUT))?;
         let request = format!("GET {path} HTTP/1.0\r\nHost: {}\r\n\r\n", self.address);
         stream.write_all(request.as_bytes())?;
@@ -49,6 +61,39 @@ impl Site {
             Some((head, body)) if head.split(' ').nth(1) == Some("200") => Ok(body.to_owned()),
             _ => Err(io::Error::other(response)),
         }
+    }
+
+    /// Posts a form once, and returns as much of the response's body as arrives. The head alone
+    /// makes the request a success, because a client may act on it.
+    ///
+    /// # Errors
+    ///
+    /// No head arrives, or its status is not `success`.
+    pub fn post(&self, path: &str, form: &str, success: u16) -> io::Result<String> {
+        let mut stream = self.connect()?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        sockopt::set_socket_keepalive(&stream, true)?;
+        sockopt::set_tcp_keepidle(&stream, KEEPALIVE_INTERVAL)?;
+        sockopt::set_tcp_keepintvl(&stream, KEEPALIVE_INTERVAL)?;
+        sockopt::set_tcp_user_timeout(&stream, SILENCE_TIMEOUT_MS)?;
+
+        let request = format!(
+            "POST {path} HTTP/1.0\r\nHost: {}\r\nContent-Length: {}\r\n\
+             Content-Type: application/x-www-form-urlencoded\r\n\r\n{form}",
+            self.address,
+            form.len()
+        );
+        stream.write_all(request.as_bytes())?;
+
+        let mut response = Vec::new();
+        let end = stream.read_to_end(&mut response);
+        let response = String::from_utf8_lossy(&response);
+        let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
+        if head.split(' ').nth(1) != Some(&success.to_string()) {
+            end?;
+            return Err(io::Error::other(response));
+        }
+        Ok(body.to_owned())
     }
 
     /// Waits until a page has this text. The page `/` is the version of the image.
@@ -62,7 +107,16 @@ impl Site {
     /// Returns all rows, as soon as the site responds.
     #[must_use]
     pub fn rows(&self) -> BTreeSet<u64> {
-        await_ok(&format!("{} lists its rows", self.address), || self.query_rows(""))
+        await_ok(&format!("{} lists its rows", self.address), || self.try_rows())
+    }
+
+    /// Requests all rows once.
+    ///
+    /// # Errors
+    ///
+    /// The request fails, or the list is incomplete.
+    pub fn try_rows(&self) -> io::Result<BTreeSet<u64>> {
+        self.query_rows("")
     }
 
     /// Adds a row as soon as the site responds, and returns its number.
@@ -74,27 +128,17 @@ impl Site {
     /// Starts to add rows in the background, and waits for the first acknowledgement.
     #[must_use]
     pub fn writer(&self) -> Writer {
-        let shared = Arc::new(Shared::default());
-        let thread = thread::spawn({
-            let (site, shared) = (self.clone(), Arc::clone(&shared));
-            move || {
-                while !shared.is_stopped.load(Ordering::Relaxed) {
-                    let result = site.try_add_row();
-                    shared.writes().record(result);
-                    hold(WRITE_INTERVAL);
-                }
-            }
-        });
+        let site = self.clone();
+        Writer::start(1, WRITE_INTERVAL, move |row| site.query_rows(&row.to_string()).map(drop))
+    }
 
-        let writer = Writer { shared, thread: Some(thread) };
-        writer.await_more(1);
-        writer
+    fn connect(&self) -> io::Result<TcpStream> {
+        let connect = || TcpStream::connect_timeout(&self.address, CONNECT_TIMEOUT);
+        self.lan.inside(self.client, connect)
     }
 
     fn try_add_row(&self) -> io::Result<u64> {
-        static NEXT_ROW: AtomicU64 = AtomicU64::new(1);
-
-        let row = NEXT_ROW.fetch_add(1, Ordering::Relaxed);
+        let row = next_row();
         self.query_rows(&row.to_string()).map(|_| row)
     }
 
@@ -105,6 +149,12 @@ impl Site {
             .map(|row| row.parse().map_err(io::Error::other))
             .collect()
     }
+}
+
+fn next_row() -> u64 {
+    static NEXT_ROW: AtomicU64 = AtomicU64::new(1);
+
+    NEXT_ROW.fetch_add(1, Ordering::Relaxed)
 }
 
 /// Record of a [`Writer`], from its first acknowledged row on.
@@ -145,11 +195,11 @@ impl Writes {
     }
 }
 
-/// Thread that adds rows to a [`Site`]; ends on drop.
+/// Threads that add rows to a [`Site`]; they end on drop.
 #[derive(Debug)]
 pub struct Writer {
     shared: Arc<Shared>,
-    thread: Option<JoinHandle<()>>,
+    threads: Vec<JoinHandle<()>>,
 }
 
 #[derive(Debug, Default)]
@@ -165,6 +215,31 @@ impl Shared {
 }
 
 impl Writer {
+    /// Starts `clients` threads that call `add_row` with new numbers, with a `pause` after each call.
+    /// Waits for the first acknowledgement.
+    #[must_use]
+    pub fn start(
+        clients: usize,
+        pause: Duration,
+        add_row: impl Fn(u64) -> io::Result<()> + Clone + Send + 'static,
+    ) -> Self {
+        let mut writer = Self { shared: Arc::default(), threads: Vec::new() };
+        for add_row in vec![add_row; clients] {
+            let shared = Arc::clone(&writer.shared);
+            writer.threads.push(thread::spawn(move || {
+                while !shared.is_stopped.load(Ordering::Relaxed) {
+                    let row = next_row();
+                    let result = add_row(row).map(|()| row);
+                    shared.writes().record(result);
+                    hold(pause);
+                }
+            }));
+        }
+
+        writer.await_more(1);
+        writer
+    }
+
     /// Returns the record so far.
     #[must_use]
     pub fn writes(&self) -> Writes {
@@ -174,7 +249,13 @@ impl Writer {
     /// Waits until `count` further rows are acknowledged.
     pub fn await_more(&self, count: usize) {
         let goal = self.writes().rows.len() + count;
-        until("further rows are acknowledged", || self.writes().rows.len() >= goal);
+        await_ok("further rows are acknowledged", || {
+            let writes = self.shared.writes();
+            if writes.rows.len() < goal {
+                return Err(writes.failures.last().cloned());
+            }
+            Ok(())
+        });
     }
 
     /// Ends the writes, and returns their record.
@@ -189,6 +270,8 @@ impl Writer {
 impl Drop for Writer {
     fn drop(&mut self) {
         self.shared.is_stopped.store(true, Ordering::Relaxed);
-        drop(self.thread.take().map(JoinHandle::join));
+        for thread in self.threads.drain(..) {
+            drop(thread.join());
+        }
     }
 }

@@ -185,9 +185,21 @@ export class Desktop {
     }
   }
 
+  /** Returns the process ids of the node, and of the app that has started it. */
+  pids() {
+    const { pid } = this.#endpoint();
+    return { node: pid, app: parentOf(pid) };
+  }
+
+  /** Kills the node, and removes the endpoint file that it leaves behind. */
+  crashNode() {
+    kill(this.pids().node);
+    rmSync(join(this.#folder, "control.json"));
+  }
+
   /** Returns the processes that render the pages of the app. */
   pages() {
-    const { pid } = this.#endpoint();
+    const pid = this.pids().app;
     return listDescendants(pid).filter((child) =>
       readProcessFile(child, "cmdline").includes("WebKitWebProcess"),
     );
@@ -204,9 +216,9 @@ export class Desktop {
       .map(Number);
   }
 
-  /** Returns the proportional set size of the app and its page processes, in MiB. */
+  /** Returns the proportional set size of the app, its node and its pages, in MiB. */
   proportionalMib() {
-    const { pid } = this.#endpoint();
+    const pid = this.pids().app;
     const kib = [pid, ...listDescendants(pid)].map((processId) => {
       const rollup = readFileSync(`/proc/${processId}/smaps_rollup`, "utf8");
       return Number(/^Pss:\s+(\d+) kB$/m.exec(rollup)[1]);

@@ -25,6 +25,7 @@
   import AgentBackup from "$features/backup/AgentBackup.svelte";
   import Leftovers from "$features/data/Leftovers.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
+  import SyncReplication from "$features/data/SyncReplication.svelte";
   import Problems from "$features/problems/Problems.svelte";
   import ComposeText from "$features/stacks/ComposeText.svelte";
   import FileDifference from "$features/stacks/FileDifference.svelte";
@@ -297,6 +298,7 @@
         <Section title="State" card><ExportedState name={id} /></Section>
       {/if}
     {:else if tab === "data"}
+      {#if spec}<SyncReplication {agent} {spec} {reason} />{/if}
       {@render snapshots("all")}
     {:else if tab === "activity"}
       <AgentActivity {group} {nodeName} />

@@ -120,7 +120,13 @@
 
 {#if singleName !== undefined}
   <div class="cards">
-    {#if agent.data}<AgentData copy={agent.data} {problems} now={now()} {nodeName} />{/if}
+    {#if agent.data}<AgentData
+        copy={agent.data}
+        replication={agent.replication}
+        {problems}
+        now={now()}
+        {nodeName}
+      />{/if}
     <AgentLease name={singleName} now={now()} {nodeName} />
     {#if agent.waiting.length === 0}
       <Section title="Placement" card><Explain {agent} {strategy} /></Section>

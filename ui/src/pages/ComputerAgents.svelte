@@ -47,12 +47,14 @@
 {#if standby.length > 0}
   <Section title="Ready to take over" card>
     <ul>
-      {#each standby.slice(0, MAX_SHOWN) as { id, kind, runtime, node: host, takeover } (id)}
+      {#each standby.slice(0, MAX_SHOWN) as { id, kind, runtime, node: host, takeover, replication } (id)}
         <li class="standby">
           <KindIcon kind={kindOf({ kind, runtime })} size={16} />
           <a class="clip" href={agentHref(id)}>{id}</a>
           <span class="quiet clip">
-            {#if takeover?.snapshot_at !== undefined}
+            {#if replication?.state === "in_sync"}
+              in sync
+            {:else if takeover?.snapshot_at !== undefined}
               snapshot {coarseSpan(now() - takeover.snapshot_at)} old
             {:else if host !== null}
               from {cluster.nodeName(host)}

@@ -43,6 +43,13 @@ pub(crate) enum Architecture {
 }
 
 impl Architecture {
+    /// Returns the architecture of this computer; `None` if no headless package runs here.
+    pub(crate) fn native() -> Option<Self> {
+        [Self::Amd64, Self::Arm64]
+            .into_iter()
+            .find(|architecture| cfg!(target_os = "linux") && architecture.machine() == ARCH)
+    }
+
     /// Returns the name that Debian uses.
     fn debian_name(self) -> &'static str {
         match self {
@@ -60,8 +67,12 @@ impl Architecture {
     }
 }
 
-/// Builds the programs as they are shipped, and returns their folder.
-pub(super) fn build(architecture: Architecture) -> Result<PathBuf, Failure> {
+/// Builds the programs as they are shipped, and returns their folder. `further_packages` are
+/// arguments of cargo.
+pub(crate) fn build(
+    architecture: Architecture,
+    further_packages: &str,
+) -> Result<PathBuf, Failure> {
     packages::ensure(packages::COMPILER)?;
 
     let triple = format!("{}-unknown-linux-gnu", architecture.machine());
@@ -73,6 +84,7 @@ pub(super) fn build(architecture: Architecture) -> Result<PathBuf, Failure> {
     // With `--target`, the flag does not reach macros, which cannot be static.
     call.words("build --profile dist --bins -p covey-node")
         .words(cross::PACKAGES)
+        .words(further_packages)
         .arg("--target")
         .arg(&triple)
         .run()?;

@@ -13,10 +13,10 @@ use crate::{
 pub(super) fn build() -> Result<PathBuf, Failure> {
     Target::Windows
         .cargo()?
-        .words("build --release --workspace --bin covey --bin covey-desktop")
+        .words("build --profile dist --workspace --bin covey --bin covey-desktop")
         .run()?;
 
-    Ok(places::target().join(Target::Windows.triple()).join("release"))
+    Ok(places::target().join(Target::Windows.triple()).join("dist"))
 }
 
 /// Packs the installer.

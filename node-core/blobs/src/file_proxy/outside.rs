@@ -23,6 +23,8 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+#[cfg(target_os = "linux")]
+pub(crate) use self::access::open_place;
 #[cfg(unix)]
 pub(crate) use self::access::perform;
 use crate::{

@@ -57,13 +57,34 @@ impl FileProxy {
 
 /// Answers the requests of one connection until it closes; `owner` is the user of the node.
 fn answer_all(channel: &Channel, root: &Path, owner: FileOwner) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    let mut queue = None;
+
     loop {
         let (bytes, sent_root) = channel.receive()?;
         let (folder, request): (Bytes, Request) =
             wire::from_bytes(&bytes).map_err(io::Error::other)?;
 
-        let (response, file) = answer(root, &system_name(&folder.0), request, sent_root, owner)
-            .unwrap_or_else(|error| (Response::Failed(error.to_string()), None));
+        let folder = system_name(&folder.0);
+        let result = match (request, sent_root) {
+            #[cfg(target_os = "linux")]
+            (Request::LendQueue, sent_queue) => {
+                queue = sent_queue;
+                Ok((Response::Done, None))
+            }
+            #[cfg(target_os = "linux")]
+            (Request::Inspect(place, inspection), Some(sent_root)) => open_inside(root, &folder)
+                .and_then(|handle| {
+                    inspection.perform(&sent_root, &handle, place.as_deref(), queue.as_ref())
+                })
+                .map(|findings| (Response::Inspected(findings), None)),
+            (request @ Request::Outside(_), sent_root) => {
+                answer(root, &folder, request, sent_root, owner)
+            }
+            (request, _) => answer(root, &folder, request, None, owner),
+        };
+        let (response, file) =
+            result.unwrap_or_else(|error| (Response::Failed(error.to_string()), None));
 
         let reply = wire::to_bytes(&response).map_err(io::Error::other)?;
         channel.send(&reply, file.as_ref())?;
@@ -79,13 +100,17 @@ fn answer(
     sent_root: Option<File>,
     node_owner: FileOwner,
 ) -> Result<(Response, Option<File>), ContentError> {
-    check_inside(root, folder)?;
-    let handle = FolderHandle::open(folder)?;
+    let handle = open_inside(root, folder)?;
 
     match request {
         Request::Outside(request) => {
             let sent_root = sent_root.ok_or_else(|| io::Error::from(ErrorKind::InvalidInput))?;
             Ok(outside::perform(&sent_root, request)?)
+        }
+        // These belong to a connection, and need an attached file.
+        #[cfg(target_os = "linux")]
+        Request::LendQueue | Request::Inspect(..) => {
+            Err(io::Error::from(ErrorKind::InvalidInput).into())
         }
         Request::Walk { exclude } => {
             let files = walk::walk(&handle, &exclude)?
@@ -121,6 +146,11 @@ fn answer(
             Ok((Response::Done, None))
         }
     }
+}
+
+fn open_inside(root: &Path, folder: &Path) -> Result<FolderHandle, ContentError> {
+    check_inside(root, folder)?;
+    Ok(FolderHandle::open(folder)?)
 }
 
 fn check_inside(root: &Path, folder: &Path) -> Result<(), ContentError> {

@@ -32,6 +32,7 @@ impl ContentStore {
         limit: u64,
     ) -> Result<u64, ContentError> {
         let agent = None;
+        let source = ScanSource { watch: None, ..source };
         let scan = Scan::list_source(self, source, agent, last)?;
         let mut reader = RecordReader::new(self, &scan.previous_record);
         let mut new_chunks = BTreeSet::new();

@@ -5,6 +5,7 @@
 //! much like a mount.
 
 use std::{
+    fs::File,
     io::{self, ErrorKind, Read},
     path::Path,
     sync::{
@@ -14,7 +15,7 @@ use std::{
 };
 
 use crate::{
-    ContentError, FileProxy, OutsideFiles, OutsidePlace,
+    ContentError, FileProxy, FolderWatch, OutsideFiles, OutsidePlace,
     disk::StatKind,
     file_proxy::{Response, outside::PlaceOperation},
     open_entry::OpenEntry,
@@ -36,6 +37,8 @@ pub struct ScanSource<'a> {
     /// so that they survive a restart. Scans with the same file share them, whatever their folder.
     pub stamp_file: Option<&'a Path>,
     pub progress: Option<&'a Arc<CopyProgress>>,
+    /// Watch of the folder, with which the scan looks only at files that may have changed.
+    pub watch: Option<&'a FolderWatch>,
 }
 
 /// Progress of a scan, which another thread may read and cancel.
@@ -63,7 +66,30 @@ impl<'a> ScanSource<'a> {
     /// Selects all files of `folder`, with the rights of the node.
     #[must_use]
     pub fn new(folder: &'a Path) -> Self {
-        Self { folder, exclude: &[], proxy: None, places: &[], stamp_file: None, progress: None }
+        Self {
+            folder,
+            exclude: &[],
+            proxy: None,
+            places: &[],
+            stamp_file: None,
+            progress: None,
+            watch: None,
+        }
+    }
+
+    /// Makes all writes to the disks of the folder and of its places durable.
+    pub(super) fn sync_disks(self) -> io::Result<()> {
+        if let Some(places) = ScannedPlaces::new(self)? {
+            places.sync()?;
+        }
+
+        let folder = File::open(self.folder)?;
+        #[cfg(target_os = "linux")]
+        rustix::fs::syncfs(&folder)?;
+        #[cfg(all(unix, not(target_os = "linux")))]
+        rustix::fs::sync();
+
+        folder.sync_all()
     }
 }
 
@@ -105,17 +131,25 @@ impl<R: Read> Read for CountedReader<'_, R> {
 }
 
 impl ScannedPlaces {
+    /// Prepares the access to the places of `source`; `None` if it has none.
+    pub(super) fn new(source: ScanSource<'_>) -> io::Result<Option<Self>> {
+        if source.places.is_empty() {
+            return Ok(None);
+        }
+
+        Ok(Some(Self { files: OutsideFiles::new(source.proxy)?, places: source.places.to_vec() }))
+    }
+
     /// Lists the places of `source`, and merges their entries into the `entries` of its folder.
     /// Returns `None` if there are no places.
     pub(super) fn merge(
         source: ScanSource<'_>,
         entries: &mut Vec<DiskEntry>,
     ) -> Result<Option<Self>, ContentError> {
-        if source.places.is_empty() {
+        let Some(scanned) = Self::new(source)? else {
             return Ok(None);
-        }
+        };
 
-        let files = OutsideFiles::new(source.proxy)?;
         for place in source.places {
             let parent = place.key.parent();
             let has_parent = entries
@@ -126,7 +160,8 @@ impl ScannedPlaces {
             }
 
             let walk = PlaceOperation::Walk { exclude: source.exclude.to_vec() };
-            let (Response::Listed { files: listed, .. }, _) = files.operate(place, walk)? else {
+            let (Response::Listed { files: listed, .. }, _) = scanned.files.operate(place, walk)?
+            else {
                 return Err(io::Error::from(ErrorKind::InvalidInput).into());
             };
 
@@ -137,7 +172,7 @@ impl ScannedPlaces {
         }
 
         entries.sort_by(|a, b| a.path.cmp(&b.path));
-        Ok(Some(Self { files, places: source.places.to_vec() }))
+        Ok(Some(scanned))
     }
 
     /// Opens a file that lies in one of the places. Returns `None` for any other file, which the

@@ -65,7 +65,7 @@ impl StampFile {
         store: &ContentStore,
         leaves: Vec<RecordedLeaf>,
         stamped_bytes: u64,
-    ) {
+    ) -> Arc<FolderRecord> {
         let written = fs::metadata(&self.path).and_then(|file| file.modified());
         let is_recent = written.is_ok_and(|time| time.elapsed().is_ok_and(|age| age < MAX_AGE));
         let tolerated_bytes = if is_recent { MAX_UNSAVED_BYTES } else { 0 };
@@ -76,7 +76,7 @@ impl StampFile {
             tracing::debug!(%error, "stamps of a data folder are not saved");
         }
 
-        store.remember(FolderRecord { folder: self.folder, is_written: false, leaves });
+        store.remember(FolderRecord { folder: self.folder, is_written: false, leaves })
     }
 
     fn write(&self, leaves: &[RecordedLeaf]) -> io::Result<()> {

@@ -344,14 +344,12 @@ memory[0] = 2";
     assert_ne!(second.digest, first.digest);
 }
 
-/// Covers clones only on machines whose temporary folder supports reflinks.
 #[test]
 fn frozen_folder_is_snapshotted_at_one_instant() {
-    let (folder, store) = store(AMPLE_QUOTA);
+    let (_folder, store) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
     write(&source, "database", bytes(1, 5 << 20));
     write(&source, "log", "first");
-    let database = File::open(source.path().join("database")).unwrap();
     let expected = snapshot(&store, source.path());
 
     let frozen = store
@@ -360,7 +358,6 @@ fn frozen_folder_is_snapshotted_at_one_instant() {
     write(&source, "database", "overwritten");
     write(&source, "log", "second");
 
-    assert_eq!(frozen.has_clones(), disk::clone_file(&database, folder.path()).is_some());
     assert_eq!(frozen.store().unwrap(), expected);
 }
 

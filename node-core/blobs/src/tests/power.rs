@@ -6,7 +6,7 @@ use std::process::Command;
 use super::*;
 
 /// Mounted image; unmounted on drop.
-struct Disk(PathBuf);
+pub(super) struct Disk(pub(super) PathBuf);
 
 #[test]
 fn kept_trees_and_updated_folders_survive_a_power_cut() {
@@ -44,7 +44,7 @@ fn kept_trees_and_updated_folders_survive_a_power_cut() {
 }
 
 impl Disk {
-    fn mount(image: &Path) -> Option<Self> {
+    pub(super) fn mount(image: &Path) -> Option<Self> {
         let folder = image.with_extension("mounted");
         fs::create_dir(&folder).unwrap();
         let mut mount = Command::new("mount");
@@ -58,6 +58,6 @@ impl Drop for Disk {
     }
 }
 
-fn succeeds(command: &mut Command) -> bool {
+pub(super) fn succeeds(command: &mut Command) -> bool {
     command.output().is_ok_and(|output| output.status.success())
 }

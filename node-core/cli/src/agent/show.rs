@@ -9,7 +9,7 @@ use covey_node::{
     control::{GetAgentLease, GetAgentServices, ListMounts, MountView, to_json},
     observe::inspect::ServiceView,
 };
-use covey_node_logic::node::AgentView;
+use covey_node_logic::node::{AgentView, SlowdownView};
 use covey_os::clock;
 use covey_raft::AgentLeaseView;
 use covey_types::{Name, Wall, agent::Runtime};
@@ -22,6 +22,7 @@ use crate::{
     client::Client,
     data, node,
     out::Out,
+    sync_replication,
     text::{self, NodeNameTable},
     unprotected,
 };
@@ -74,6 +75,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         parts.extend(super::networks::network_table(&first.runtime));
         parts.extend(agents.iter().filter_map(traffic::line));
         parts.extend(traffic::total_line(&agents));
+        parts.extend(agents.iter().filter_map(slowdown_line));
 
         for replica in &details {
             if let Some(lease) = &replica.lease {
@@ -97,6 +99,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
             out.line(&backup_age::agent_line(backup, clock::wall()));
         }
     }
+    sync_replication::print(client, out, Some(name)).await?;
     unprotected::print(client, out, Some(name)).await?;
 
     Ok(agents)
@@ -176,6 +179,16 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
         .map(|(name, value)| format!("{name:<10} {value}"))
         .collect();
     lines.join("\n")
+}
+
+/// Says what can be lost while a large file makes the snapshots of an agent rare.
+fn slowdown_line(agent: &AgentView) -> Option<String> {
+    let SlowdownView { interval_s, max_loss_s } = agent.data.as_ref()?.slowdown?;
+    Some(format!(
+        "A large file keeps changing, so {} gets a snapshot only every {interval_s} seconds. \
+         A failover can lose up to {max_loss_s} seconds of changes.",
+        agent.id
+    ))
 }
 
 /// Joins words with the quoting that a shell needs.

@@ -22,6 +22,7 @@ use crate::{
     client::{Client, RESPONSE_TIMEOUT},
     node,
     out::Out,
+    sync_replication,
     text::{self, NodeNameTable},
 };
 
@@ -55,7 +56,11 @@ pub(super) async fn set(client: &Client, out: &Out, args: &SetAgentArgs) -> CliR
     let spec = fields::apply_changes(spec, args).map_err(CliError::Failed)?;
     let changes = client.request(&UpdateAgent { spec }).await?;
 
-    report(client, out, &args.target, &changes, "updated").await
+    report(client, out, &args.target, &changes, "updated").await?;
+    if changes.iter().any(|change| change.field == "data.synchronous") {
+        sync_replication::print(client, out, Some(&args.target.name)).await?;
+    }
+    Ok(())
 }
 
 async fn pull(

@@ -110,6 +110,13 @@ impl ClusterContents {
             spec.set_document(edited.spec.document().cloned());
             edited.spec = spec;
         }
+
+        // The merge cannot tell a new `sync_replication: false` from an absent key.
+        if edited.sync_replication != original.sync_replication
+            && let (Some(is_on), Some(data)) = (edited.sync_replication, &mut edited.spec.data)
+        {
+            data.synchronous = is_on;
+        }
     }
 
     /// Adds a diff of the stack's text to `step`, and drops the field changes that the diff already
@@ -253,7 +260,7 @@ impl ImportPlan {
 
 /// Whether a planned stack comes from editing the stored text, rather than from reading a file.
 /// Only an edit knows the `parts`, which are the secrets that hold the stored text.
-fn is_edit(spec: &AgentSpec) -> bool {
+pub(super) fn is_edit(spec: &AgentSpec) -> bool {
     spec.document().is_some_and(|document| !document.parts.is_empty())
 }
 

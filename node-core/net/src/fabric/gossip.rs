@@ -19,7 +19,8 @@ use crate::{limits::MAX_PUBLICATION, peer_id::node_of};
 /// Bytes reserved for what gossipsub adds to a publication, such as signature, author and topic.
 const ENVELOPE_BYTES: usize = 1024;
 /// Interval at which gossipsub maintains its *mesh*, the peers to which it forwards messages.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
+/// Each round costs three wake-ups, and neither publishing nor forwarding waits for one.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 /// Back-off before a pruned member may rejoin a mesh. It is short, because the member may have
 /// restarted.
 const PRUNE_BACKOFF: Duration = Duration::from_secs(5);
@@ -35,6 +36,9 @@ pub(super) fn behaviour(
     let config = ConfigBuilder::default()
         .heartbeat_interval(HEARTBEAT_INTERVAL)
         .heartbeat_initial_delay(Duration::ZERO)
+        // A message is announced at one heartbeat, and can be requested until the next.
+        .history_gossip(1)
+        .history_length(2)
         .prune_backoff(PRUNE_BACKOFF)
         .unsubscribe_backoff(Duration::from_secs(1))
         // On a LAN all members are one hop away, so the author sends to all of them. The mesh only

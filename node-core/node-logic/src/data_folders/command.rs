@@ -17,7 +17,7 @@ use crate::{
     data_folders::{DataError, DataService, takeover::with_state},
     outbox::Outbox,
     records::{Discarded, SharedKey, SharedValue},
-    supervision::{DataGate, Lineage, LocalView, discarded},
+    supervision::{Lineage, LocalView, discarded},
 };
 
 impl DataService {
@@ -37,7 +37,7 @@ impl DataService {
         out: &mut Outbox,
     ) -> Result<(), DataError> {
         let lineage = Lineage::of(&name, view);
-        let DataGate::Awaits(node) = lineage.gate() else {
+        let Some(node) = lineage.awaited_member() else {
             return Err(DataError::NotWaiting { name });
         };
         let Some(version) = lineage.head_version() else {
@@ -55,8 +55,9 @@ impl DataService {
         let first_holder =
             Holder { set: version.set, node, term: 0, round: 0, state: HolderState::Open };
         let holder = lineage.holder().unwrap_or(&first_holder);
-        self.mark_dirty(view.now, &name).holder =
-            Some(with_state(holder, HolderState::Lost(version)));
+        let local = self.mark_dirty(view.now, &name);
+        local.holder = Some(with_state(holder, HolderState::Lost(version)));
+        local.guarantee.clone_from(&local.holder);
 
         out.event_by(actor, EventKind::DataLossAccepted { name, node });
         Ok(())

@@ -14,11 +14,14 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use covey_types::{
     ContentId,
-    agent::{Catalog, DataOperation, DataOutcome, DataReport, Holder, Version},
+    agent::{Catalog, DataFolder, DataOperation, DataOutcome, DataReport, Holder, Version},
     time::Instant,
 };
 
-use crate::records::{DataRecord, SpecVersion};
+use crate::{
+    data_folders::{replicator::Replicator, takeover_lease::TakeoverLease},
+    records::{DataRecord, ReplicationRecord, SpecVersion},
+};
 
 /// Catalog of one agent as the runner reported it, and the state of this node's work on it.
 #[derive(Debug, Default)]
@@ -31,6 +34,8 @@ pub(super) struct LocalData {
     verified: VecDeque<(Version, Instant)>,
     /// Time of the last verification, while it is younger than [`Self::FRESH_TIME`].
     fresh_since: Option<Instant>,
+    /// Interval to which a large file has slowed the snapshots, and the time at which that expires.
+    slowdown: Option<(Duration, Instant)>,
     /// Reason for the failure of the last snapshot.
     failure: Option<String>,
     /// File trees that the blob store has found damaged, whichever agent they belong to.
@@ -58,6 +63,17 @@ pub(super) struct LocalData {
     pub(super) is_replacing: bool,
     /// Id of the replacement whose latest step has failed, and the reason.
     pub(super) replacement_failure: Option<(u64, String)>,
+    /// Catalog after the latest commit. It waits for the next sweep, so that commits cause no
+    /// gossip of their own.
+    committed: Option<Arc<Catalog>>,
+    /// Synchronous replication, if this node is the holder.
+    pub(super) replicator: Replicator,
+    /// Takeover lease, if this node is the standby of synchronous replication.
+    pub(super) lease: Option<TakeoverLease>,
+    /// Latest statement about an offline holder that this node has made since its start or sleep.
+    pub(super) verdict: Option<Holder>,
+    /// Statement that this node guarantees; see [`DataRecord::is_guarantor`].
+    pub(super) guarantee: Option<Holder>,
 }
 
 impl LocalData {
@@ -76,7 +92,42 @@ impl LocalData {
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
         let holder = catalog.holder.clone();
         let is_standby = !catalog.snapshots.is_empty();
-        Self { catalog, holder, is_standby, fetch_at: Some(now), ..Self::default() }
+        let replicator = Replicator::after_restart(now, catalog.synchronous_standby);
+        Self { catalog, holder, is_standby, replicator, fetch_at: Some(now), ..Self::default() }
+    }
+
+    /// Keeps the catalog of a commit for [`Self::apply_commits`].
+    pub(super) fn on_commit(&mut self, catalog: Arc<Catalog>) {
+        if catalog.revision >= self.latest_catalog().revision {
+            self.committed = Some(catalog);
+        }
+    }
+
+    /// Applies the commits since the last call.
+    pub(super) fn apply_commits(&mut self, now: Instant) {
+        if let Some(catalog) = self.committed.take() {
+            self.on_report(now, DataReport { catalog, outcome: DataOutcome::Committed });
+        }
+    }
+
+    /// Returns the catalog with the commits that are not applied yet.
+    pub(super) fn latest_catalog(&self) -> &Catalog {
+        self.committed.as_ref().unwrap_or(&self.catalog)
+    }
+
+    pub(super) fn is_folder_open(&self) -> bool {
+        self.catalog.folder.as_ref().is_some_and(|folder| folder.is_open())
+    }
+
+    /// Handles the end of a sleep, which does not count as waiting, and may have hidden a takeover.
+    pub(super) fn on_resumed(&mut self) {
+        self.waiting_since = None;
+        self.provisional_since = None;
+
+        self.lease = None;
+        self.verdict = None;
+        self.guarantee = None;
+        self.replicator.on_resumed(self.is_folder_open());
     }
 
     /// Applies a report of the runner.
@@ -117,6 +168,14 @@ impl LocalData {
                     self.verified.push_back((version.clone(), now));
                 }
             }
+            DataOutcome::Slowed(interval) => {
+                // A much shorter interval waits its turn. Otherwise the previous snapshot would be
+                // too old at once, before the new one has reached the standby.
+                let until = now + interval.saturating_mul(3);
+                if self.slowdown.is_none_or(|(_, earlier)| earlier <= until) {
+                    self.slowdown = Some((interval, until));
+                }
+            }
             DataOutcome::SnapshotFailed(reason) => self.failure = Some(reason),
             // Failing to get a way back must not stop this node from fetching new snapshots, so
             // only the fetches of ways back are paused.
@@ -135,7 +194,10 @@ impl LocalData {
                 self.is_replacing = false;
                 self.replacement_failure = failure.map(|reason| (id, reason));
             }
-            DataOutcome::HistoryShed(_) | DataOutcome::Done => {}
+            DataOutcome::CaughtUp { .. }
+            | DataOutcome::InSync { .. }
+            | DataOutcome::CommitStalled { .. } => self.replicator.on_outcome(now, outcome),
+            DataOutcome::HistoryShed(_) | DataOutcome::Committed | DataOutcome::Done => {}
         }
     }
 
@@ -154,8 +216,13 @@ impl LocalData {
         }
     }
 
-    /// Drops expired verifications, refusals and requests. A verification is valid for `max_loss`.
-    pub(super) fn expire(&mut self, now: Instant, max_loss: Duration) {
+    /// Drops expired verifications, refusals and requests. A verification is valid for as long as
+    /// the agent's `folder` may lose changes.
+    pub(super) fn expire(&mut self, now: Instant, folder: Option<&DataFolder>) {
+        self.slowdown.take_if(|(_, until)| *until <= now);
+        let interval = self.slowdown.map(|(interval, _)| interval).unwrap_or_default();
+        let max_loss = folder.map(|folder| folder.max_loss_at(interval)).unwrap_or_default();
+
         self.verified.retain(|(_, at)| now.since(*at) <= max_loss);
         self.fresh_since.take_if(|at| now.since(*at) > Self::FRESH_TIME);
         self.refusal.take_if(|(_, until)| *until <= now);
@@ -177,6 +244,11 @@ impl LocalData {
         };
 
         let ways_back = self.catalog.ways_back().take(SpecVersion::CAPACITY.into());
+        // Members rely on this node to ask the published standby, even after a restart.
+        let standby = self.replicator.standby.filter(|standby| {
+            self.catalog.synchronous_standby == Some(*standby) || self.replicator.absence.is_some()
+        });
+
         let record = DataRecord {
             holder: self.holder.clone(),
             tips: self.catalog.tips().cloned().collect(),
@@ -184,6 +256,10 @@ impl LocalData {
             folder,
             ways_back: ways_back.cloned().collect(),
             is_unverified: is_watched && self.fresh_since.is_none(),
+            interval_s: self
+                .slowdown
+                .filter(|_| is_open)
+                .map(|(interval, _)| interval.as_secs()),
             damaged: self
                 .damaged
                 .iter()
@@ -194,6 +270,12 @@ impl LocalData {
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
             replacement: self.catalog.replacement,
+            replication: standby.map(|standby| ReplicationRecord {
+                standby,
+                is_unheard: self.replicator.absence.is_some(),
+                status: self.replicator.status(),
+            }),
+            is_guarantor: self.guarantee.is_some() && self.guarantee == self.holder,
         };
 
         if record == DataRecord::default() {
@@ -234,6 +316,11 @@ impl LocalData {
         self.fetch_at.is_none()
     }
 
+    /// Lets [`Self::begin_operation`] accept an operation although it was requested recently.
+    pub(super) fn permit_repeat(&mut self, operation: &DataOperation) {
+        self.recent_operations.retain(|(recent, _)| recent != operation);
+    }
+
     /// Records the request of an operation; returns `false` if it was requested recently.
     pub(super) fn begin_operation(&mut self, now: Instant, operation: &DataOperation) -> bool {
         if self.recent_operations.iter().any(|(recent, _)| recent == operation) {
@@ -243,5 +330,35 @@ impl LocalData {
         self.recent_operations
             .push((operation.clone(), now + Self::RETRY_INTERVAL));
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{
+        NodeId,
+        agent::{DataSetId, DataStart},
+    };
+
+    use super::*;
+
+    #[test]
+    fn slowed_snapshot_stays_current_for_three_intervals() {
+        let start = Instant::default();
+        let mut catalog = Catalog::default();
+        catalog.open(NodeId([1; 32]), &DataStart::empty(DataSetId(1)));
+        let catalog = Arc::new(catalog);
+        let mut local = LocalData::new(start, Arc::clone(&catalog));
+
+        for outcome in [DataOutcome::Slowed(Duration::from_secs(100)), DataOutcome::Verified] {
+            local.on_report(start, DataReport { catalog: Arc::clone(&catalog), outcome });
+        }
+
+        let states = [299, 301].map(|seconds| {
+            local.expire(start + Duration::from_secs(seconds), Some(&DataFolder::default()));
+            let record = local.record().unwrap();
+            (record.current.is_some(), record.interval_s)
+        });
+        assert_eq!(states, [(true, Some(100)), (false, None)]);
     }
 }

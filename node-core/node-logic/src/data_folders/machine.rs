@@ -18,6 +18,7 @@
 
 mod copies;
 mod originals;
+mod synchronous;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,8 +29,8 @@ use std::{
 use covey_types::{
     ContentId,
     agent::{
-        AgentPhase, AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome,
-        DataReport, DataStart, HolderState,
+        AgentPhase, AgentSpec, AgentState, Catalog, DataOperation, DataOutcome, DataReport,
+        DataStart, HolderState,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -44,7 +45,7 @@ use crate::{
         replacement, rollback,
         standby::{deletable_folder, keepers, obsolete_snapshots},
         status::is_only_on,
-        takeover::{LossEvidence, refutation, takeover_wait, verdict, with_state},
+        takeover::{LossEvidence, refutation, verdict, with_state},
     },
     membership::Loss,
     outbox::{Effect, InternalEvent, Liveness, Outbox},
@@ -132,7 +133,15 @@ impl DataService {
             out.event(EventKind::DataHistoryShed { name: name.clone(), count });
         }
 
+        if report.outcome == DataOutcome::Committed
+            && let Some(local) = self.agents.get_mut(name)
+        {
+            local.on_commit(report.catalog);
+            return;
+        }
+
         let local = self.mark_dirty(now, name);
+        local.apply_commits(now.at);
         local.on_report(now.at, report);
         publish(name, local, out);
     }
@@ -210,8 +219,7 @@ impl DataService {
                 // This node has slept: its records may be old, and sleep does not count as waiting.
                 self.synced.clear();
                 for local in self.agents.values_mut() {
-                    local.waiting_since = None;
-                    local.provisional_since = None;
+                    local.on_resumed();
                 }
             }
             _ => {}
@@ -314,6 +322,9 @@ impl DataService {
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
             self.is_sweeping = true;
+            for local in self.agents.values_mut() {
+                local.apply_commits(now.at);
+            }
             self.dirty.extend(self.agents.keys().cloned());
         }
     }
@@ -330,6 +341,8 @@ impl DataService {
 
     /// Evaluates the agents whose data may have changed.
     pub fn advance(&mut self, supervision: &Supervision, view: LocalView<'_>, out: &mut Outbox) {
+        self.return_leases(supervision, view, out);
+
         let is_sweeping = std::mem::take(&mut self.is_sweeping);
         if self.dirty.is_empty() {
             return;
@@ -368,6 +381,7 @@ impl DataService {
                 view,
             };
             evaluation.update_local(local);
+            evaluation.replicate(local, supervision, out);
 
             // Just after a start or a sleep, this node may have outdated records. It makes no
             // decisions until it has settled, that is, has had the chance to catch up.
@@ -498,9 +512,7 @@ impl DataService {
         lineage: &Lineage<'_>,
         view: LocalView<'_>,
     ) -> Option<DataWait> {
-        let DataGate::Awaits(holder) = lineage.gate() else {
-            return None;
-        };
+        let holder = lineage.awaited_member()?;
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run)?;
         let folder = desired.spec.data.as_ref()?;
 
@@ -510,7 +522,9 @@ impl DataService {
         let is_overdue = match holder_loss(view, &desired, holder) {
             Some(Loss::Announced) => waited >= Self::TAKEOVER_GRACE,
             Some(Loss::Seen { silent_for }) => {
-                silent_for >= takeover_wait(folder) + Self::TAKEOVER_GRACE
+                // Without a takeover wait, seeing the loss takes longer than the grace period.
+                let is_due = !folder.synchronous || waited >= Self::TAKEOVER_GRACE;
+                is_due && silent_for >= folder.takeover_wait() + Self::TAKEOVER_GRACE
             }
             Some(Loss::Unseen) | None => waited >= Self::COPY_GRACE,
         };
@@ -549,7 +563,7 @@ impl Evaluation<'_> {
         let now = self.view.now.at;
         let lineage = &self.lineage;
         let folder = self.desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
-        local.expire(now, folder.map(DataFolder::max_loss).unwrap_or_default());
+        local.expire(now, folder);
 
         if let Some(latest) = lineage.holder()
             && local
@@ -560,7 +574,7 @@ impl Evaluation<'_> {
             local.holder = Some(latest.clone());
         }
 
-        if matches!(lineage.gate(), DataGate::Awaits(_)) {
+        if lineage.awaited_member().is_some() {
             local.waiting_since.get_or_insert(now);
         } else {
             local.waiting_since = None;
@@ -628,8 +642,10 @@ impl Evaluation<'_> {
         let evidence = LossEvidence { loss, waited, is_informed: self.is_informed };
         if let Some(state) = verdict(&self.lineage, desired, evidence, self.view)
             && state != holder.state
+            && self.may_state(local, holder, &state)
         {
             local.holder = Some(with_state(holder, state));
+            local.verdict.clone_from(&local.holder);
         }
     }
 
@@ -758,7 +774,7 @@ impl Evaluation<'_> {
                 self.fetch_way_back(local, out);
             }
 
-            let is_stored = local.catalog.tips().any(|own_tip| own_tip.includes(tip));
+            let is_stored = local.latest_catalog().tips().any(|own_tip| own_tip.includes(tip));
             if !is_stored && local.begin_fetch(self.view.now.at) {
                 // A takeover starts from the head, so only the head is unpacked in advance.
                 local.is_standby |= is_head;

@@ -10,7 +10,10 @@ use covey_types::{
     ids::NodeId,
 };
 
-use crate::supervision::Lineage;
+use crate::{records::ReplicationStatus, supervision::Lineage};
+
+/// Seconds of work up to which the unacknowledged changes of a lost holder are a minor conflict.
+const MAX_UNACKNOWLEDGED_WORK_S: u64 = 30;
 
 /// State of an agent's data, as far as the reachable members report it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,6 +34,10 @@ pub struct DataStatus {
     pub wait: Option<DataWait>,
     /// Most serious danger to the data, if any.
     pub risk: Option<DataRisk>,
+    /// Seconds between snapshots, while a large file makes them rarer than the agent asks for.
+    pub interval_s: Option<u64>,
+    /// State of synchronous replication; `None` if it is switched off.
+    pub replication: Option<ReplicationStatus>,
 }
 
 /// Snapshot, and the members that store it or a descendant.
@@ -55,6 +62,7 @@ pub struct DataConflict {
 /// Details of an agent that cannot start, because an offline node may have its newest data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataWait {
+    /// Offline node: the holder, or a member that may have taken over from it.
     pub holder: NodeId,
     /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty
     /// folder.
@@ -95,6 +103,8 @@ impl DataStatus {
                 .collect(),
             wait: None,
             risk: risk(lineage),
+            interval_s: lineage.home().and_then(|home| lineage.record(home)?.interval_s),
+            replication: lineage.is_synchronous().then(|| replication(lineage)),
         }
     }
 }
@@ -111,8 +121,12 @@ fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
     let is_one_change = lineage
         .head_version()
         .is_some_and(|head| snapshot.version.work_beyond(&head) == 1);
-    let is_minor =
-        snapshot.cause == SnapshotCause::Crashed && is_one_change && snapshot.trial.is_none();
+    let is_unacknowledged = lineage.head().is_some_and(|head| {
+        snapshot.is_unacknowledged_beyond(head)
+            && snapshot.version.work_beyond(&head.version) <= MAX_UNACKNOWLEDGED_WORK_S
+    });
+    let is_crash = snapshot.cause == SnapshotCause::Crashed && is_one_change;
+    let is_minor = (is_crash || is_unacknowledged) && snapshot.trial.is_none();
     let is_undone = lineage
         .head()
         .is_some_and(|head| head.precedence.undone.contains(&snapshot.change));
@@ -129,6 +143,21 @@ fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
         Some(folder.confirmation)
     } else {
         None
+    }
+}
+
+/// Returns the state of synchronous replication, which begins with the first snapshot.
+fn replication(lineage: &Lineage<'_>) -> ReplicationStatus {
+    let is_open = lineage
+        .holder()
+        .is_some_and(|holder| holder.state == HolderState::Open);
+    if !is_open || lineage.home().is_none() || lineage.head().is_none() {
+        return ReplicationStatus::Unknown;
+    }
+
+    match lineage.replication() {
+        Some(record) => record.status.clone(),
+        None => ReplicationStatus::Alone { failure: None },
     }
 }
 

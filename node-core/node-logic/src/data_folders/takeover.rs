@@ -14,7 +14,7 @@
 use std::time::Duration;
 
 use covey_types::{
-    agent::{DataFolder, FolderState, Holder, HolderState, PartitionClass},
+    agent::{FolderState, Holder, HolderState, PartitionClass},
     ids::NodeId,
 };
 
@@ -74,7 +74,7 @@ pub(super) fn verdict(
         // A holder that announced its leave without a final snapshot has later data than any copy.
         // And if this node did not see the holder fail, the holder may well still be running.
         (Loss::Announced | Loss::Unseen, _) => return None,
-        (Loss::Seen { silent_for }, _) if silent_for < takeover_wait(folder) => return None,
+        (Loss::Seen { silent_for }, _) if silent_for < folder.takeover_wait() => return None,
         (Loss::Seen { .. }, HolderState::Closed(last) | HolderState::Released(last)) => last,
         (Loss::Seen { .. }, HolderState::Open | HolderState::Lost(_)) => {
             // Only a current record of the holder tells which version is recent enough.
@@ -96,11 +96,6 @@ pub(super) fn verdict(
     };
 
     lineage.latest_from(min_version).map(HolderState::Lost)
-}
-
-/// Returns how long a holder must be silent before another node takes over.
-pub(super) fn takeover_wait(folder: &DataFolder) -> Duration {
-    Duration::from_secs(folder.takeover_after_s)
 }
 
 /// Returns a copy of `holder` with the new `state`, in a later round if that is needed to supersede

@@ -7,6 +7,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    mem::{Discriminant, discriminant},
     ops::RangeBounds,
     sync::Arc,
 };
@@ -28,6 +29,8 @@ use crate::{
 pub struct SharedValues {
     /// Current write of each key.
     entries: BTreeMap<SharedKey, SharedEntry>,
+    /// Variants of [`SharedKey`] that have ever been in `entries`.
+    used_kinds: Vec<Discriminant<SharedKey>>,
     /// Replaced and void writes of each key, at most one per writer.
     hidden: BTreeMap<SharedKey, Vec<SharedEntry>>,
     /// XOR of the hashes of the current writes in each bucket that is not empty.
@@ -68,7 +71,7 @@ impl SharedValues {
     /// Returns the value of `key`; `None` if deleted.
     #[must_use]
     pub fn get(&self, key: &SharedKey) -> Option<&SharedValue> {
-        let value = self.entries.get(key)?.value.known();
+        let value = self.current(key)?.value.known();
         if *value == SharedValue::Deleted {
             None
         } else {
@@ -79,20 +82,31 @@ impl SharedValues {
     /// Returns the stamp of `key`, deleted or not. Its node is the verified writer.
     #[must_use]
     pub fn stamp(&self, key: &SharedKey) -> Option<Stamp> {
-        self.entries.get(key).map(|entry| entry.stamp)
+        self.current(key).map(|entry| entry.stamp)
     }
 
     /// Returns the stamp and the value or tombstone of `key`.
     #[must_use]
     pub fn entry(&self, key: &SharedKey) -> Option<(Stamp, &SharedValue)> {
-        self.entries.get(key).map(|entry| (entry.stamp, &entry.value))
+        self.current(key).map(|entry| (entry.stamp, &entry.value))
     }
 
     /// Returns the current write of `key` with its signature, ready to be sent to another node.
     #[must_use]
     pub fn write_of(&self, key: &SharedKey) -> Option<SharedWrite> {
-        let SharedEntry { stamp, value, signature, .. } = self.entries.get(key)?.clone();
+        let SharedEntry { stamp, value, signature, .. } = self.current(key)?.clone();
         Some(SharedWrite { key: key.clone(), stamp, value, signature })
+    }
+
+    /// Returns the current write of `key`.
+    ///
+    /// Most look-ups ask for something rare, such as an amendment or a failed update. They need no
+    /// search in a cluster that has no value of that kind.
+    fn current(&self, key: &SharedKey) -> Option<&SharedEntry> {
+        if !self.used_kinds.contains(&discriminant(key)) {
+            return None;
+        }
+        self.entries.get(key)
     }
 
     /// Iterates over all values, without deleted ones.
@@ -216,6 +230,10 @@ impl SharedValues {
     /// Replaces the current write of `key`; `None` leaves the key without one. The former write is
     /// kept as a hidden write, unless it has the same writer as the new one.
     fn set_current(&mut self, key: &SharedKey, entry: Option<SharedEntry>) {
+        if !self.used_kinds.contains(&discriminant(key)) {
+            self.used_kinds.push(discriminant(key));
+        }
+
         let writer = entry.as_ref().map(|entry| entry.stamp.node);
         let former = match entry {
             Some(entry) => {

@@ -81,7 +81,7 @@ impl PhiEstimator {
     /// Returns `true` if φ of a silence exceeds [`Self::THRESHOLD`].
     ///
     /// A silence within the heartbeat interval is never suspicious. That shortcut saves the
-    /// arithmetic, since a node checks every peer ten times a second.
+    /// arithmetic, since a node checks every peer up to ten times a second.
     #[must_use]
     pub fn is_suspicious(&self, silence: Duration) -> bool {
         silence > HEARTBEAT_INTERVAL && self.value(silence) > Self::THRESHOLD

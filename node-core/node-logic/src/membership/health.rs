@@ -48,6 +48,11 @@ impl Health {
         }
     }
 
+    /// Returns `true` if no timer has been late recently.
+    pub(super) fn is_punctual(self) -> bool {
+        self.points == 0
+    }
+
     /// Returns `threshold`, stretched by the points of this node.
     #[must_use]
     pub fn stretch(self, threshold: Duration) -> Duration {

@@ -58,6 +58,7 @@ impl Membership {
 
         // Two heartbeats make a peer alive; the second need not wait for a full interval.
         self.heartbeat_at = self.heartbeat_at.min(now.at + DETECT_INTERVAL);
+        self.stay_alert(now.at);
     }
 
     /// Sends a heartbeat at once over a newer connection: the older connection may be dead, and the

@@ -38,6 +38,8 @@ pub struct Membership {
     pub(super) heartbeat_at: Instant,
     /// Due time of the next check of all peers.
     pub(super) check_at: Instant,
+    /// Time before which the detector does not rest.
+    pub(super) alert_until: Instant,
     pub(super) health: Health,
     pub(super) sleep_state: SleepState,
     /// Time at which the node last handled an input; used to detect a sleep.
@@ -75,6 +77,7 @@ impl Membership {
             seq: 0,
             heartbeat_at: now.at + HEARTBEAT_INTERVAL,
             check_at: now.at + DETECT_INTERVAL,
+            alert_until: now.at,
             health: Health::new(now.at),
             sleep_state: SleepState::Awake,
             last_step: now,
@@ -167,6 +170,8 @@ impl Membership {
 
     /// Applies the roster: dials new members and drops former members.
     pub fn on_roster(&mut self, now: Now, roster: &Roster, out: &mut Outbox) {
+        self.stay_alert(now.at);
+
         let members = roster.members();
         for node in &members {
             if *node != self.me && !self.peers.contains_key(node) {
@@ -262,6 +267,11 @@ impl Membership {
 
             self.watch_uplink(now, out);
             self.publish_views(now, out);
+
+            // A resume has asked for another check at once.
+            if now.at < self.check_at {
+                self.check_at = self.next_check(now.at);
+            }
         }
     }
 
@@ -300,6 +310,7 @@ impl Membership {
         out: &mut Outbox,
     ) {
         self.record_presence(now, node, change);
+        self.stay_alert(now.at);
 
         let Some(peer) = self.peers.get_mut(&node) else { return };
         let state = match change {

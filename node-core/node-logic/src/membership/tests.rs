@@ -4,6 +4,7 @@ mod health;
 mod heartbeats;
 mod loss;
 mod phi;
+mod rest;
 mod roster;
 mod suspicion;
 mod watcher;

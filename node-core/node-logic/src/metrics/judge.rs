@@ -162,7 +162,7 @@ impl AlertEvaluator {
 
         for ((rule, subject), value) in readings.by_key {
             if let Some(thresholds) = AlertThresholds::of(rule, settings) {
-                self.evaluate(now, (rule, subject), value, &thresholds);
+                self.evaluate(now, &(rule, subject), value, &thresholds);
             } else {
                 // The settings disable this rule.
                 self.watches.remove(&(rule, subject));
@@ -179,11 +179,11 @@ impl AlertEvaluator {
     fn evaluate(
         &mut self,
         now: Now,
-        key: WatchKey,
+        key: &WatchKey,
         value: Option<f32>,
         thresholds: &AlertThresholds,
     ) {
-        let mut state = self.watches.remove(&key).unwrap_or_default();
+        let state = self.watches.entry(key.clone()).or_default();
 
         let is_raised = state.watch.judge(now.at, value, thresholds);
         if !is_raised {
@@ -195,8 +195,8 @@ impl AlertEvaluator {
         }
 
         // An inactive watch without measurements is dropped.
-        if is_raised || value.is_some() {
-            self.watches.insert(key, state);
+        if !is_raised && value.is_none() {
+            self.watches.remove(key);
         }
     }
 }

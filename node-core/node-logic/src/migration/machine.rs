@@ -268,7 +268,8 @@ impl Migration {
     /// another node, a hand-off is queued, in place of any that was queued for an earlier pin.
     fn on_intent(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let status = status_of(view.gossip, self.me, name);
-        let (Some(status), Some(desired)) = (status, desired_state(view.gossip, name)) else {
+        let desired = status.and_then(|_| desired_state(view.gossip, name));
+        let (Some(status), Some(desired)) = (status, desired) else {
             self.pinned_elsewhere.remove(name);
             return;
         };
@@ -396,7 +397,7 @@ impl Migration {
         }
 
         self.dirty = true;
-        let is_reply_to_hand_off = self.outgoing.on_move(now, from, &message, out);
+        let is_reply_to_hand_off = self.outgoing.on_move(now, from, &message, view, out);
         if is_reply_to_hand_off {
             return;
         }

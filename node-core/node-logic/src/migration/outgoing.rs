@@ -307,6 +307,7 @@ impl OutgoingHandOffs {
         now: Now,
         from: NodeId,
         message: &MigrationMessage,
+        view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
         let (MigrationMessage::Accept { id }
@@ -330,7 +331,10 @@ impl OutgoingHandOffs {
         outgoing.query_at = now.at + Self::STATUS_INTERVAL;
 
         match message {
-            MigrationMessage::Ready { .. } if outgoing.is_preparing() => {
+            // If the hand-off has to wait, the target repeats this message at each status request.
+            MigrationMessage::Ready { .. }
+                if outgoing.is_preparing() && may_hand_over(self.me, from, &name, view) =>
+            {
                 self.suspend(now, name, out);
             }
             MigrationMessage::Ready { .. } => {
@@ -649,6 +653,18 @@ impl OutgoingHandOffs {
 pub(super) fn snapshot_failure(node: NodeId, name: &Name, view: LocalView<'_>) -> Option<String> {
     let failure = data_record(view.gossip, node, name)?.failure.as_ref()?;
     Some(format!("snapshots of its data fail: {failure}"))
+}
+
+/// Returns `false` while an agent with synchronous replication has another standby than `target`.
+/// After a restart, this node asks only its standby whether the agent has run elsewhere.
+fn may_hand_over(me: NodeId, target: NodeId, name: &Name, view: LocalView<'_>) -> bool {
+    if !desired_state(view.gossip, name).is_some_and(|desired| desired.spec.is_synchronous()) {
+        return true;
+    }
+
+    data_record(view.gossip, me, name)
+        .and_then(|record| record.replication.as_ref())
+        .is_some_and(|replication| replication.standby == target && !replication.is_unheard)
 }
 
 /// Asks the target how far a hand-off has come.

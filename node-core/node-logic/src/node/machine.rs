@@ -431,6 +431,10 @@ impl Node {
                 let context = migration_context!(self);
                 self.migration.on_move(now, from, message, context, &mut self.out);
             }
+            Message::TakeoverLease(name, message) => {
+                let view = local_view!(self);
+                self.data.on_lease_message(from, &name, *message, view, &mut self.out);
+            }
             Message::Repair(SyncMessage::Changes(delta)) => self.on_delta(now, from, delta),
             Message::Events(sync) => self.events.on_event_sync(now, from, &sync, &mut self.out),
             Message::Repair(SyncMessage::Events(batch)) => {

@@ -18,6 +18,7 @@ mod notifications;
 mod originals;
 mod outages;
 mod places;
+mod replication;
 mod thresholds;
 
 use covey_cluster_logic::cluster_state::Voters;

@@ -8,7 +8,7 @@
 //! *lineage* of an agent's data is the history of its snapshots on all members. The *head* is the
 //! newest snapshot overall, and the *tips* of a member are the newest ones that it stores.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     DurationExt as _,
@@ -34,7 +34,8 @@ use crate::{
     name_registry::{NamespaceView, Registry},
     node::{
         AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, Node,
-        NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, machine::local_view,
+        NodeState, NodeView, PeerOpinionView, PlacementView, SlowdownView, StatusView,
+        machine::local_view,
     },
     pairing::PairingView,
     problems::{DataAtStake, Operation},
@@ -170,9 +171,12 @@ impl Node {
     /// Returns the status of this node and its cluster.
     #[must_use]
     pub fn status(&self) -> StatusView {
-        let nodes = self.nodes();
-        let agents = self.agents();
+        self.status_with(&self.nodes(), &self.agents())
+    }
 
+    /// Like [`Self::status`], for a caller that already has [`Self::nodes`] and [`Self::agents`].
+    #[must_use]
+    pub fn status_with(&self, nodes: &[NodeView], agents: &[AgentView]) -> StatusView {
         let present_nodes: Vec<&NodeView> = nodes
             .iter()
             .filter(|node| {
@@ -187,7 +191,7 @@ impl Node {
             .iter()
             .filter(|agent| agent.phase == Some(AgentPhase::Running))
             .count();
-        let problems = self.problems_with(&nodes);
+        let problems = self.problems_with(nodes);
 
         StatusView {
             node: self.me,
@@ -205,8 +209,8 @@ impl Node {
             messages_per_s: present_nodes.iter().map(|node| node.messages_per_s).sum(),
             writable: self.read_only.is_none(),
             witness: self.membership.witness(),
-            headline: self.headline(&agents, &problems),
-            summary: self.status_summary(&nodes, &agents, &problems),
+            headline: self.headline(agents, &problems),
+            summary: self.status_summary(nodes, agents, &problems),
             problems,
             frozen: freeze_of(&self.gossip).map(|(stamp, _)| FreezeView {
                 by: stamp.node,
@@ -416,7 +420,7 @@ impl Node {
 
     /// Returns the longest stop timeout of the agents on this node.
     #[must_use]
-    pub fn longest_stop_grace(&self) -> std::time::Duration {
+    pub fn longest_stop_grace(&self) -> Duration {
         self.supervision.longest_stop_grace()
     }
 
@@ -485,6 +489,7 @@ impl Node {
             } else {
                 None
             },
+            replication: self.sync_replication_view(spec, name),
             unprotected: self.unprotected_places(spec, name),
             backup: self.agent_backup_view(spec, name),
             group: spec.group.clone(),
@@ -516,7 +521,24 @@ impl Node {
             .collect();
 
         let SnapshotFiles { content, size, .. } = snapshot.files;
-        Some(DataView { content, nodes, taken: snapshot.taken, size, pause_us: snapshot.pause_us })
+        Some(DataView {
+            content,
+            nodes,
+            taken: snapshot.taken,
+            size,
+            pause_us: snapshot.pause_us,
+            slowdown: self.slowdown_view(name),
+        })
+    }
+
+    fn slowdown_view(&self, name: &Name) -> Option<SlowdownView> {
+        let interval_s = self.data_status(name)?.interval_s?;
+        let max_loss = self
+            .spec(name)?
+            .data
+            .as_ref()?
+            .max_loss_at(Duration::from_secs(interval_s));
+        Some(SlowdownView { interval_s, max_loss_s: max_loss.as_secs() })
     }
 
     /// Returns the agents of which a member reports data, including removed agents.
@@ -605,7 +627,9 @@ impl Node {
             has_first_data: false,
         };
         let name = spec.instances().next().unwrap_or_else(|| spec.name.clone());
-        self.placement_view(&DesiredState { name, spec: &Arc::new(spec), intent })
+        let sync_coverage = spec.data.is_some().then(|| spec.sync_coverage());
+        let placement = self.placement_view(&DesiredState { name, spec: &Arc::new(spec), intent });
+        PlacementView { sync_coverage, ..placement }
     }
 
     fn placement_view(&self, desired: &DesiredState<'_>) -> PlacementView {
@@ -625,6 +649,7 @@ impl Node {
                 .iter()
                 .map(|hold| inputs.sentence(hold))
                 .collect(),
+            sync_coverage: None,
         }
     }
 

@@ -12,6 +12,7 @@ use covey_types::{
 
 use crate::{
     node::{Node, TakeoverView},
+    records::ReplicationStatus,
     supervision::{FailoverTarget, Lineage, data_record, desired_state},
 };
 
@@ -54,6 +55,11 @@ impl Node {
         }
 
         let lineage = Lineage::of(name, self.local_view());
+        if lineage.is_synchronous() {
+            let status = lineage.replication().map(|record| &record.status);
+            return matches!(status, Some(ReplicationStatus::InSync { .. }));
+        }
+
         let Some(record) = lineage.record(host) else {
             return false;
         };

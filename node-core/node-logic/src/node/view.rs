@@ -10,7 +10,7 @@ use covey_types::{
     ContentId,
     agent::{
         AgentExit, AgentKind, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime,
-        SupervisionGroup, UnprotectedLocation,
+        SupervisionGroup, SyncCoverage, UnprotectedLocation,
     },
     backup::AgentBackupView,
     certificate::Role,
@@ -23,7 +23,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{migration::SchedulingView, problems::ProblemView};
+use crate::{migration::SchedulingView, node::SyncReplicationView, problems::ProblemView};
 
 /// Status of this node and its cluster, in one row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -324,6 +324,10 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub data: Option<DataView>,
+    /// State of synchronous replication; `None` if it is switched off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub replication: Option<SyncReplicationView>,
     /// Folders and volumes that the agent may write to, but that no snapshot includes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<UnprotectedLocation>>")]
@@ -412,6 +416,17 @@ pub struct DataView {
     pub size: u64,
     /// Time for which the program was paused, in microseconds; `None` if it had ended.
     pub pause_us: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub slowdown: Option<SlowdownView>,
+}
+
+/// Pace of snapshots that are rarer than the agent asks for, because a large file keeps changing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct SlowdownView {
+    pub interval_s: u64,
+    /// Maximum age of the changes that a takeover may lose, in seconds.
+    pub max_loss_s: u64,
 }
 
 /// Node as a candidate for an agent.
@@ -443,6 +458,10 @@ pub struct PlacementView {
     pub candidates: Vec<CandidateView>,
     /// Reasons why the agent does not run although it should, as sentences.
     pub waiting: Vec<String>,
+    /// Limits that synchronous replication would have; only in the preview of an agent with data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub sync_coverage: Option<SyncCoverage>,
 }
 
 /// Fail-over target of an agent.

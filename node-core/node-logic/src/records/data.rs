@@ -49,6 +49,17 @@ pub struct DataRecord {
     /// they are not deleted with the folder.
     #[serde(default)]
     pub stashed: Vec<String>,
+    /// Set while the node has a standby for synchronous replication.
+    #[serde(default)]
+    pub replication: Option<ReplicationRecord>,
+    /// `true` if the node has itself declared `holder` lost or released, and has been awake since.
+    /// It would thus know of a successor. Used only with synchronous replication.
+    #[serde(default)]
+    pub is_guarantor: bool,
+    /// Seconds between the snapshots of the open folder, while a large file makes them rarer than
+    /// the agent asks for.
+    #[serde(default)]
+    pub interval_s: Option<u64>,
 }
 
 impl DataRecord {
@@ -58,6 +69,32 @@ impl DataRecord {
             .iter()
             .filter(|tip| !self.damaged.contains(&tip.files.content))
     }
+}
+
+/// Synchronous replication from the holder of an agent's data to its standby.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicationRecord {
+    pub standby: NodeId,
+    /// `true` if the holder has restarted or slept, and the standby has not answered since.
+    pub is_unheard: bool,
+    pub status: ReplicationStatus,
+}
+
+/// State of the synchronous replication of an agent, as its holder reports it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReplicationStatus {
+    /// The agent does not run, or its holder is offline.
+    #[default]
+    Unknown,
+    /// Every acknowledged write is also on `standby`.
+    InSync { standby: NodeId },
+    /// `standby` is receiving the data. Until it has all, writes are on the holder alone.
+    CatchingUp { standby: NodeId },
+    /// Responses are held, because `standby` does not answer and may take over.
+    Waiting { standby: NodeId },
+    /// Writes are on the holder alone. `failure` names the standby that commits do not reach, and
+    /// the reason; it is `None` if no other online member can store the data.
+    Alone { failure: Option<(NodeId, String)> },
 }
 
 /// Side of a conflict, or data of a removed agent, that a person discarded.

@@ -24,7 +24,10 @@ use crate::{
     gossip::GossipState,
     outbox::Outbox,
     records::{Amendment, SharedKey, SharedValue},
-    supervision::{LocalView, Update, placement, summary_of, versions::KnownVersion},
+    supervision::{
+        LocalView, Update, placement, summary_of,
+        versions::{KnownVersion, written_spec},
+    },
 };
 
 /// Desired state under a name.
@@ -77,14 +80,14 @@ pub fn stored_agent<'a>(
 /// then the sum of both generations, so that a restart through either intent takes effect.
 #[must_use]
 pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
-    let Some(spec) = spec_of(gossip, name) else {
+    let Some((written, spec)) = stamped_spec(gossip, name) else {
         return replica_state(gossip, name);
     };
     if spec.replica_count() != 1 {
         return None;
     }
 
-    let intent = Intent { owner: owner_of(gossip, name)?, ..intent_of(gossip, name)? };
+    let intent = Intent { owner: written.node, ..intent_of(gossip, name)? };
     Some(DesiredState { name: name.clone(), spec, intent })
 }
 
@@ -124,24 +127,62 @@ pub fn owner_of(gossip: &GossipState, name: &Name) -> Option<NodeId> {
 /// fallback of its failed update.
 #[must_use]
 pub fn spec_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Arc<AgentSpec>> {
-    match gossip.shared().get(&SharedKey::Spec(name.clone()))? {
-        SharedValue::Spec(spec) => Some(in_effect(gossip, spec)),
-        _ => None,
+    stamped_spec(gossip, name).map(|(_, spec)| spec)
+}
+
+/// Like [`spec_of`], with the stamp of the specification.
+fn stamped_spec<'a>(gossip: &'a GossipState, name: &Name) -> Option<(Stamp, &'a Arc<AgentSpec>)> {
+    match fallback_in_effect(gossip, name) {
+        Some(fallback) => Some((fallback.written, fallback.spec)),
+        None => written_spec(gossip, name),
     }
 }
 
 /// Returns all specifications that are in effect, ordered by name.
 pub fn specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
-    gossip.shared().iter().filter_map(move |(_, value)| match value {
-        SharedValue::Spec(spec) => Some(in_effect(gossip, spec)),
-        _ => None,
-    })
+    written_specs(gossip).map(move |spec| in_effect(gossip, spec))
 }
 
 /// Returns the specifications of the agents that exist, ordered by name. If one user edits an agent
 /// while another removes it, a specification without an intent can remain. Those are skipped.
 pub fn agent_specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
-    specs(gossip).filter(move |spec| intent_of(gossip, &spec.name).is_some())
+    // Both lists are ordered by name, so a merge join saves a look-up for each agent.
+    let mut intents = written_specs(gossip)
+        .take(1)
+        .flat_map(move |first| names_with_intent(gossip, first.name.clone()))
+        .peekable();
+
+    written_specs(gossip)
+        .filter(move |spec| {
+            while intents.next_if(|name| **name < spec.name).is_some() {}
+            intents.next_if(|name| **name == spec.name).is_some()
+        })
+        .map(move |spec| in_effect(gossip, spec))
+}
+
+/// Returns the specification that a user wrote last under each name, ordered by name.
+fn written_specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
+    gossip
+        .shared()
+        .iter()
+        .skip_while(|(key, _)| !matches!(key, SharedKey::Spec(_)))
+        .take_while(|(key, _)| matches!(key, SharedKey::Spec(_)))
+        .filter_map(|(_, value)| match value {
+            SharedValue::Spec(spec) => Some(spec),
+            _ => None,
+        })
+}
+
+/// Returns the names under which a user has written an intent, in order from `first` on.
+fn names_with_intent(gossip: &GossipState, first: Name) -> impl Iterator<Item = &Name> {
+    gossip
+        .shared()
+        .range(SharedKey::Intent(first)..)
+        .take_while(|(key, _)| matches!(key, SharedKey::Intent(_)))
+        .filter_map(|entry| match entry {
+            (SharedKey::Intent(name), SharedValue::Intent(_)) => Some(name),
+            _ => None,
+        })
 }
 
 fn in_effect<'a>(gossip: &'a GossipState, latest: &'a Arc<AgentSpec>) -> &'a Arc<AgentSpec> {
@@ -239,5 +280,50 @@ fn stored_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
     match value.known() {
         SharedValue::Intent(intent) => Some((stamp, **intent)),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{
+        agent::{Builtin, DataSetId, Runtime},
+        ids::Incarnation,
+        time::{Instant, Now, Wall},
+    };
+
+    use super::*;
+    use crate::records::SharedWrite;
+
+    #[test]
+    fn agent_needs_both_a_specification_and_an_intent() {
+        let me = NodeId([1; 32]);
+        let now = Now { at: Instant(0), wall: Wall(1) };
+        let stamp = Stamp { wall: now.wall, counter: 0, node: me };
+        let name = |text: &str| Name::new(text).unwrap();
+        let intent = Intent {
+            run: true,
+            generation: 0,
+            moves: 0,
+            pin: None,
+            owner: me,
+            data_set: DataSetId::default(),
+            has_first_data: false,
+        };
+
+        let mut writes = Vec::new();
+        let mut write = |key, value| writes.push(SharedWrite::new(key, stamp, value));
+        for text in ["b", "c", "d", "f", "g"] {
+            let spec = AgentSpec::new(name(text), Runtime::Builtin { agent: Builtin::Echo });
+            write(SharedKey::Spec(name(text)), SharedValue::Spec(Arc::new(spec)));
+        }
+        for text in ["a", "b", "b.1", "b.2", "e", "f"] {
+            write(SharedKey::Intent(name(text)), SharedValue::Intent(Arc::new(intent)));
+        }
+        write(SharedKey::Intent(name("d")), SharedValue::Deleted);
+        write(SharedKey::Spec(name("e")), SharedValue::Deleted);
+        let gossip = GossipState::new(now, me, Incarnation(1), writes);
+
+        let agents: Vec<&str> = agent_specs(&gossip).map(|spec| spec.name.as_str()).collect();
+        assert_eq!(agents, ["b", "f"]);
     }
 }

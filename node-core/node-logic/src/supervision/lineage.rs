@@ -15,6 +15,7 @@
 //! - A member is *present* while it is online, and *absent* otherwise.
 
 mod originals;
+mod synchronous;
 
 use covey_types::{
     agent::{AgentSpec, DataSetId, DataSnapshot, DataStart, Holder, HolderState, Version},
@@ -51,6 +52,7 @@ pub struct Lineage<'a> {
     importer: Option<NodeId>,
     /// See [`AgentSpec::home_of_data`].
     original_node: Option<NodeId>,
+    is_synchronous: bool,
 }
 
 /// Precondition of the start of an agent with data.
@@ -98,6 +100,7 @@ impl<'a> Lineage<'a> {
             replacing: None,
             original_node: desired.as_ref().and_then(|desired| desired.spec.home_of_data()),
             importer,
+            is_synchronous: desired.as_ref().is_some_and(|desired| desired.spec.is_synchronous()),
         };
 
         // Each of these fields is derived from the ones before it.
@@ -334,6 +337,10 @@ impl<'a> Lineage<'a> {
             }
         }
 
+        if let Some(gate) = self.synchronous_gate() {
+            return gate;
+        }
+
         let Some(holder) = self.holder else {
             return self.importer.map_or(DataGate::Open, DataGate::Awaits);
         };
@@ -481,9 +488,13 @@ impl<'a> Lineage<'a> {
 
         let is_other_data_set = !self.is_current(&folder.version);
         let has_later_holder = self.holder.is_some_and(|holder| holder.term > folder.holder.term);
-        let is_outranked = self
-            .head
-            .is_some_and(|head| !folder.version.descends_from(&head.version));
+        let is_outranked = self.head.is_some_and(|head| {
+            // The standby may publish a commit before this node does.
+            let is_own_commit = (self.is_synchronous || head.is_commit)
+                && (head.node, head.term) == (me, folder.holder.term)
+                && head.version.descends_from(&folder.version);
+            !is_own_commit && !folder.version.descends_from(&head.version)
+        });
         let can_take_snapshot = record.failure.is_none();
 
         is_other_data_set || has_later_holder || (is_outranked && can_take_snapshot)

@@ -7,14 +7,17 @@
 use std::time::Duration;
 
 use covey_types::{
-    agent::{AgentStatus, StackLease},
+    agent::{AgentPhase, AgentStatus, StackLease},
     ids::NodeId,
 };
 
 use crate::{
     membership::Loss,
-    records::PeerState,
-    supervision::{DecisionInputs, DesiredState, HoldReason, LocalView, status_of},
+    records::{PeerState, ReplicationStatus},
+    supervision::{
+        DecisionInputs, DesiredState, HoldReason, LocalView, Update, data_record, status_of,
+        versions_of,
+    },
 };
 
 impl DecisionInputs<'_> {
@@ -53,12 +56,42 @@ pub(crate) fn lease_hold(
         return Some(HoldReason::RunsWithoutNode(node));
     }
 
-    let left = status.lease.times(desired.spec).takeover.saturating_sub(silence);
+    let left = takeover_time(view, desired, node, status).saturating_sub(silence);
     if left > Duration::ZERO {
         Some(HoldReason::StackLease { node, left })
     } else {
         None
     }
+}
+
+/// Returns the silence after which the watchdog on `node` has ended a stack. The watchdog goes by
+/// the version that runs there, which during an update may be any from the fallback on.
+fn takeover_time(
+    view: LocalView<'_>,
+    desired: &DesiredState<'_>,
+    node: NodeId,
+    status: &AgentStatus,
+) -> Duration {
+    let desired_time = status.lease.times(desired.spec).takeover;
+    let Some(update) = Update::of(view.gossip, &desired.spec.name) else {
+        return desired_time;
+    };
+
+    // A stack that is in sync has the shortest times, and its standby must act within its lease.
+    let is_in_sync = data_record(view.gossip, node, &desired.name)
+        .and_then(|record| record.replication.as_ref())
+        .is_some_and(|replication| matches!(replication.status, ReplicationStatus::InSync { .. }));
+    let is_rolling_back = update.failure().is_some() && status.phase != AgentPhase::Running;
+    if is_in_sync || !(is_rolling_back || update.is_on_trial(&desired.name)) {
+        return desired_time;
+    }
+
+    let oldest = update.fallback().map_or(0, |fallback| fallback.number);
+    versions_of(view.gossip, &desired.spec.name)
+        .iter()
+        .filter(|version| version.number >= oldest)
+        .map(|version| status.lease.times(version.spec).takeover)
+        .fold(desired_time, Duration::max)
 }
 
 /// Returns what is known about the loss of `node`, which holds an agent's data. If the node has

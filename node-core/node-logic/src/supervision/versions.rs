@@ -10,6 +10,7 @@ use covey_types::{
     agent::{AgentSpec, RuntimeKind},
     hlc::Stamp,
     ids::{Name, NodeId},
+    wire::OpenEnum as _,
 };
 
 use crate::{
@@ -38,11 +39,11 @@ pub(super) fn written_spec<'a>(
     gossip: &'a GossipState,
     name: &Name,
 ) -> Option<(Stamp, &'a Arc<AgentSpec>)> {
-    let key = SharedKey::Spec(name.clone());
-    let SharedValue::Spec(spec) = gossip.shared().get(&key)? else {
-        return None;
-    };
-    Some((gossip.shared().stamp(&key)?, spec))
+    let (stamp, value) = gossip.shared().entry(&SharedKey::Spec(name.clone()))?;
+    match value.known() {
+        SharedValue::Spec(spec) => Some((stamp, spec)),
+        _ => None,
+    }
 }
 
 /// Returns the versions in the slots of the history, oldest first.

@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use covey_node_logic::Input;
-use covey_os::{clock, timer::Ticker};
-use tokio::{sync::mpsc, time::sleep};
+use covey_os::{
+    clock,
+    timer::{Alarm, Ticker},
+};
+use tokio::{sync::mpsc, time::Instant};
 
 /// Periodic timer that ends with the node. Its ticks are aligned with those of the event loop, so
 /// that the computer wakes up less often. A late tick delays the following ones.
@@ -34,12 +37,13 @@ impl Ticks {
 ///
 /// If that is less than 0.2 s away, sleeps for a second longer, because CPU usage can't be measured
 /// over a shorter span.
-pub(crate) async fn next_second(offset_ms: u64) {
+pub(crate) async fn next_second(alarm: &mut Alarm, offset_ms: u64) {
     const MIN_WAIT_MS: u64 = 200;
 
     // Milliseconds past the full second at which the minimum wait would end.
     let earliest_ms = (clock::wall().0 + MIN_WAIT_MS) % 1_000;
     let extra_wait_ms = (offset_ms + 1_000 - earliest_ms) % 1_000;
 
-    sleep(Duration::from_millis(MIN_WAIT_MS + extra_wait_ms)).await;
+    let wait = Duration::from_millis(MIN_WAIT_MS + extra_wait_ms);
+    alarm.sleep_until(Instant::now() + wait).await;
 }

@@ -7,13 +7,14 @@
 
 mod people;
 
-use std::{path::PathBuf, sync::OnceLock};
+use std::{io, path::PathBuf, sync::OnceLock};
 
 use bytes::Bytes;
 use covey_node_logic::Node;
-use covey_os::task::TaskSet;
+use covey_os::task::{Task, TaskSet};
 use covey_runner::{
-    AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
+    AgentIdentity, AgentSecrets, CommitTunnel, FetchError, HostQuestion, NodeApi, NodeApiError,
+    NodeApiResult, PortRelay,
 };
 use covey_types::{
     ContentId, Name, NodeId,
@@ -29,7 +30,8 @@ use crate::{
     NodeHandle,
     blob_transfer::{Content, ContentFetchError},
     call_limits::Guard,
-    serve::address::Addresses,
+    serve::{address::Addresses, gateway::CommitFilters},
+    work::commits::CommitTunnels,
 };
 
 /// Serves agents the commands of the control interface, under the same names.
@@ -37,11 +39,14 @@ use crate::{
 pub(crate) struct AgentApi {
     guard: Guard,
     content: Content,
+    tunnels: CommitTunnels,
     /// Caller for the node's user, set before the first agent runs. It cannot be passed to `new`,
     /// because it needs the host, and the host needs this API.
     user: OnceLock<Caller>,
     /// Set together with `user`.
     addresses: OnceLock<Addresses>,
+    /// Set together with `user`.
+    filters: OnceLock<CommitFilters>,
     /// Background tasks that withdraw an agent's question to people once it stops waiting.
     tasks: TaskSet,
 }
@@ -95,6 +100,20 @@ impl NodeApi for AgentApi {
         })
     }
 
+    fn relay_ports(
+        &self,
+        agent: AgentIdentity,
+        ports: Vec<PortRelay>,
+    ) -> BoxFuture<'_, io::Result<Vec<Task>>> {
+        Box::pin(async move {
+            let filters = self
+                .filters
+                .get()
+                .ok_or_else(|| io::Error::other("the node is starting"))?;
+            filters.listen(&agent.name, agent.epoch, &ports).await
+        })
+    }
+
     fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>> {
         Box::pin(async move {
             let requests = self.user.get()?.messages().request_queue();
@@ -115,6 +134,28 @@ impl NodeApi for AgentApi {
                 .fetch(tree, &sources)
                 .await
                 .map_err(|error| fetch_error(&error))
+        })
+    }
+
+    fn open_commit_tunnel(
+        &self,
+        agent: Name,
+        standby: NodeId,
+    ) -> BoxFuture<'_, io::Result<Box<dyn CommitTunnel>>> {
+        Box::pin(self.tunnels.open(agent, standby))
+    }
+
+    fn may_replicate(&self, agent: Name, sender: NodeId) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let Some(user) = self.user.get() else { return false };
+            let me = self.tunnels.node();
+            let requests = user.messages().request_queue();
+            requests
+                .read(move |node: &Node| {
+                    node.may_keep_data(&agent, sender) && node.may_keep_data(&agent, me)
+                })
+                .await
+                .unwrap_or(false)
         })
     }
 
@@ -149,15 +190,24 @@ impl NodeApi for AgentApi {
 }
 
 impl AgentApi {
-    pub(crate) fn new(guard: Guard, content: Content) -> Self {
+    pub(crate) fn new(guard: Guard, content: Content, tunnels: CommitTunnels) -> Self {
         let (user, addresses) = (OnceLock::new(), OnceLock::new());
-        Self { guard, content, user, addresses, tasks: TaskSet::default() }
+        Self {
+            guard,
+            content,
+            tunnels,
+            user,
+            addresses,
+            filters: OnceLock::new(),
+            tasks: TaskSet::default(),
+        }
     }
 
     /// Connects the API to `node`, so that it can serve requests. Later calls have no effect.
     pub(crate) fn open(&self, node: &NodeHandle) {
         self.user.get_or_init(|| Caller::user(node));
         self.addresses.get_or_init(|| node.parts.addresses.clone());
+        self.filters.get_or_init(|| node.parts.gateway.commit_filters());
     }
 
     async fn write_files(&self, tree: ContentId, folder: PathBuf) -> Result<(), String> {

@@ -1,7 +1,7 @@
 //! Generates the TypeScript bindings of the control interface.
 //!
 //! The panel imports the types of all commands and topics from a single file. `covey bindings`
-//! prints that file, and the result is committed to the repository.
+//! prints that file in a debug build, and the result is committed to the repository.
 
 use std::{
     any::TypeId,

@@ -9,7 +9,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, call_limits, caller::Caller};
+use super::{ApiResult, Control, ErrorCode, call_limits};
 use crate::base::json::to_json;
 
 /// Typed arguments of a command.
@@ -111,17 +111,16 @@ macro_rules! commands {
             command: &str,
             arguments: Value,
         ) -> ApiResult<Value> {
-            match command {
-                $($name => {
-                    execute(control, Role::$role, arguments, |control, request: $request| {
-                        // If the row ends with `Caller`, pass the handler only the caller.
-                        $(let control: &$client = &control.caller;)?
-                        Box::pin($run(control, request))
-                    })
-                    .await
-                })*
-                _ => Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into()),
-            }
+            let (role, handler): (Role, Handler<Control>) = match command {
+                $($name => (Role::$role, |control, arguments| {
+                    // If the row ends with `Caller`, pass the handler only the caller.
+                    $(let control: &$client = &control.caller;)?
+                    let request: $request = read(arguments)?;
+                    Ok(with_json_reply::<$reply>(Box::pin($run(control, request))))
+                }),)*
+                _ => return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into()),
+            };
+            execute(control, command, role, arguments, handler).await
         }
 
         /// Executes a command for an agent; `None` if agents may not execute the command.
@@ -130,16 +129,15 @@ macro_rules! commands {
             command: &str,
             arguments: Value,
         ) -> ApiResult<Option<Value>> {
-            match command {
-                $($($name => {
-                    execute_for(agent, arguments, |agent: &$client, request: $request| {
-                        Box::pin($run(agent, request))
-                    })
-                    .await
-                    .map(Some)
-                })?)*
-                _ => Ok(None),
-            }
+            let handler: Handler<Caller> = match command {
+                $($($name => |agent: &$client, arguments| {
+                    let request: $request = read(arguments)?;
+                    Ok(with_json_reply::<$reply>(Box::pin($run(agent, request))))
+                },)?)*
+                _ => return Ok(None),
+            };
+            let execution = handler(agent, arguments)?;
+            execution.await.map(Some)
         }
 
         /// Visits the argument and reply types of every command.
@@ -162,15 +160,17 @@ pub(super) use commands;
 /// Future that executes a command.
 pub(super) type Execution<'a, T> = BoxFuture<'a, ApiResult<T>>;
 
-/// Checks the role, parses the arguments, executes the command and serialises the reply.
-///
-/// This is a separate function that returns a boxed future. If it were inlined, a debug build would
-/// reserve stack space for the variables of every command in the dispatching function.
-pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
+/// Parses the arguments of one command, and returns its execution, which does nothing until it is
+/// polled. Only this step is compiled for each of the hundreds of commands.
+pub(super) type Handler<C> = for<'a> fn(&'a C, Value) -> ApiResult<Execution<'a, Value>>;
+
+/// Checks the role, the arguments and the rate limits, and executes the command.
+pub(super) fn execute<'a>(
     control: &'a Control,
+    command: &'a str,
     role: Role,
     arguments: Value,
-    run: for<'b> fn(&'b Control, R) -> Execution<'b, R::Reply>,
+    handler: Handler<Control>,
 ) -> Execution<'a, Value> {
     Box::pin(async move {
         control.authorise(role).await?;
@@ -178,25 +178,18 @@ pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
         // For rate limits, a program is identified by its name, and a person by the `session`
         // argument, if there is one.
         let actor = control.caller.name().or_else(|| actor(&arguments));
-        let request = read(arguments)?;
-        call_limits::admit(control, R::COMMAND, actor).await?;
+        let execution = handler(control, arguments)?;
+        call_limits::admit(control, command, actor).await?;
 
-        let reply = run(control, request).await?;
-        Ok(to_json(&reply))
+        execution.await
     })
 }
 
-/// Parses the arguments, executes the command for an agent and serialises the reply.
-pub(super) fn execute_for<'a, R: CommandRequest + Send + 'a>(
-    agent: &'a Caller,
-    arguments: Value,
-    run: for<'b> fn(&'b Caller, R) -> Execution<'b, R::Reply>,
-) -> Execution<'a, Value> {
-    Box::pin(async move {
-        let request = read(arguments)?;
-        let reply = run(agent, request).await?;
-        Ok(to_json(&reply))
-    })
+/// Serialises the reply of an execution.
+pub(super) fn with_json_reply<T: Serialize + 'static>(
+    execution: Execution<'_, T>,
+) -> Execution<'_, Value> {
+    Box::pin(async move { Ok(to_json(&execution.await?)) })
 }
 
 /// Returns the session named in the arguments, to which rate limits apply.

@@ -54,7 +54,7 @@ use ts_rs::{Config, TS as _, TypeVisitor};
 
 use super::{
     caller::Caller,
-    command::{CommandSignature, ProgramAccess, commands, execute, execute_for},
+    command::{CommandSignature, Handler, ProgramAccess, commands, execute, read, with_json_reply},
     *,
 };
 use crate::{

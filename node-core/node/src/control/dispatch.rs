@@ -116,8 +116,14 @@ impl Control {
 
     /// Returns [`ErrorCode::Forbidden`] early if the node lacks the role.
     pub(crate) async fn authorise(&self, required_role: Role) -> ApiResult<()> {
-        // Every node is at least an observer, so that role needs no look at the views.
-        if required_role > Role::Observer && self.view_now().await?.status.role < required_role {
+        // Every node is at least an observer, so that role needs no look at the node.
+        if required_role == Role::Observer {
+            return Ok(());
+        }
+
+        // The views have the role too, but rebuilding them for each command visits every agent.
+        let role = self.node.read(|node| node.role_of(node.id())).await?;
+        if role.is_none_or(|role| role < required_role) {
             return Err(ErrorCode::Forbidden { required_role }.into());
         }
         Ok(())

@@ -13,7 +13,7 @@ use covey_node_logic::{
 };
 use covey_types::{
     Epoch, Name, NodeId, Ticket,
-    agent::{AgentSpec, AgentState},
+    agent::{AgentSpec, AgentState, DataOperation},
 };
 use tokio::time::Instant;
 
@@ -103,6 +103,10 @@ impl Driver {
                 self.parts.host.merge_agent(&name, epoch, state);
             }
             Effect::ResumeAgent { name, epoch } => self.parts.host.resume_agent(&name, epoch),
+            // Policies must apply in order, which tasks would not ensure.
+            Effect::Data { name, operation: DataOperation::SetCommitPolicy(policy) } => {
+                self.parts.host.set_commit_policy(&name, policy);
+            }
             Effect::Data { name, operation } => {
                 // A `JoinSet` keeps finished tasks until they are joined, so clear them out to stop
                 // it growing.

@@ -174,6 +174,7 @@ impl Driver {
         mut inputs: DriverInputs,
         commands: Vec<Command>,
     ) -> StopCause {
+        let mut alarm = timer::Alarm::default();
         let mut sample_at = Instant::now();
         let mut route_check_at = Instant::now();
 
@@ -188,7 +189,7 @@ impl Driver {
 
         loop {
             let deadline = self.next_deadline(sample_at, route_check_at);
-            let first = inputs.next(deadline).await;
+            let first = inputs.next(alarm.sleep_until(deadline)).await;
             if let Some(cause) = self.handle_burst(first, &mut inputs).await {
                 return cause;
             }

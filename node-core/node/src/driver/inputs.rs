@@ -9,10 +9,7 @@ use covey_database::StoreEvent;
 use covey_net::NetEvent;
 use covey_node_logic::Input;
 use covey_runner::HostEvent;
-use tokio::{
-    sync::mpsc::{self, error::TryRecvError},
-    time::{Instant, sleep_until},
-};
+use tokio::sync::mpsc::{self, error::TryRecvError};
 
 use crate::{base::requests::DriverRequest, rpc::RouteRequest};
 
@@ -70,8 +67,8 @@ impl fmt::Display for InputSource {
 }
 
 impl DriverInputs {
-    /// Waits for the next input, until `deadline` at the latest. Cancel safe.
-    pub(super) async fn next(&mut self, deadline: Instant) -> DriverInput {
+    /// Waits for the next input, until `timer` ends at the latest. Cancel safe.
+    pub(super) async fn next(&mut self, timer: impl Future<Output = ()>) -> DriverInput {
         let requests = &mut self.requests;
         tokio::select! {
             event = self.net.recv() => match event {
@@ -92,7 +89,7 @@ impl DriverInputs {
             },
             Some(route_request) = self.route_requests.recv() => DriverInput::Route(route_request),
             Some(input) = self.results.recv() => DriverInput::TaskResult(input),
-            () = sleep_until(deadline) => DriverInput::Timer,
+            () = timer => DriverInput::Timer,
         }
     }
 

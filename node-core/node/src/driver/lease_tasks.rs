@@ -18,6 +18,7 @@ use covey_node_logic::Input;
 use covey_os::{
     clock::{self, Clock},
     task::TaskSet,
+    timer,
 };
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use covey_runner::Host;
@@ -32,7 +33,7 @@ use tokio::{
 };
 
 use super::{NodeParts, name_lease_clock::NameLeaseClock};
-use crate::base::{Base, supervisor::Supervisor, ticks::Ticks};
+use crate::base::{Base, supervisor::Supervisor};
 
 /// Starts and stops the tasks that hold this node's leases; cheap to clone.
 #[derive(Clone, Debug)]
@@ -74,15 +75,16 @@ const VOTERS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Reports the number of reachable voters to the node, until the node stops.
 pub(super) async fn watch_voters(base: Base) {
-    let mut ticks = Ticks::new(VOTERS_INTERVAL, &base.inputs);
     let mut reported = Voters::default();
 
-    while ticks.next().await {
+    while !base.inputs.is_closed() {
         let voters = base.consensus.group().map(|group| group.voters()).unwrap_or_default();
         if voters != reported && base.inputs.send(Input::Voters(voters)).await.is_err() {
             return;
         }
         reported = voters;
+
+        timer::pause_lazily(VOTERS_INTERVAL).await;
     }
 }
 

@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use covey_cluster_logic::questions::OpenQuestionView;
 use covey_node_logic::{
     Node,
-    node::{AgentView, StatusView},
+    node::{AgentView, NodeView, StatusView},
 };
 use covey_raft::ConsensusHandle;
 use covey_types::{Name, event::EventRecord, hlc::Stamp};
@@ -143,8 +143,8 @@ impl ViewPublisher {
     }
 
     /// Returns the status of the node and its cluster, and adds the open questions.
-    fn status(&self, node: &Node) -> StatusView {
-        let mut status = node.status();
+    fn status(&self, node: &Node, nodes: &[NodeView], agents: &[AgentView]) -> StatusView {
+        let mut status = node.status_with(nodes, agents);
         status.questions = self.open_questions(&status);
         status
     }
@@ -274,7 +274,7 @@ impl ViewPublisher {
         self.takeovers.fill(node, &nodes, &mut agents);
 
         let views = Arc::new(Views {
-            status: self.status(node),
+            status: self.status(node, &nodes, &agents),
             nodes,
             agents,
             pairing: node.pairing(),

@@ -207,9 +207,10 @@ impl HttpEndpoint {
             0 => candidate_ports(persisted.as_ref()),
             port => vec![port],
         };
-        let endpoint =
-            first_available(address, &ports, |address| Self::open(control.clone(), address, token))
-                .await?;
+        let endpoint = first_available(address, &ports, |address| {
+            Box::pin(Self::open(control.clone(), address, token))
+        })
+        .await?;
 
         // If the token is replaced later, the files that are written below must be updated.
         endpoint.token.store_in(data_dir);

@@ -6,6 +6,7 @@
 //! of every node except the agent's, where the agent itself listens.
 //!
 //! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
+//! - [`exchange`] retries requests, and [`keep_alive`] lets a `POST` reuse a connection.
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
 //!   fabric (the network of the members) if the agent runs on another node.
 //! - [`spare_routing`] leads requests around members that have fallen silent.
@@ -20,6 +21,7 @@
 //! - [`chat`] sends the node's own requests to models.
 //! - [`model_access`] admits clients to the models, and [`ollama`] answers as one Ollama.
 //! - [`model_filter`] refuses requests that would manage a model server.
+//! - [`output_commit`] holds responses for synchronous replication, also at [`relayed_ports`].
 //! - [`reserved`] keeps requests from the servers that are reserved for others.
 //! - [`mcp`] sends requests to MCP servers.
 //! - [`reports`] sends the counts of requests and connections to the members.
@@ -28,8 +30,8 @@
 //!
 //! - **G1 Never twice.** A request that an agent may have received is sent again only if it is safe
 //!   (RFC 9110, section 9.2.1) and has no body, or if it is a request to a model.
-//! - **G2 Streamed.** Only the body of a request to a model is buffered. A slow reader slows down
-//!   its own connection, and no other.
+//! - **G2 Streamed.** Only the body of a request to a model is buffered, and a piece of a held
+//!   response. A slow reader slows down its own connection, and no other.
 //! - **G3 Apart.** A web page reaches only the agent that served it, and agents that list its
 //!   origin. No agent's page reaches the control interface, which has another origin.
 //! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
@@ -38,6 +40,8 @@
 //!   them, whichever address the client uses.
 //! - **G6 Opened by an admin.** At the ports 80 and 443, a client outside the home reaches only the
 //!   sites that an admin opened to the internet, and never under a private address of a relay.
+//! - **G7 Committed first.** With synchronous replication, no part of the response to an unsafe
+//!   request leaves the agent's node before a commit that began after that part had arrived.
 
 mod audience;
 mod browser;
@@ -48,11 +52,13 @@ mod containers;
 mod cors;
 mod domain;
 mod entrance;
+mod exchange;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 mod grpc;
 mod headers;
 mod http;
+mod keep_alive;
 mod lan;
 mod lan_listener;
 mod listeners;
@@ -63,7 +69,9 @@ mod model_filter;
 mod models;
 mod names;
 mod ollama;
+mod output_commit;
 mod outside_access;
+mod relayed_ports;
 mod reports;
 mod reserved;
 mod served_by;
@@ -117,6 +125,7 @@ pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
 pub use loopback::LoopbackListener;
 pub(crate) use mcp::McpConnection;
 pub(crate) use model_access::{ClientSource, is_local_model_request};
+pub(crate) use relayed_ports::CommitFilters;
 pub(crate) use served_by::ServedBy;
 pub(crate) use server::{Downstream, serve};
 pub(crate) use stack_ports::PortClaim;

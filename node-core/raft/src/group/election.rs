@@ -17,12 +17,13 @@ use std::{
 use covey_os::timer;
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use openraft::ServerState;
+use tokio::{sync::watch, time::Instant};
 
 use super::{RaftGroup, leader_of};
 use crate::{
     packet::{RaftRequest, RaftResponse},
     timing::Timing,
-    types::{Metrics, RaftId},
+    types::{Metrics, RaftId, ServerMetrics},
 };
 
 /// Permission of a node to start elections.
@@ -33,14 +34,24 @@ pub(crate) struct Eligibility {
 
 /// Interval of the timer.
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
+/// Silence of the leader up to which the timer may rest. A rest takes at most 550 ms, so it ends
+/// before [`Timing::MIN_ELECTION_TIMEOUT`].
+const MAX_SILENCE_AT_REST: Duration = Duration::from_millis(250);
 /// Limit of the exponential backoff: the timeout doubles after each election without a winner.
 const MAX_DOUBLINGS: u32 = 3;
 
 /// Starts elections until the Raft group is closed.
-pub(super) async fn run(group: Weak<RaftGroup>) {
+pub(super) async fn run(group: Weak<RaftGroup>, mut role: watch::Receiver<ServerMetrics>) {
     let mut failures = 0;
+    let mut may_rest = false;
+    let mut was_leader = false;
+
     loop {
-        let stall = timer::pause(TICK_INTERVAL).await;
+        let stall = if may_rest {
+            rest(&mut role).await
+        } else {
+            timer::pause(TICK_INTERVAL).await
+        };
         let Some(group) = group.upgrade() else { return };
         let timing = group.calls.timing();
         // If this process was stalled, it could not have heard the leader, so that time must not
@@ -54,9 +65,14 @@ pub(super) async fn run(group: Weak<RaftGroup>) {
         if metrics.current_leader.is_some() {
             failures = 0;
         }
-        if metrics.state == ServerState::Leader {
+
+        // The silence of a deposed leader begins now, and not with its last rest.
+        let is_leader = metrics.state == ServerState::Leader;
+        if is_leader || was_leader {
             timing.reset_silence();
         }
+        was_leader = is_leader;
+        may_rest = metrics.current_leader.is_some() && timing.silence() <= MAX_SILENCE_AT_REST;
 
         let base_timeout = group.election_timeout(&metrics) * (1 << failures);
         let timeout = base_timeout + jitter(base_timeout, group.id, metrics.current_term);
@@ -69,6 +85,24 @@ pub(super) async fn run(group: Weak<RaftGroup>) {
             failures = MAX_DOUBLINGS.min(failures + 1);
             group.start_election().await;
         }
+    }
+}
+
+/// Waits for a wake-up of the node, or for a change of `role`. Returns for how long this process
+/// may have been stalled.
+async fn rest(role: &mut watch::Receiver<ServerMetrics>) -> Duration {
+    let start = Instant::now();
+    let lateness = tokio::select! {
+        biased;
+        lateness = timer::pause_lazily(TICK_INTERVAL) => lateness,
+        Ok(()) = role.changed() => Duration::ZERO,
+    };
+
+    // A stall may have begun at any time during the rest.
+    if lateness > TICK_INTERVAL {
+        start.elapsed()
+    } else {
+        lateness
     }
 }
 

@@ -500,7 +500,7 @@ async fn run_overlay_task(group: Weak<RaftGroup>) {
             sleep(RETRY_INTERVAL).await;
         }
 
-        timer::pause(CHECK_INTERVAL).await;
+        timer::pause_lazily(CHECK_INTERVAL).await;
     }
 }
 

@@ -19,10 +19,13 @@ use std::{
 
 use covey_cluster_logic::coordination::{ActiveLease, CoordinationCommand};
 use covey_node_logic::supervision::placement::steward;
-use covey_os::timer::Ticker;
+use covey_os::timer;
 use covey_types::{NodeId, certificate::Role, lease::LeaseHolder};
 use openraft::{ChangeMembers, ServerState};
-use tokio::{sync::watch, time::Instant};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep_until},
+};
 
 use super::{LeaseTime, RaftGroup, copies::matched_index, leader_of, overlay::PeerLoss};
 use crate::{
@@ -182,6 +185,8 @@ pub(crate) fn voters_for(members: usize) -> usize {
 
 impl VoterReconciler {
     const INTERVAL: Duration = Duration::from_millis(100);
+    /// Upper bound of the time between two rounds while the node rests.
+    const MAX_REST: Duration = Duration::from_millis(600);
     /// Intervals at which nodes outside the Raft group, and all nodes, are asked for their Raft id.
     /// A node that lost its store reports a new id.
     const QUERY_INTERVAL: Duration = Duration::from_millis(500);
@@ -218,18 +223,49 @@ impl VoterReconciler {
     }
 
     pub(super) async fn run(mut self) {
-        let mut tick = Ticker::new(Self::INTERVAL);
         loop {
-            tick.tick().await;
-
+            let next_round_at = Instant::now() + Self::INTERVAL;
             let Some(group) = self.group.upgrade() else { return };
+            let mut revision = group.revision();
+            let mut role = group.raft.server_metrics();
+            revision.mark_unchanged();
+            role.mark_unchanged();
+
             let metrics = group.raft.metrics().borrow().clone();
             if metrics.running_state.is_err() {
                 return;
             }
 
             self.reconcile(&group, &metrics).await;
+            let may_rest = self.may_rest(&group, &metrics);
+            // The wait must not keep the group alive.
+            drop(group);
+
+            if may_rest {
+                // A change of the cluster's membership ends the rest of the node, and so this one.
+                tokio::select! {
+                    biased;
+                    _ = timer::pause_lazily(Self::INTERVAL) => continue,
+                    _ = revision.changed() => {}
+                    _ = role.changed() => {}
+                }
+            }
+            sleep_until(next_round_at).await;
         }
+    }
+
+    /// Returns `true` if the group works, and nothing urgent can become due during a rest.
+    fn may_rest(&self, group: &RaftGroup, metrics: &Metrics) -> bool {
+        let ack_age = Duration::from_millis(metrics.millis_since_quorum_ack.unwrap_or(0));
+        let is_lease_ending = group
+            .leases()
+            .values()
+            .any(|time| time.renewed_at.elapsed() + Self::MAX_REST >= time.duration);
+
+        self.is_cleaned_up
+            && metrics.current_leader.is_some()
+            && ack_age + Self::MAX_REST < RaftGroup::ACK_TIMEOUT
+            && !is_lease_ending
     }
 
     /// Runs one round: first the duties of every member, and then the duties of this member's role.

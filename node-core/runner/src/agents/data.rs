@@ -62,6 +62,7 @@ impl Host {
             DataOperation::Fetch { snapshot, sources, is_standby } => {
                 return host.fetch(&name, &snapshot, &sources, is_standby).await;
             }
+            DataOperation::SetCommitPolicy(policy) => return self.set_commit_policy(&name, policy),
             DataOperation::Close(holder) => {
                 let outcome = match self.close_folder(&name, holder).await {
                     Ok(outcome) => outcome,
@@ -98,6 +99,10 @@ impl Host {
             }
             DataOperation::RecordCopies(copies) => {
                 host.update_catalog(agent, |catalog| catalog.copies = copies).await
+            }
+            DataOperation::RecordSynchronousStandby(standby) => {
+                host.update_catalog(agent, move |catalog| catalog.synchronous_standby = standby)
+                    .await
             }
             DataOperation::Confirm(confirmation) => {
                 host.update_catalog(agent, move |catalog| catalog.confirm(confirmation))

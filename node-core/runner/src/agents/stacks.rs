@@ -29,6 +29,25 @@ pub struct StoppedServicesReport {
 }
 
 impl Host {
+    /// Returns the port on loopback behind the port `number` of an instance, if the node relays it.
+    #[must_use]
+    pub fn private_port(&self, name: &Name, epoch: Epoch, number: u16) -> Option<u16> {
+        let agent = self.active_agent(name, epoch)?;
+        let port = agent
+            .instance
+            .ports()
+            .iter()
+            .find(|port| port.relayed_from == Some(number))?;
+        Some(port.local.number)
+    }
+
+    /// Waits until an instance has ended, even if its containers keep running. Cancel safe.
+    pub async fn until_ended(&self, name: &Name, epoch: Epoch) {
+        if let InstanceLookup::Found(agent) = self.table.find(name, epoch) {
+            agent.instance.ended().await;
+        }
+    }
+
     /// Returns the stacks that the previous process of this node has left running.
     pub async fn running_stacks(&self) -> Vec<Name> {
         detached::running(&self.inner.programs.stacks).await

@@ -8,19 +8,22 @@
 //! after an update. If it fails, the data returns to its earlier state.
 
 mod attachment;
+mod capture;
 mod operations;
 mod originals;
+mod pace;
 mod pause;
 
 use std::{
     io,
     sync::{
-        OnceLock,
+        Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
 };
 
+use covey_os::timer;
 use covey_types::{
     Name, Wall,
     agent::{
@@ -28,11 +31,12 @@ use covey_types::{
         Runtime, SnapshotCause,
     },
 };
-use tokio::{
-    sync::{Mutex, Notify, mpsc},
-    time,
-};
+use tokio::sync::{Mutex, Notify, mpsc};
 
+use self::{
+    capture::{Attempt, Occasion, no_program},
+    pace::{Pace, QUIET_TIME},
+};
 use super::{
     folders::SnapshotContext,
     handoff::HandOffState,
@@ -56,7 +60,10 @@ pub(crate) struct InstanceFolder {
     /// Notified once the folder is open.
     opened: Notify,
     /// `true` once the program has ended. Locked during a snapshot, to keep the snapshots in order.
-    has_ended: Mutex<bool>,
+    has_ended: Arc<Mutex<bool>>,
+    pace: parking_lot::Mutex<Pace>,
+    /// `true` once a request that may write has reached a synchronous instance.
+    is_written: AtomicBool,
     /// `true` if the program ends because the agent moves to a different node.
     is_moving: AtomicBool,
     /// `true` once a client has reached the program through its node. Always `true` for
@@ -84,7 +91,9 @@ impl InstanceFolder {
             project: project.map(|project| Box::new(Project::clone(project))),
             stop_grace: spec.stop_grace(),
             opened: Notify::new(),
-            has_ended: Mutex::default(),
+            has_ended: Arc::default(),
+            pace: parking_lot::Mutex::default(),
+            is_written: AtomicBool::new(false),
             is_moving: AtomicBool::new(false),
             has_served: AtomicBool::new(is_stack || spec.runtime.has_standalone_bindings()),
             active_at: parking_lot::Mutex::default(),
@@ -107,6 +116,12 @@ impl InstanceFolder {
         }
     }
 
+    /// Records that a client may have written. No later change counts as incidental.
+    pub(crate) fn mark_written(&self) {
+        self.is_written.store(true, Ordering::Release);
+        self.mark_served();
+    }
+
     /// Makes the folder ready for the program. The error is the exit reason of the instance.
     pub(crate) async fn prepare(
         &self,
@@ -116,6 +131,11 @@ impl InstanceFolder {
     ) -> Result<(), ExitReason> {
         let name = &context.instance.name;
         self.log.get_or_init(|| context.log.clone());
+        if self.folder.synchronous && !tree::CAN_PAUSE {
+            let error = "this system can't pause programs, which synchronous replication needs; \
+                         switch it off, or use a computer with Linux or macOS";
+            return Err(ExitReason::CannotRun { error: error.to_owned() });
+        }
 
         let start = tokio::select! {
             start = receive_data(host, context.instance) => start,
@@ -249,15 +269,28 @@ impl InstanceFolder {
         host: &HostInner,
         instance: &Instance,
     ) -> io::Result<()> {
+        match self.attempt_and_report(host, instance, Occasion::Requested).await? {
+            Attempt::Done(()) => Ok(()),
+            Attempt::Postponed | Attempt::NoProgram => Err(no_program()),
+        }
+    }
+
+    /// Attempts a snapshot, and reports it if it was taken or has failed.
+    async fn attempt_and_report(
+        &self,
+        host: &HostInner,
+        instance: &Instance,
+        occasion: Occasion,
+    ) -> io::Result<Attempt<()>> {
         let name = &instance.name;
         let has_ended = self.has_ended.lock().await;
         if *has_ended {
-            return Ok(());
+            return Ok(Attempt::Done(()));
         }
 
-        let result = match self.snapshot(host, instance).await {
-            Ok(true) => Ok(()),
-            Ok(false) => return Err(io::Error::other("the program is starting or ending")),
+        let result = match self.snapshot(host, instance, occasion).await {
+            Ok(Attempt::Done(())) => Ok(()),
+            Ok(attempt) => return Ok(attempt),
             // The program has ended meanwhile, and `close` takes the last snapshot.
             Err(error) if instance.workload().is_none() => return Err(error),
             Err(error) => Err(error),
@@ -275,7 +308,7 @@ impl InstanceFolder {
         }
 
         self.report(host, name, &result).await;
-        result
+        result.map(Attempt::Done)
     }
 
     /// Reports the result of a snapshot to the node, and writes a failure to the instance's log.
@@ -291,36 +324,6 @@ impl InstanceFolder {
             .await;
     }
 
-    /// Snapshots the folder of the running program. Returns `false` if the folder has changed, but
-    /// there is no program to pause.
-    ///
-    /// A first pass stores the changed files while the program runs, and a second pass stores the
-    /// rest while it is paused. The snapshot thus shows one instant, like the disk after a power
-    /// failure.
-    async fn snapshot(&self, host: &HostInner, instance: &Instance) -> io::Result<bool> {
-        let name = &instance.name;
-        let agent = name.clone();
-        let _guard = host.programs.folders.guard();
-
-        let mut files = host.on_disk(move |folders| folders.scan(&agent)).await?;
-        // Start and length of the pause. If nothing has changed, the program is not paused at all.
-        let mut pause = (host.programs.folders.now(), Duration::ZERO);
-        if !host.programs.folders.catalog(name).is_unchanged(&files) {
-            let Some(workload) = instance.workload() else {
-                return Ok(false);
-            };
-            let paused = pause::read_instant(host, instance, &workload, files).await?;
-            files = paused.files;
-            pause = (paused.paused_at, paused.paused_for);
-        }
-
-        let name = name.clone();
-        let snapshot_context = self.snapshot_context(SnapshotCause::Running, Some(pause));
-        host.on_disk(move |folders| folders.record(&name, files, snapshot_context))
-            .await?;
-        Ok(true)
-    }
-
     /// Describes the circumstances of a snapshot. `pause` says when and for how long the program
     /// was paused for it.
     fn snapshot_context(
@@ -332,7 +335,9 @@ impl InstanceFolder {
         // and weigh less than real work when two versions of the data conflict. We assume them
         // while the program is still starting, and when it stops after a long time without clients.
         let active_at = *self.active_at.lock();
-        let is_incidental = if cause == SnapshotCause::Running {
+        let is_incidental = if self.is_written.load(Ordering::Acquire) {
+            false
+        } else if cause == SnapshotCause::Running {
             active_at.is_none()
         } else {
             active_at.is_some_and(|time| time.elapsed() > self.folder.max_loss())
@@ -432,16 +437,31 @@ pub(crate) async fn follow_folder(
             return std::future::pending::<()>().await;
         }
 
-        let mut last_duration = Duration::ZERO;
+        let mut interval = folder.folder.interval(Duration::ZERO);
         loop {
-            // The interval depends on how long the last snapshot took. As soon as the program has
-            // started, we take a snapshot without waiting for the rest of the interval.
-            let interval = folder.folder.interval(last_duration);
-            let follows_start = time::timeout(interval, started.notified()).await.is_ok();
+            // As soon as the program has started, we take a snapshot without waiting for the rest
+            // of the interval.
+            let follows_start = tokio::select! {
+                biased;
+                () = started.notified() => true,
+                _ = timer::pause(interval) => false,
+            };
+            let occasion = if follows_start {
+                Occasion::Started
+            } else {
+                Occasion::Periodic
+            };
 
             let start_time = Instant::now();
-            let _reported = folder.snapshot_and_report(host, instance).await;
-            last_duration = start_time.elapsed();
+            let attempt = folder.attempt_and_report(host, instance, occasion).await;
+            interval = folder.folder.interval(start_time.elapsed());
+
+            // A snapshot that only waits for a file to become quiet is tried again once it can be.
+            if matches!(attempt, Ok(Attempt::Postponed))
+                && !folder.pace.lock().is_recovering(start_time)
+            {
+                interval = QUIET_TIME + QUIET_TIME / 10;
+            }
 
             // From here on, changes count as real work: see `snapshot_context`.
             if follows_start {

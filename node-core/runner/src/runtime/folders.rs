@@ -18,6 +18,7 @@ mod adoption;
 mod attachment;
 mod closed;
 mod edits;
+mod journal;
 mod links;
 mod loading;
 mod places;
@@ -34,7 +35,9 @@ use std::{
     time::Duration,
 };
 
-use covey_blobs::{ContentError, ContentStore, EvictionGuard, LinkSearch, StoredFolder};
+use covey_blobs::{
+    ContentError, ContentStore, EvictionGuard, FolderWatch, LinkSearch, StoredFolder,
+};
 use covey_os::{folder::create_private, volume, writers};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
@@ -45,6 +48,7 @@ use covey_types::{
 };
 use parking_lot::{Mutex, RwLock};
 
+use self::journal::CatalogJournal;
 use self::places::{FolderRequest, crash_point};
 pub use self::places::{GrantNeed, PlaceGrant};
 pub(crate) use self::{
@@ -67,7 +71,8 @@ pub(crate) struct DataFolders {
     agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
     /// Per agent, how many snapshots were deleted to free space since the last report to the node.
     shed_counts: Mutex<BTreeMap<Name, u64>>,
-    /// Agents with snapshots in the store but no directory, as on a disk that is not mounted.
+    /// Agents with snapshots in the store but no directory, as on a disk that is not mounted, and
+    /// agents whose journal could not be replayed.
     missing: Mutex<BTreeSet<Name>>,
 }
 
@@ -78,11 +83,14 @@ struct AgentEntry {
     folder: Mutex<FolderUse>,
     /// Held while the staged files change.
     staging: Mutex<()>,
-    /// Held while the catalog or the record of places is written.
-    writing: Mutex<()>,
+    /// Held while the catalog or the record of places is written; `None` before the first write.
+    writing: Mutex<Option<CatalogJournal>>,
     /// State of the search for symbolic links that lead out of the folder.
     links: Mutex<LinkSearch>,
-    /// Catalog as it is on the disk.
+    /// Tells which files have changed. It exists from the first snapshot of a running program to
+    /// the snapshot that closes the folder.
+    watch: Mutex<Option<FolderWatch>>,
+    /// Catalog as it is on the disk, in its own file or in the journal.
     catalog: RwLock<Arc<Catalog>>,
 }
 
@@ -535,11 +543,7 @@ impl DataFolders {
         self.remove(&self.agent_path(name).join(STAGED))
     }
 
-    /// Changes the catalog of an agent durably.
-    ///
-    /// New trees are kept in the store before the catalog is written, and dropped trees are
-    /// released afterwards. After a crash, the catalog therefore never names a tree that the store
-    /// has released.
+    /// Changes the catalog of an agent durably, and empties its journal.
     pub(crate) fn update(
         &self,
         name: &Name,
@@ -547,17 +551,41 @@ impl DataFolders {
     ) -> io::Result<Arc<Catalog>> {
         self.load_if_missing(name)?;
         let agent_entry = self.agent_entry(name);
-        let path = self.agent_path(name);
-        let _writing = agent_entry.writing.lock();
+        let mut writing = agent_entry.writing.lock();
+        let journal = writing.get_or_insert_with(|| self.new_journal(name));
 
         let old_catalog = Arc::clone(&agent_entry.catalog.read());
         let mut catalog = Catalog::clone(&old_catalog);
         change(&mut catalog);
-        if catalog == *old_catalog {
+        let is_unchanged = catalog == *old_catalog;
+        if is_unchanged && journal.checkpoint.is_none() {
             return Ok(old_catalog);
         }
 
         catalog.revision += 1;
+        match self.write_checkpoint(name, journal, catalog) {
+            // The journal still has all that the caller asks for.
+            Err(_) if is_unchanged => Ok(old_catalog),
+            result => result,
+        }
+    }
+
+    /// Writes the catalog's own file, and empties the journal.
+    ///
+    /// New trees are kept in the store before the catalog is written, and dropped trees are
+    /// released afterwards. After a crash, the catalog therefore never names a tree that the store
+    /// has released.
+    fn write_checkpoint(
+        &self,
+        name: &Name,
+        journal: &mut CatalogJournal,
+        mut catalog: Catalog,
+    ) -> io::Result<Arc<Catalog>> {
+        let agent_entry = self.agent_entry(name);
+        let path = self.agent_path(name);
+        let old_catalog = journal.checkpoint.clone().unwrap_or_else(|| self.catalog(name));
+        journal.file.begin_checkpoint().map_err(io::Error::other)?;
+
         catalog.has_originals = self.has_grants(name);
         self.name_links(name, &old_catalog, &mut catalog);
 
@@ -586,6 +614,11 @@ impl DataFolders {
 
         let catalog = Arc::new(catalog);
         *agent_entry.catalog.write() = Arc::clone(&catalog);
+
+        journal.checkpoint = None;
+        if let Err(error) = journal.file.clear() {
+            tracing::warn!(agent = %name, %error, "cannot empty the journal of a data folder");
+        }
 
         let has_dropped_trees = all_trees.iter().any(|tree| !new_trees.contains(tree));
         if has_dropped_trees && let Err(error) = self.content.keep(&owner, &new_trees) {
@@ -661,7 +694,8 @@ fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
     trees
 }
 
-fn files_of(summary: StoredFolder) -> SnapshotFiles {
+/// Describes a stored folder for the catalog.
+pub(crate) fn files_of(summary: StoredFolder) -> SnapshotFiles {
     let StoredFolder { content, digest, size, files } = summary;
     SnapshotFiles { content, digest, size, count: files }
 }

@@ -17,7 +17,10 @@ use covey_types::{
     agent::{AgentKind, AgentLimits, AgentSpec, ExitReason, ProjectHealth},
 };
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, watch};
+use tokio::{
+    sync::{mpsc, watch},
+    time::{Instant, sleep_until},
+};
 
 use super::{
     exec::InstanceExecs,
@@ -57,6 +60,8 @@ pub(crate) struct Instance {
     workload: Mutex<Option<Workload>>,
     /// Set once the instance rejects calls.
     stopping: AtomicBool,
+    /// Time until which other nodes may send requests without asking whether the instance stops.
+    requests_until: Mutex<Option<Instant>>,
     /// Set if the containers are to keep running after the end of the instance.
     detaching: AtomicBool,
     /// Orders to the task that runs the instance.
@@ -95,6 +100,7 @@ impl Instance {
             needs_data_folder: AtomicBool::new(false),
             workload: Mutex::default(),
             stopping: AtomicBool::new(false),
+            requests_until: Mutex::default(),
             detaching: AtomicBool::new(false),
             orders,
             pending_count: AtomicU32::new(0),
@@ -167,6 +173,19 @@ impl Instance {
         self.refuse_calls();
         // If the queue is full or closed, the instance is already ending.
         let _ = self.orders.try_send(TerminateOrder::Stop(grace));
+    }
+
+    /// Records that requests may arrive for `time`, even if a stop begins meanwhile.
+    pub(crate) fn expect_requests(&self, time: Duration) {
+        *self.requests_until.lock() = Some(Instant::now() + time);
+    }
+
+    /// Waits until the time of [`Self::expect_requests`] has passed.
+    pub(crate) async fn wait_for_expected_requests(&self) {
+        let until = self.requests_until.lock().filter(|until| Instant::now() < *until);
+        if let Some(until) = until {
+            sleep_until(until).await;
+        }
     }
 
     /// Lets the containers of a stack keep running through the next stop. Has no effect if a stop

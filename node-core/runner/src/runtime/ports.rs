@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use covey_types::agent::{ExitReason, Port, Project, ServiceNetwork};
+use covey_types::agent::{ExitReason, Port, Project, RelayedPort, ServiceNetwork};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep},
@@ -32,6 +32,8 @@ pub(crate) struct AssignedPort {
     /// Port number inside the container, to which the engine forwards the local port. It is `None`
     /// if the program itself listens at the local port.
     in_container: Option<u16>,
+    /// Number at which the node accepts clients for the local port, if it relays that port.
+    pub(crate) relayed_from: Option<u16>,
 }
 
 /// Time after which a program without ports counts as started. A program that cannot work usually
@@ -73,6 +75,7 @@ pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramS
             local: LocalPort::new(port, listener.local_addr()?.port()),
             variable: port.variable(),
             in_container: None,
+            relayed_from: None,
         });
         listeners.push(listener);
     }
@@ -214,6 +217,13 @@ async fn wait_until_healthy(ports: &[AssignedPort]) {
 }
 
 impl AssignedPort {
+    /// Moves the port to the number `private`, because the node listens at its own number.
+    pub(crate) fn relay(&mut self, port: RelayedPort<'_>, private: u16) {
+        self.local.number = private;
+        self.in_container = Some(port.target);
+        self.relayed_from = Some(port.number);
+    }
+
     /// Returns the number at which the program listens, on loopback or in its container.
     pub(crate) fn own_number(&self) -> u16 {
         self.in_container.unwrap_or(self.local.number)

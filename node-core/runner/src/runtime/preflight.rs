@@ -4,11 +4,11 @@
 //! an image. The node publishes the requirements that are unmet, each with its cause. A result also
 //! states how long it stays valid, so that costly checks are repeated rarely.
 
-use std::{ffi::OsString, io::ErrorKind, path::Path, time::Duration};
+use std::{ffi::OsString, io::ErrorKind, net::Ipv4Addr, path::Path, time::Duration};
 
 use covey_os::volume;
 use covey_types::agent::{Requirement, image::PinnedImage};
-use tokio::{fs, task::spawn_blocking};
+use tokio::{fs, net::TcpSocket, task::spawn_blocking};
 
 use super::{
     container::{self, ImageSource},
@@ -82,6 +82,7 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             let unmet = container::mount_survey::check(requirement).await;
             return RequirementCheck { unmet, valid_for: ENGINE_TTL };
         }
+        Requirement::PrivilegedPort(number) => check_port_right(*number),
         // The node checks this itself.
         Requirement::Address(_) => None,
         Requirement::CpuLimit => match spawn_blocking(cpu_limit::check_support).await {
@@ -92,6 +93,20 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
 
     // The remaining results are not cached.
     RequirementCheck { unmet, valid_for: Duration::ZERO }
+}
+
+/// Returns the cause if the node lacks the right to listen at the port `number`.
+fn check_port_right(number: u16) -> Option<String> {
+    // A socket that permits reuse and never listens takes the port from nobody.
+    let socket = TcpSocket::new_v4().ok()?;
+    socket.set_reuseaddr(cfg!(unix)).ok()?;
+    let error = socket.bind((Ipv4Addr::UNSPECIFIED, number).into()).err()?;
+
+    (error.kind() == ErrorKind::PermissionDenied).then(|| {
+        format!(
+            "synchronous replication needs the right to open port {number}, or a port above 1023"
+        )
+    })
 }
 
 /// Returns why `command` cannot be run from the search path `folders`; `None` if it can.

@@ -70,7 +70,7 @@ pub(crate) struct ServiceRecord {
     pub(crate) image: String,
     /// Hash of the secrets' values, which shows whether they have changed since the start.
     pub(crate) secrets: String,
-    /// Host port number of each named port.
+    /// Host port number of each named port, and private number of each relayed port.
     pub(crate) ports: BTreeMap<String, u16>,
     /// Paths in the data folder to which the service may write; an empty one is the whole folder.
     pub(crate) data_paths: BTreeSet<String>,

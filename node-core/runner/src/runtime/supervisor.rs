@@ -87,6 +87,8 @@ impl Supervisor {
                 order = orders.recv() => match order {
                     Some(TerminateOrder::Kill(reason)) => return Verdict::Kill(reason),
                     Some(TerminateOrder::Stop(grace)) => {
+                        context.instance.wait_for_expected_requests().await;
+
                         // As above, this releases the writer.
                         self.ready = None;
                         return Verdict::Stop(grace, ExitReason::Stopped);

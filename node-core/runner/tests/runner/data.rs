@@ -90,6 +90,36 @@ async fn requested_snapshot_has_the_changes_to_a_closed_or_an_open_folder() {
 }
 
 #[tokio::test]
+async fn requested_snapshot_has_a_change_that_raised_no_event() {
+    let (_store_folder, content) = store(1 << 30);
+    let world = computer(1, &content);
+    let agent = name("notes");
+    world.host.start_agent(Arc::new(spec()), Epoch(1));
+    world
+        .host
+        .restore_agent(&agent, Epoch(1), Some(AgentState::from(&empty_start())));
+    eventually("the program runs", || world.log("notes").contains(&"1 notes".to_owned())).await;
+    let snapshot_size = async || {
+        world.host.snapshot_now(&agent).await.unwrap();
+        catalog(&world).folder_snapshot().unwrap().files.size
+    };
+
+    // A watch stops checking the older ones among many files, once they have stamps.
+    for index in 0..700 {
+        fs::write(files_folder(&world).join(index.to_string()), "").unwrap();
+    }
+    let written = std::time::Instant::now();
+    eventually("the files are old enough for stamps", || written.elapsed().as_secs() > 2).await;
+    let size_before = snapshot_size().await;
+
+    let link = world.folder.path().join("link");
+    fs::hard_link(files_folder(&world).join("notes"), &link).unwrap();
+    fs::write(&link, "new\n!").unwrap();
+
+    assert_eq!(snapshot_size().await, size_before + 1);
+}
+
+#[tokio::test]
 async fn closed_folder_gets_a_snapshot_only_after_a_change() {
     let (_store_folder, content) = store(1 << 30);
     let mut world = computer(1, &content);

@@ -4,6 +4,9 @@
 mod builtin;
 #[cfg(test)]
 #[cfg(unix)]
+mod commits;
+#[cfg(test)]
+#[cfg(unix)]
 mod data;
 #[cfg(test)]
 #[cfg(unix)]

@@ -9,8 +9,8 @@ use std::{
 use bytes::Bytes;
 use covey_blobs::ContentStore;
 use covey_runner::{
-    AgentIdentity, AgentSecrets, GuardProgram, Host, HostConfig, HostEvent, HostQuestion,
-    LocalCall, LocalCallError, NodeApi, NodeApiError, NodeApiResult,
+    AgentIdentity, AgentSecrets, CommitTunnel, GuardProgram, Host, HostConfig, HostEvent,
+    HostQuestion, LocalCall, LocalCallError, NodeApi, NodeApiError, NodeApiResult,
 };
 use covey_types::{
     ContentId, Epoch, Name, NodeId, Wall,
@@ -127,7 +127,7 @@ pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
         work_dir,
         guard: GuardProgram::at(env!("CARGO_BIN_EXE_covey-guard").into()),
         node: NodeId([7; 32]),
-        agent_api: Arc::new(Echo),
+        agent_api: Arc::new(Echo { standby: None }),
         wall: || {
             let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
             Wall(u64::try_from(since.as_millis()).unwrap())
@@ -137,7 +137,10 @@ pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
 
 /// Echoes the requests of agents, declines unknown methods, and rejects all questions.
 #[derive(Debug)]
-struct Echo;
+pub(crate) struct Echo {
+    /// Host that receives commits.
+    pub(crate) standby: Option<Host>,
+}
 
 impl NodeApi for Echo {
     fn request(
@@ -197,6 +200,23 @@ impl NodeApi for Echo {
         _: Vec<NodeId>,
     ) -> BoxFuture<'_, Result<(), covey_runner::FetchError>> {
         Box::pin(async { Ok(()) })
+    }
+
+    fn open_commit_tunnel(
+        &self,
+        agent: Name,
+        _: NodeId,
+    ) -> BoxFuture<'_, std::io::Result<Box<dyn CommitTunnel>>> {
+        let (near_end, far_end) = tokio::io::duplex(64);
+        let standby = self.standby.clone().unwrap();
+        tokio::spawn(standby.receive_commits(agent, NodeId([7; 32]), Box::new(far_end)));
+
+        let tunnel: Box<dyn CommitTunnel> = Box::new(near_end);
+        Box::pin(std::future::ready(Ok(tunnel)))
+    }
+
+    fn may_replicate(&self, _: Name, _: NodeId) -> BoxFuture<'_, bool> {
+        Box::pin(async { true })
     }
 
     /// Provides the stored files of `agent.py`.

@@ -19,6 +19,7 @@
 //! - A *replacement* overwrites the agent's files, either from an old snapshot (a *restore*) or
 //!   with files from the user (a *put*).
 
+mod commits;
 mod edits;
 mod recovery;
 mod same_version;
@@ -51,7 +52,7 @@ use crate::{
 };
 
 /// Catalog of one agent's data on one node. The runner persists each change of the catalog before
-/// acting on the change or reporting it.
+/// acting on the change or reporting it. Its journal uses the wire format, so new fields go last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Catalog {
     /// Counts the changes to the catalog, so that the runner's reports can be put in order.
@@ -98,6 +99,9 @@ pub struct Catalog {
     /// Snapshots that were available at a recent restore, each with the time of that restore.
     #[serde(default)]
     restore_sources: Vec<(SnapshotId, Wall)>,
+    /// Standby of synchronous replication, which may hold a takeover lease of this node.
+    #[serde(default)]
+    pub synchronous_standby: Option<NodeId>,
 }
 
 /// Copies of an agent's data on other members, which may be offline by now.
@@ -484,6 +488,10 @@ impl Catalog {
             folder.version =
                 self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
             self.mark_confirmation(&mut folder);
+            let replicated = self.replicated_since(parent.as_ref(), folder.holder.term);
+            if let Some(snapshot) = self.snapshots.last_mut() {
+                snapshot.precedence.replicated = replicated;
+            }
             folder.amendment = Amendment::default();
         } else if let Some(base) = parent {
             self.amend(&mut folder, base, capture);
@@ -700,6 +708,7 @@ impl Catalog {
             before_update: None,
             amendment: Amendment::default(),
             outward_links: Vec::new(),
+            is_commit: false,
         });
         version
     }
@@ -753,6 +762,7 @@ impl Catalog {
 
     /// Thins out the history of each data set.
     fn prune(&mut self) {
+        self.drop_superseded_commits();
         self.drop_outdated_amendments();
 
         let mut retained_ids = self.required_snapshot_ids();

@@ -45,6 +45,9 @@ pub struct DataFolder {
     /// `true` if the agent continues from any snapshot a minute after its node goes missing,
     /// without waiting for a person's decision.
     pub unattended: bool,
+    /// `true` for synchronous replication: the response to an HTTP request that may write is held
+    /// until the changed files are on a second computer.
+    pub synchronous: bool,
 }
 
 impl DataFolder {
@@ -56,10 +59,23 @@ impl DataFolder {
     /// against every file.
     pub(super) const MAX_PATTERNS: u64 = 64;
 
+    /// Returns how long the agent's node must be silent before another node takes over. With
+    /// synchronous replication a takeover loses nothing, so waiting has no use.
+    #[must_use]
+    pub fn takeover_wait(&self) -> Duration {
+        Duration::from_secs(if self.synchronous { 0 } else { self.takeover_after_s })
+    }
+
     /// Returns the maximum age of the changes that a snapshot may lack and still count as current.
     #[must_use]
     pub fn max_loss(&self) -> Duration {
         Duration::from_secs(self.max_loss_s.max(self.copy_every_s.saturating_mul(3)))
+    }
+
+    /// Returns [`Self::max_loss`] while snapshots are [slowed](DataOutcome::Slowed) to `interval`.
+    #[must_use]
+    pub fn max_loss_at(&self, interval: Duration) -> Duration {
+        self.max_loss().max(interval.saturating_mul(3))
     }
 
     /// Returns the time until the next snapshot, given that the last one took `cost`.
@@ -81,6 +97,7 @@ impl Default for DataFolder {
             takeover_after_s: 30,
             max_loss_s: 60,
             unattended: false,
+            synchronous: false,
         }
     }
 }
@@ -172,6 +189,22 @@ impl From<&DataStart> for AgentState {
     }
 }
 
+/// Tells the holder's host when it may release the responses of an agent with synchronous
+/// replication. Until the host has a policy, responses wait.
+///
+/// The host repeats `attempt` in its reports, so that those about an earlier policy are ignored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CommitPolicy {
+    /// Release a response once the folder is flushed to this node's disk.
+    Alone,
+    /// Release as in [`Self::Alone`], and send commits until the standby is close behind. Then
+    /// report [`DataOutcome::CaughtUp`].
+    CatchUp { standby: NodeId, attempt: u64 },
+    /// Release a response only after the standby has acknowledged its commit. Make one commit at
+    /// once, and report it as [`DataOutcome::InSync`].
+    Replicate { standby: NodeId, attempt: u64 },
+}
+
 /// Work that the host does on one agent's data. The host answers with a [`DataReport`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataOperation {
@@ -181,6 +214,8 @@ pub enum DataOperation {
     RecordHolder(Holder),
     /// Records the copies on other members.
     RecordCopies(KnownCopies),
+    /// Records the standby of synchronous replication.
+    RecordSynchronousStandby(Option<NodeId>),
     /// Records how sure this node is that no other node took over while it was off.
     Confirm(Confirmation),
     /// Takes the last snapshot of the folder that this holder left open.
@@ -200,6 +235,8 @@ pub enum DataOperation {
     Replace(Box<Replacement>, ReplacementStep),
     /// Releases the prepared files of the replacement with this id.
     AbandonReplacement(u64),
+    /// Sets the policy for this and later instances. It takes effect at once, and has no report.
+    SetCommitPolicy(CommitPolicy),
 }
 
 /// Report of a host on the data of one agent, after a change. The reported catalog is already
@@ -225,8 +262,20 @@ pub enum DataOutcome {
     Refused(String),
     /// A step of the replacement `id` has ended. After a `failure`, the data is unchanged.
     ReplacementStep { id: u64, failure: Option<String> },
+    /// The program was paused while a large file was read. Snapshots that need such a pause have
+    /// this interval for now.
+    Slowed(Duration),
     /// This number of old snapshots was deleted, to make room for a new one of any agent.
     HistoryShed(u64),
+    /// A commit is in the journal of this node, which is its holder or its standby.
+    Committed,
+    /// The standby of [`CommitPolicy::CatchUp`] is close behind.
+    CaughtUp { attempt: u64 },
+    /// The standby of [`CommitPolicy::Replicate`] has `version`, which contains every write that
+    /// was acknowledged under an earlier policy.
+    InSync { attempt: u64, version: Version },
+    /// Commits do not reach the standby, for this reason. The host keeps trying.
+    CommitStalled { attempt: u64, reason: String },
     /// Any other operation has ended.
     Done,
 }

@@ -42,8 +42,8 @@ hex_id! {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     pub writer: u64,
-    /// Position in the history, measured in seconds of work on the data. It is always higher than
-    /// the count of any ancestor, whichever writer made that.
+    /// Position in the history, measured in milliseconds of work on the data. It is always higher
+    /// than the count of any ancestor, whichever writer made that.
     pub count: u64,
 }
 
@@ -104,8 +104,7 @@ impl Version {
         self.set == other.set && other.last_change().is_none_or(|last| self.may_contain(last))
     }
 
-    /// Returns the seconds of work in this version since it diverged from `other`; at least one
-    /// for each snapshot.
+    /// Returns the seconds of work in this version since it diverged from `other`, rounded up.
     #[must_use]
     pub fn work_beyond(&self, other: &Self) -> u64 {
         // The histories forked at the latest change that both versions contain.
@@ -114,7 +113,7 @@ impl Version {
             .map(|change| change.count.min(other.count(change.writer)))
             .max()
             .unwrap_or(0);
-        self.position() - fork_position
+        (self.position() - fork_position).div_ceil(1_000)
     }
 
     /// Returns the count of the last change; zero for the empty version.
@@ -264,6 +263,9 @@ pub struct DataSnapshot {
     /// path is not a link: it marks another disk that is mounted inside one of a stack's folders.
     #[serde(default)]
     pub outward_links: Vec<String>,
+    /// `true` if synchronous replication took the snapshot; the next one usually replaces it.
+    #[serde(default)]
+    pub is_commit: bool,
 }
 
 /// Orders the snapshots that share one version.

@@ -70,6 +70,17 @@ pub struct SideRecord {
     /// ranking.
     #[serde(default)]
     pub undone: Vec<Change>,
+    /// Set if the holder had a standby for synchronous replication.
+    #[serde(default)]
+    pub replicated: Option<ReplicatedSince>,
+}
+
+/// Beginning of the synchronous replication of a folder to one standby.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicatedSince {
+    pub standby: NodeId,
+    /// Last change before the holder chose that standby; `None` if there was no snapshot.
+    pub change: Option<Change>,
 }
 
 /// Rank of one side against another. The fields are compared in this order, and `true` wins.
@@ -114,7 +125,7 @@ impl SideRecord {
         undone.retain(|change| overruled.contains(change));
 
         let worked = work.or(worked);
-        Self { is_provisional: false, established, overruled, worked, edits: None, undone }
+        Self { established, overruled, worked, undone, ..Self::default() }
     }
 }
 
@@ -146,11 +157,22 @@ impl DataSnapshot {
             .any(|last| last.writer == writer && last.count >= count)
     }
 
+    /// Returns `true` if `other` took over while this side was replicated synchronously. The
+    /// changes that `other` lacks were then never acknowledged to a client.
+    #[must_use]
+    pub fn is_unacknowledged_beyond(&self, other: &Self) -> bool {
+        let Some(since) = self.precedence.replicated else {
+            return false;
+        };
+        other.term > self.term && since.change.is_none_or(|last| other.version.may_contain(last))
+    }
+
     /// Returns `true` if this side has more than incidental changes since it forked from `other`.
     fn has_worked_beyond(&self, other: &Self) -> bool {
         self.precedence
             .worked
             .is_some_and(|change| !other.version.may_contain(change))
+            && !self.is_unacknowledged_beyond(other)
     }
 
     fn rank_against(&self, other: &Self) -> SideRank {
@@ -182,7 +204,8 @@ impl DataSnapshot {
             is_established,
             has_far_more_work: lead >= other_work.max(Confirmation::TIMEOUT.as_secs()),
             is_not_provisional: !is_provisional,
-            has_served: self.served.is_some_and(is_since_fork),
+            has_served: self.served.is_some_and(is_since_fork)
+                && !self.is_unacknowledged_beyond(other),
             term: self.term,
             node: self.node,
             work,

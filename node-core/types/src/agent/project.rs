@@ -15,6 +15,7 @@ mod mount_class;
 mod mount_place;
 mod names;
 mod network;
+mod relayed_port;
 mod service;
 mod standalone;
 mod status;
@@ -38,6 +39,7 @@ pub use mount::Mount;
 pub use mount_class::{DataRoot, MountClass, MountReason, MountRecord, path_within};
 pub use names::AdoptedContainer;
 pub use network::{NetworkEndpoint, NetworkSubnet, ProjectNetwork};
+pub use relayed_port::RelayedPort;
 pub use service::{
     ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceNetwork,
     ServicePrivileges, ServiceUlimit,

@@ -53,6 +53,8 @@ pub enum Requirement {
     /// Ability to hold the virtual address of this stack. The address is no part of the
     /// specification, so the node derives this requirement from the state of its address helper.
     Address(Name),
+    /// Right of the node to listen at this TCP port below 1024, in order to relay it.
+    PrivilegedPort(u16),
 }
 
 /// Requirements that a node does not meet, each with the cause as a phrase for people.
@@ -127,6 +129,9 @@ impl AgentSpec {
         }
         requirements.push(Requirement::Engine);
         requirements.extend(self.port_requirement());
+        for port in self.relayed_ports().iter().filter(|port| port.number < 1_024) {
+            requirements.push(Requirement::PrivilegedPort(port.number));
+        }
 
         requirements
     }

@@ -204,6 +204,9 @@ pub enum SpecError {
     /// Host name of another agent: remove it there first.
     #[error("the host name {host} belongs to the agent {owner}")]
     HostTaken { host: String, owner: Name },
+    /// Synchronous replication that could not keep its promise; `reason` names the remedy.
+    #[error("{reason}")]
+    Synchronous { reason: String },
 }
 
 impl AgentSpec {
@@ -261,6 +264,7 @@ impl AgentSpec {
         self.check_ports()?;
         self.check_secrets()?;
         self.check_data()?;
+        self.check_synchronous()?;
         self.check_mcp()?;
         self.check_cpu_limit()?;
         self.check_applicable_options()?;

@@ -2,7 +2,7 @@
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::{extend, take};
+use super::{extend, format::INITIAL_CAPACITY, take};
 
 /// Version of the wire format; increased by a change that the rules of `wire/format.rs` do not
 /// allow.
@@ -36,7 +36,9 @@ pub enum DecodeError {
     reason = "serialising to memory fails only for types that serde cannot express"
 )]
 pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    extend(vec![VERSION], value).expect("every wire type serialises")
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
+    bytes.push(VERSION);
+    extend(bytes, value).expect("every wire type serialises")
 }
 
 /// Decodes a value.

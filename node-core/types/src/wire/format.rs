@@ -18,6 +18,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{DecodeError, reader::WireReader, writer::WireWriter};
 
+/// Bytes reserved for an encoding. Most values fit, and are spared four reallocations.
+pub(super) const INITIAL_CAPACITY: usize = 128;
+
 /// Error of encoding or decoding.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FormatError {
@@ -60,7 +63,7 @@ impl From<FormatError> for DecodeError {
 ///
 /// Fails if the format cannot express the type.
 pub fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, FormatError> {
-    extend(Vec::new(), value)
+    extend(Vec::with_capacity(INITIAL_CAPACITY), value)
 }
 
 /// Appends the bytes of `value`.

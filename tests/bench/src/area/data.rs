@@ -14,6 +14,8 @@
 //!   the same with one changed page in a file of 2 GiB.
 
 pub(super) mod agent;
+pub(super) mod large_database;
+pub(super) mod sync;
 
 use std::{
     fs::{self, File},

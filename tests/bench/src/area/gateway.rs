@@ -10,6 +10,7 @@
 mod bulk;
 mod caddy;
 mod client;
+mod cost;
 mod loss;
 mod nginx;
 mod rates;
@@ -70,6 +71,7 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
         targets.push(target);
     } else {
         report.absent("local_rps", NO_PEERS);
+        report.absent("post_rps", NO_PEERS);
     }
 
     let mut bare_stream = BareStream::open().await?;
@@ -80,6 +82,11 @@ pub(super) async fn measure(report: &mut Report, peers: bool) -> Result<(), Benc
     );
     await_response(&loopback_target(first_relay_port)).await?;
     rates::measure(report, &targets, &loopback_target(first_relay_port), &mut bare_stream).await?;
+    let mut proxies = vec![(local_service.clone(), vec![gateway.pid()?])];
+    if let Some(nginx) = &nginx {
+        proxies.push((loopback_target(NGINX_PORT), nginx.workers()?));
+    }
+    cost::measure(report, &proxies).await?;
     bulk::measure(report, &targets, &mut bare_stream).await?;
     drop((nginx, relays, bare_stream));
     waiting::measure(report, [(&local_service, LOCAL_PORT), (&remote_service, REMOTE_PORT)])

@@ -5,6 +5,8 @@
 //! the node. Disk writes are the pages that the node makes dirty, without the journal of the file
 //! system; a file system in memory does not count them. `binary` is the size of the measured `covey`.
 
+mod containers;
+
 use std::{
     collections::BTreeMap,
     env,
@@ -52,6 +54,12 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
         .metadata()
         .map_err(BenchError::io("read the size of covey"))?;
     report.median("binary", "MB", &[machine::float(binary.len()) / 1e6]);
+
+    measure_programs(report).await?;
+    containers::measure(report).await
+}
+
+async fn measure_programs(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
     let nodes = cluster(&site, &["a", "b", "c"]).await?;
     start_services(&nodes).await?;

@@ -86,8 +86,11 @@ fn proxy_and_the_stacks_behind_it_are_adopted_one_by_one() {
     await_eq("the unhealthy service has no route", || status("admin"), 404);
     engine.run(&["unpause", "wiki"]);
 
-    // The end of a snapshot's pause brings such a route back.
-    engine.run(&["exec", "wiki", "touch", "/data/change"]);
+    // The end of a snapshot's pause brings such a route back. A large file that keeps changing
+    // makes sure that there is a pause.
+    let script = "dd if=/dev/zero of=/data/large bs=1M count=1 seek=16; \
+                  for round in $(seq 3000); do echo $round >> /data/large; sleep 0.02; done";
+    engine.run(&["exec", "--detach", "wiki", "sh", "-c", script]);
     await_eq("the route is back", || status("wiki"), 200);
 }
 

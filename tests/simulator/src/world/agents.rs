@@ -60,7 +60,7 @@ impl World {
         }
         let refusal = spec.home_of_data().and_then(|_| self.check_original(machine, &name));
         if spec.data.is_some() && refusal.is_none() {
-            self.begin_data_instance(machine, &name, epoch);
+            self.begin_data_instance(machine, spec, epoch);
         }
         self.starts.push(Start { at, machine, name: name.clone(), epoch });
         let default_delay = self.rng.log_micros(1_000, 30_000);

@@ -2,6 +2,7 @@
 //!
 //! A program only appends, so the last write of a folder identifies all of its content.
 
+mod commits;
 mod originals;
 mod replacement;
 
@@ -11,12 +12,15 @@ use covey_node_logic::Input;
 use covey_types::{
     ContentId, Epoch, Name, NodeId, Wall,
     agent::{
-        AgentState, Capture, Catalog, DataOperation, DataOutcome, DataReport, DataSnapshot,
-        DataStart, ExitReason, SnapshotCause, SnapshotFiles,
+        AgentSpec, AgentState, Capture, Catalog, DataOperation, DataOutcome, DataReport,
+        DataSnapshot, DataStart, ExitReason, SnapshotCause, SnapshotFiles,
     },
 };
 
-use self::originals::{MISSING_DISK_ERROR, OriginalFolder};
+use self::{
+    commits::{CommitLoop, CommitStep},
+    originals::{MISSING_DISK_ERROR, OriginalFolder},
+};
 use crate::{
     host::state_of,
     rng::micros,
@@ -44,6 +48,8 @@ pub struct Write {
 #[derive(Debug, Default)]
 pub(super) struct DataDisks {
     writes: Vec<Write>,
+    /// Indices of the writes whose clients have received a success.
+    answered: Vec<usize>,
     /// Files of each replacement, by its id.
     replacements: BTreeMap<u64, SnapshotFiles>,
     pub(super) agents: BTreeMap<(usize, Name), StoredAgent>,
@@ -57,6 +63,7 @@ pub(super) struct StoredAgent {
     last: Option<usize>,
     instance: Option<DataInstance>,
     original: Option<OriginalFolder>,
+    commits: CommitLoop,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -65,6 +72,7 @@ struct DataInstance {
     epoch: Epoch,
     stage: Stage,
     has_served: bool,
+    is_synchronous: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +87,7 @@ enum Stage {
 pub(crate) enum DataStep {
     Open(Epoch, Box<DataStart>),
     Operate(DataOperation),
+    Commit(CommitStep),
 }
 
 /// Reason of every failure on a machine in [`World::full_disks`].
@@ -123,14 +132,22 @@ impl World {
         let mut catalogs = Vec::new();
         for ((_, name), data) in self.data.agents.iter_mut().filter(|(key, _)| key.0 == machine) {
             Arc::make_mut(&mut data.catalog).after_restart();
+            data.commits = CommitLoop::default();
             catalogs.push((name.clone(), Arc::clone(&data.catalog)));
         }
         catalogs
     }
 
-    pub(super) fn begin_data_instance(&mut self, machine: usize, name: &Name, epoch: Epoch) {
+    pub(super) fn begin_data_instance(&mut self, machine: usize, spec: &AgentSpec, epoch: Epoch) {
+        let (name, is_synchronous) = (&spec.name, spec.is_synchronous());
         let boot_count = self.machine(machine).boot_count;
-        let instance = DataInstance { boot_count, epoch, stage: Stage::Waiting, has_served: false };
+        let instance = DataInstance {
+            boot_count,
+            epoch,
+            stage: Stage::Waiting,
+            has_served: false,
+            is_synchronous,
+        };
         self.stored_agent_mut(machine, name).instance = Some(instance);
     }
 
@@ -141,6 +158,10 @@ impl World {
     }
 
     pub(super) fn schedule_data_step(&mut self, machine: usize, name: Name, step: DataStep) {
+        if let DataStep::Operate(DataOperation::SetCommitPolicy(policy)) = step {
+            return self.set_commit_policy(machine, &name, policy);
+        }
+
         let boot_count = self.machine(machine).boot_count;
         let default_delay = self.rng.log_micros(1_000, 300_000);
         let is_fetch = if let DataStep::Open(_, start) = &step {
@@ -173,6 +194,7 @@ impl World {
         }
         match step {
             DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, *start),
+            DataStep::Commit(step) => self.commit_step(machine, name, step),
             DataStep::Operate(operation) => {
                 let outcome = self.operate(machine, &name, operation);
                 self.report(machine, name, outcome);
@@ -210,7 +232,12 @@ impl World {
                 DataOutcome::Fetched
                 | DataOutcome::Verified
                 | DataOutcome::ReplacementStep { .. }
+                | DataOutcome::Slowed(_)
                 | DataOutcome::HistoryShed(_)
+                | DataOutcome::Committed
+                | DataOutcome::CaughtUp { .. }
+                | DataOutcome::InSync { .. }
+                | DataOutcome::CommitStalled { .. }
                 | DataOutcome::Done => None,
             };
             if let Some(reason) = failure {
@@ -226,6 +253,7 @@ impl World {
             .instance
             .iter_mut()
             .for_each(|instance| instance.stage = Stage::Open);
+        self.restart_commits(machine, &name);
         if self.writing_at_start.contains(&name) {
             self.append_write(machine, &name, false);
         }
@@ -304,6 +332,9 @@ impl World {
             DataOperation::RecordCopies(copies) => {
                 self.update_catalog(machine, name, |catalog| catalog.copies = copies);
             }
+            DataOperation::RecordSynchronousStandby(standby) => {
+                self.update_catalog(machine, name, |catalog| catalog.synchronous_standby = standby);
+            }
             DataOperation::Confirm(confirmation) => {
                 self.update_catalog(machine, name, |catalog| catalog.confirm(confirmation));
             }
@@ -316,7 +347,9 @@ impl World {
             DataOperation::EndTrial(update) => {
                 self.update_catalog(machine, name, |catalog| catalog.end_trial(update));
             }
-            DataOperation::Close(_) | DataOperation::EndStandby => {}
+            DataOperation::Close(_)
+            | DataOperation::EndStandby
+            | DataOperation::SetCommitPolicy(_) => {}
         }
         DataOutcome::Done
     }
@@ -362,6 +395,7 @@ impl World {
                 .iter_mut()
                 .for_each(|instance| instance.has_served = true);
             self.append_write(machine, name, true);
+            self.respond(machine, name);
         }
     }
 

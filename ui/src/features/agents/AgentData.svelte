@@ -5,17 +5,18 @@
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { bytes, formatMicros } from "$lib/format/number";
-  import { ago } from "$lib/format/time";
-  import type { DataView, ProblemView } from "$lib/ipc/bindings";
+  import { ago, span } from "$lib/format/time";
+  import type { DataView, ProblemView, SyncReplicationView } from "$lib/ipc/bindings";
   import { nodeHref, setQuery } from "$lib/state/route.svelte";
 
   type Props = {
     copy: DataView;
+    replication: SyncReplicationView | undefined;
     problems: readonly ProblemView[];
     now: number;
     nodeName: (id: string) => string;
   };
-  const { copy, problems, now, nodeName }: Props = $props();
+  const { copy, replication, problems, now, nodeName }: Props = $props();
 
   /** Shortest pause that is mentioned. A shorter one does not disturb the users of a program. */
   const NOTICEABLE_PAUSE_US = 1_000_000;
@@ -38,6 +39,18 @@
           >Taking the snapshot paused the program for {formatMicros(copy.pause_us)}.</span
         >{/if}
     </dd>
+    {#if copy.slowdown}
+      {@const maxLoss = span(copy.slowdown.max_loss_s * 1_000)}
+      <dt>Snapshots</dt>
+      <dd>
+        every {span(copy.slowdown.interval_s * 1_000)}, because a large file keeps changing<br />
+        <span class="quiet">A failover can lose up to {maxLoss} of changes.</span>
+      </dd>
+    {/if}
+    {#if replication}
+      <dt>Replication</dt>
+      <dd>{replication.text}</dd>
+    {/if}
     <dt>Copied to</dt>
     <dd>
       {#each copy.nodes as node (node)}

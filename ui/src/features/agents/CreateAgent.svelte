@@ -118,6 +118,7 @@
       : undefined,
   );
   const isFaulty = $derived(Object.keys(faults).length > 0 || pinFault !== undefined);
+  const validSpec = $derived(isFaulty || nameError !== undefined ? undefined : currentSpec());
   const nameHint = $derived.by(() => {
     if (edits) return "You can't rename an agent.";
     if (exists) return "This agent exists and will be replaced.";
@@ -289,6 +290,8 @@
           <DataFields
             bind:keeps={draft.data}
             bind:folder={dataFrom}
+            bind:synchronous={draft.synchronous}
+            spec={validSpec}
             isNew={!exists}
             hasVolumes={hasDataVolumes(draft) ||
               (edits && draft.template === "container" && Boolean(model?.spec.data))}
@@ -315,7 +318,7 @@
         <PlacementFields bind:draft {faults} {known} />
         <MoreOptions bind:draft {faults} />
       {/if}
-      <Forecast spec={isFaulty || nameError !== undefined ? undefined : currentSpec()} {pin} />
+      <Forecast spec={validSpec} {pin} />
     {:else}
       <Field label="Specification (JSON)" fault={parsed?.fault ?? (tried ? nameError : undefined)}>
         {#snippet children({ id, describedby, invalid })}

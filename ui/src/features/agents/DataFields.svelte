@@ -1,10 +1,16 @@
 <!-- @component Data folder of a new or edited agent, and the files with which it begins. -->
 <script lang="ts">
   import CheckField from "$design/CheckField.svelte";
+  import SyncLimits from "$features/data/SyncLimits.svelte";
+  import { SYNC_HINT } from "$features/data/syncReplication";
   import PathField from "$features/files/PathField.svelte";
+  import type { SpecDraft } from "$lib/ipc/protocol";
 
   type Props = {
     keeps: boolean;
+    synchronous: boolean;
+    /** Valid specification; undefined while the form has faults. */
+    spec: SpecDraft | undefined;
     /** Folder that seeds the data. */
     folder: string;
     /** False for an agent that exists, whose data is never seeded. */
@@ -16,6 +22,8 @@
   };
   let {
     keeps = $bindable(),
+    synchronous = $bindable(),
+    spec,
     folder = $bindable(),
     isNew,
     hasVolumes,
@@ -31,6 +39,10 @@
       : 'Only these files'} follow the agent when it moves or its computer is lost."
     bind:checked={keeps}
   />
+{/if}
+{#if keeps || hasVolumes}
+  <CheckField label="Synchronous replication" hint={SYNC_HINT} bind:checked={synchronous} />
+  <SyncLimits {spec} listsUncovered={synchronous} />
 {/if}
 {#if (keeps || hasVolumes) && isNew}
   <PathField

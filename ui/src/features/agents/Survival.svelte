@@ -46,6 +46,7 @@
     JSON.stringify([
       agent.pin,
       agent.takeover?.node,
+      agent.replication?.state,
       strategy,
       nodes.map(({ id, state, programs, scheduling }) => [
         id,
@@ -107,10 +108,8 @@
         If {nodeName(host)} is lost: continues on
         {#if target.to === null}another computer{:else}<a href={nodeHref(target.to)}
             >{nodeName(target.to)}</a
-          >{/if}{#if agent.data}, with its data from the latest snapshot ({ago(
-            agent.data.taken,
-            now(),
-          )}){/if}
+          >{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed HTTP write{:else if agent.data},
+          with its data from the latest snapshot ({ago(agent.data.taken, now())}){/if}
       </p>
       {#if target.to !== null && agent.phase === "running"}
         {@const to = target.to}

@@ -28,6 +28,16 @@ function health(path: string | null) {
   return { path, every_ms: 900, failures: 1 };
 }
 
+test("synchronous replication is switched without a change to other options of the data", () => {
+  const { data } = toSpec({ ...emptyDraft("web"), data: true });
+  const off = { ...base, data: { ...data, exclude: ["cache/**"] } } as AgentSpec;
+
+  const on = applyDraft(off, { ...draftOf(off), synchronous: true });
+
+  expect(changesOf(off, on)).toEqual([{ path: "data.synchronous", from: "false", to: "true" }]);
+  expect(applyDraft(on, { ...draftOf(on), synchronous: false })).toEqual(off);
+});
+
 test("untouched form changes nothing", () => {
   expect(applyDraft(base, draftOf(base))).toEqual(base);
   expect(draftOf(base).command).toBe(`serve 'it'\\''s here' ''`);

@@ -49,6 +49,7 @@ export function draftOf(spec: AgentSpec): Draft {
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
     data: spec.data !== null,
+    synchronous: spec.data?.synchronous ?? false,
     secrets: spec.secrets.map((key) => ({ key, value: "" })),
     capabilities: joinList(spec.capabilities),
     policy: spec.restart.policy,

@@ -35,6 +35,11 @@ export function protectionOf(
   if (computers < 2)
     return { label: "No copy", hint: "No other computer has its newest snapshot.", rank: 1 };
 
+  const lagging = agents
+    .map(({ replication }) => replication)
+    .find((view) => view?.state === "alone" || view?.state === "catching_up");
+  if (lagging) return { label: "Not in sync", hint: lagging.text, rank: 1 };
+
   if (places.length > 0) {
     const label = copies.length === 0 ? "No copy" : "Partly copied";
     return { label, hint: `No snapshots of ${describePlaces(places)}.`, rank: 2 };

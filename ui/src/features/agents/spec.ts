@@ -78,6 +78,8 @@ export type Draft = {
   healthMs: number | null;
   /** True if the program has a data folder that follows it from node to node. */
   data: boolean;
+  /** True for synchronous replication of that folder. */
+  synchronous: boolean;
   /** Names, each with a new value or an empty text. No value enters the specification. */
   secrets: Pair[];
   capabilities: string;
@@ -159,6 +161,7 @@ export function emptyDraft(template: Template): Draft {
     healthPath: "",
     healthMs: null,
     data: false,
+    synchronous: false,
     secrets: [],
     capabilities: "",
     policy: "permanent",
@@ -261,7 +264,14 @@ export function toUnlinkedSpec(draft: Draft): SpecDraft {
     ports: [...(draft.protocol === "" ? [] : [portOf(draft, draft.protocol)]), ...draft.morePorts],
     secrets: isBuiltin(draft.template) ? [] : filled(draft.secrets).map(({ key }) => key),
     data: keepsData(draft)
-      ? { copy_every_s: 5, exclude: [], takeover_after_s: 30, max_loss_s: 60, unattended: false }
+      ? {
+          copy_every_s: 5,
+          exclude: [],
+          takeover_after_s: 30,
+          max_loss_s: 60,
+          unattended: false,
+          synchronous: draft.synchronous,
+        }
       : null,
     ...mcpField(draft),
   };

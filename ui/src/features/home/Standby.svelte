@@ -19,7 +19,9 @@
   const isPointed = ({ node }: AgentView) => node === scene.pointed;
   const hasSnapshot = ({ takeover }: AgentView) => takeover?.snapshot_at !== undefined;
 
-  function describe({ takeover, node }: AgentView): string {
+  function describe({ takeover, node, replication }: AgentView): string {
+    if (replication?.state === "in_sync") return "in sync";
+
     const takenAt = takeover?.snapshot_at;
     if (takenAt === undefined) return `from ${cluster.nodeName(node ?? "")}`;
     return `snapshot ${coarseSpan(now() - takenAt)} old`;

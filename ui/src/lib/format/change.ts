@@ -8,6 +8,7 @@ export type Change = { path: string; from: string; to: string };
 const LABELS = new Map(
   Object.entries({
     capabilities: "Skills",
+    "data.synchronous": "Synchronous replication",
     "limits.cpu_percent": "CPU limit (%)",
     "limits.memory_mib": "Memory limit (MiB)",
     "limits.start_ms": "Startup timeout (ms)",
@@ -41,6 +42,7 @@ export function describeChange({ path, from, to }: Change): Change {
 
   const isPolicy = /^(restart\.policy|runtime\.services\.[^.]+\.restart)$/u.test(path);
   const word = (value: string) => {
+    if (path === "data.synchronous") return value === "true" ? "on" : "off";
     if (value === "–") return "not set";
     if (path === "limits.memory_mib" && value === String(UNLIMITED_MIB)) return "no limit";
     return isPolicy ? (POLICY_WORDS.get(value) ?? value) : value;

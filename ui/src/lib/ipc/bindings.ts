@@ -679,6 +679,10 @@ waiting: Array<string>,
  */
 data?: DataView, 
 /**
+ * State of synchronous replication; `None` if it is switched off.
+ */
+replication?: SyncReplicationView, 
+/**
  * Folders and volumes that the agent may write to, but that no snapshot includes.
  */
 unprotected?: Array<UnprotectedLocation>, 
@@ -2612,7 +2616,12 @@ max_loss_s: number,
  * `true` if the agent continues from any snapshot a minute after its node goes missing,
  * without waiting for a person's decision.
  */
-unattended: boolean, };
+unattended: boolean, 
+/**
+ * `true` for synchronous replication: the response to an HTTP request that may write is held
+ * until the changed files are on a second computer.
+ */
+synchronous: boolean, };
 
 /**
  * Snapshots of the data folder of an agent.
@@ -2658,7 +2667,7 @@ size: number,
 /**
  * Time for which the program was paused, in microseconds; `None` if it had ended.
  */
-pause_us: number | null, };
+pause_us: number | null, slowdown?: SlowdownView, };
 
 /**
  * State of an agent that does not start, because only an absent node may have its newest data.
@@ -4751,7 +4760,11 @@ adoption?: Adoption,
 /**
  * The address in the stack's `ports`, if it is the only reason why the stack is pinned.
  */
-pinning_address?: string, };
+pinning_address?: string, 
+/**
+ * What a stack's file says about synchronous replication; `None` if it says nothing.
+ */
+sync_replication?: boolean, };
 
 /**
  * Schedule of a file. Its work is either a job or a task.
@@ -7498,7 +7511,11 @@ candidates: Array<CandidateView>,
 /**
  * Reasons why the agent does not run although it should, as sentences.
  */
-waiting: Array<string>, };
+waiting: Array<string>, 
+/**
+ * Limits that synchronous replication would have; only in the preview of an agent with data.
+ */
+sync_coverage?: SyncCoverage, };
 
 /**
  * Plans the import of a file, and starts nothing.
@@ -10626,6 +10643,15 @@ label: string,
 value: string, };
 
 /**
+ * Pace of snapshots that are rarer than the agent asks for, because a large file keeps changing.
+ */
+export type SlowdownView = { interval_s: number, 
+/**
+ * Maximum age of the changes that a takeover may lose, in seconds.
+ */
+max_loss_s: number, };
+
+/**
  * Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
  * is unconfirmed.
  */
@@ -11482,6 +11508,37 @@ name: string, strategy: GroupStrategy,
  * Start order; lower values start first.
  */
 order: number, };
+
+/**
+ * Limits of synchronous replication for an agent.
+ */
+export type SyncCoverage = { 
+/**
+ * Reason why the option cannot be switched on, with the remedy.
+ */
+refusal: string | null, 
+/**
+ * Ways in and locations whose latest writes can still be lost, such as "TCP port 5432".
+ */
+uncovered: Array<string>, };
+
+/**
+ * State of synchronous replication.
+ */
+export type SyncReplicationState = "inactive" | "in_sync" | "catching_up" | "waiting" | "alone";
+
+/**
+ * Synchronous replication of an agent.
+ */
+export type SyncReplicationView = { state: SyncReplicationState, 
+/**
+ * The state and its consequence, as sentences.
+ */
+text: string, 
+/**
+ * Ways in and locations whose latest writes can still be lost, such as "TCP port 5432".
+ */
+uncovered: Array<string>, };
 
 /**
  * Node on which an agent would continue.

@@ -27,6 +27,7 @@ const READ_ONLY_TITLE = /^(Show|List|Read|Preview|Search|Trace|Explain|Compare) 
 /** Commands whose actions have other ids. */
 const ALIASED_COMMANDS = [
   "agent.pack",
+  "agent.update",
   "rebalance.start",
   "rebalance.steer",
   "exec.write",

@@ -72,6 +72,17 @@ pub(crate) fn perform(
     }
 }
 
+/// Opens a place. Returns its folder, or the folder that contains a single file, and its own entry.
+#[cfg(target_os = "linux")]
+pub(crate) fn open_place(
+    root: &File,
+    place: &OutsidePlace,
+) -> io::Result<(FolderHandle, EntryLocation)> {
+    let opened = OpenPlace::open(root, place)?;
+    let entry = opened.entry(&place.key)?;
+    Ok((FolderHandle::from_file(opened.folder, place.path()), entry))
+}
+
 impl<'a> OpenPlace<'a> {
     /// Opens a place. Errors lose their kind, because `NotFound` would tell a scan that a file was
     /// deleted, when in fact the whole place is unavailable.

@@ -39,6 +39,12 @@ pub(crate) struct DataArgs {
     /// Fail over after a minute without asking you, no matter how much recent data is lost
     #[arg(long, requires = "kept")]
     unattended: bool,
+    /// Lose no confirmed HTTP write in a failover
+    ///
+    /// Covey holds the response to a POST, PUT, PATCH or DELETE until a second computer has the
+    /// changed files, so writes take longer. `covey show` lists what isn't covered.
+    #[arg(long, requires = "kept", conflicts_with_all = ["takeover_after", "unattended"])]
+    pub(crate) sync_replication: bool,
 }
 
 impl DataArgs {
@@ -50,6 +56,7 @@ impl DataArgs {
             ("takeover-after", self.takeover_after.is_some()),
             ("max-loss", self.max_loss.is_some()),
             ("unattended", self.unattended),
+            ("sync-replication", self.sync_replication),
         ];
 
         let (name, _) = options.into_iter().find(|(_, is_stated)| *is_stated)?;
@@ -66,6 +73,7 @@ impl DataArgs {
             takeover_after_s: seconds_or(self.takeover_after, default.takeover_after_s),
             max_loss_s: seconds_or(self.max_loss, default.max_loss_s),
             unattended: self.unattended,
+            synchronous: self.sync_replication,
         }
     }
 }

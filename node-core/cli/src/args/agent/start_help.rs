@@ -44,6 +44,7 @@ const HEADINGS: &[(&str, &[&str])] = &[
         &[
             "external-volume",
             "data-from",
+            "sync-replication",
             "copy-every",
             "exclude",
             "takeover-after",

@@ -87,6 +87,7 @@ pub(crate) struct UpdateTarget {
 #[command(after_help = "Examples:
   covey agent set web --env MODE=fast
   covey agent set notes --image nginx:1.29
+  covey agent set wiki data.synchronous=true    turns on synchronous replication
   covey agent set web limits.memory_mib=1024 ports.web.health.path=/health")]
 pub(crate) struct SetAgentArgs {
     #[command(flatten)]

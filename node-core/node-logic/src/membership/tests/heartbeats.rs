@@ -17,6 +17,7 @@ fn heartbeats_share_the_wakeups_of_late_checks() {
     let start = watcher.now.at;
 
     for _ in 0..100 {
+        watcher.node.stay_alert(watcher.now.at);
         let pause = watcher.node.next_timeout().since(watcher.now.at);
         watcher.advance_clock(pause + Duration::from_millis(1));
         watcher.node.on_timeout(watcher.now, &mut watcher.out);

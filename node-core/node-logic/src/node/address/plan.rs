@@ -43,6 +43,13 @@ pub(in crate::node) struct VirtualAddresses {
     pub(super) vacant_since: BTreeMap<Ipv4Addr, Instant>,
 }
 
+impl VirtualAddresses {
+    /// Returns `true` while this node waits for its turn to raise the cluster's address.
+    pub(in crate::node) fn is_contending(&self) -> bool {
+        self.contending_since.is_some()
+    }
+}
+
 impl Node {
     /// Returns the current instructions for the address helper.
     #[must_use]
@@ -71,8 +78,8 @@ impl Node {
         }
     }
 
-    /// Updates the record and the plan. The failure detector causes ten steps a second, so the
-    /// delays in these rules need no timer.
+    /// Updates the record and the plan. The failure detector causes ten steps a second during an
+    /// election or a hand-over, so the delays in these rules need no timer.
     pub(in crate::node) fn advance_addresses(&mut self, now: Now) {
         let configured = virtual_addresses(&self.gossip);
         if configured.is_empty() && self.address_plan().configured.is_empty() {

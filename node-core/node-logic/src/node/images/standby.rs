@@ -162,11 +162,11 @@ impl Node {
     /// An image is left out if it is present already. It is also left out if a secret holds the
     /// login for its registry, because the check cannot use that login.
     pub(in crate::node) fn open_requirements(&self, spec: &AgentSpec) -> Vec<Requirement> {
-        let has_images = self.has_images(&spec.name, self.me);
-
         let mut requirements = spec.requirements();
         requirements.retain(|requirement| match requirement {
-            Requirement::Image(image) => !has_images && !self.has_registry_login(image),
+            Requirement::Image(image) => {
+                !self.has_images(&spec.name, self.me) && !self.has_registry_login(image)
+            }
             _ => true,
         });
         requirements

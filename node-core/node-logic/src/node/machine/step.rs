@@ -42,6 +42,10 @@ impl Node {
 
         let records = self.out.take_records();
         let replies = std::mem::take(&mut self.replies);
+        if !records.is_empty() || self.needs_frequent_steps(now) {
+            self.membership.stay_alert(now.at);
+        }
+
         if records.is_empty() {
             for (ticket, result) in replies {
                 self.out.effect(Effect::Reply { ticket, result });
@@ -56,6 +60,18 @@ impl Node {
         self.crdt.on_append(ticket);
         self.replies_awaiting_disk.insert(ticket, replies);
         self.out.effect(Effect::Append { ticket, records });
+    }
+
+    /// Returns `true` while a rule is at work that has no timer of its own, and relies on the
+    /// checks of the failure detector.
+    fn needs_frequent_steps(&self, now: Now) -> bool {
+        !self.membership.is_quiet(now.at)
+            || !self.supervision.is_settled()
+            || self.supervision.has_spares()
+            || self.virtual_addresses.is_contending()
+            || self.leaving.is_some()
+            || self.hand_over.is_some()
+            || self.departure.is_some()
     }
 
     /// Answers commands that waited for their events to be copied, and drops expired events.

@@ -13,6 +13,7 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
+use super::replication::replication_problem;
 use crate::{
     data_folders::{DataConflict, DataRisk, DataService, DataStatus, DataWait},
     node::{Node, NodeView},
@@ -55,9 +56,13 @@ impl Node {
 
         problems.extend(unconfirmed_problem(name, &status, nodes));
 
+        let unreplicated = replication_problem(name, &status, nodes);
+        let is_unreplicated = unreplicated.is_some();
+        problems.extend(unreplicated);
+
         match &status.risk {
-            // A missing second copy is not reported separately while the agent waits for its data.
-            Some(DataRisk::NoSecondCopy { .. }) if wait.is_some() => {}
+            // A missing second copy is not reported beside a problem that implies it.
+            Some(DataRisk::NoSecondCopy { .. }) if wait.is_some() || is_unreplicated => {}
             // `covey-node` already reports all damaged snapshots on this node, even older ones.
             Some(DataRisk::Damaged { node }) if *node == self.me => {}
             Some(risk) => {

@@ -203,7 +203,7 @@ impl Node {
         // An agent with data is taken over only once its host has been silent for long enough.
         if let Some(folder) = &desired.spec.data
             && let Some(Loss::Seen { silent_for }) = holder_loss(self.local_view(), desired, lost)
-            && let Some(left) = Duration::from_secs(folder.takeover_after_s).checked_sub(silent_for)
+            && let Some(left) = folder.takeover_wait().checked_sub(silent_for)
         {
             timers.push(left);
         }

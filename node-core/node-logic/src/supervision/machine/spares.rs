@@ -73,8 +73,14 @@ enum SpareStage {
 }
 
 impl Supervision {
+    /// Returns `true` if any node has a spare.
+    pub(crate) fn has_spares(&self) -> bool {
+        !self.spares.local.is_empty() || !self.spares.reported.is_empty()
+    }
+
     /// Starts and ends the spares of this node, and publishes the detours. The checks of the
-    /// failure detector call this ten times a second, so spares need no timer.
+    /// failure detector call this ten times a second while a member is overdue or a spare exists,
+    /// so spares need no timer.
     pub(super) fn update_spares(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         let now = view.now;
 

@@ -6,9 +6,8 @@
 use std::time::Duration;
 
 use covey_node_logic::{Command, CommandError, Node, node::DeviceCommand};
-use covey_os::clock;
+use covey_os::{clock, timer};
 use covey_types::{Name, NodeId};
-use tokio::time::sleep;
 
 use super::{is_admin, with_devices};
 use crate::{
@@ -126,7 +125,7 @@ impl AdmittedDevice {
         let keys = &https.devices().keys;
         loop {
             if self.panel == DevicePanel::Domain {
-                sleep(RECHECK_INTERVAL).await;
+                timer::pause_lazily(RECHECK_INTERVAL).await;
             } else if let Some(key) = keys.find(&self.secret) {
                 tokio::select! {
                     () = keys.clone().wait_for_revocation(key) => {}

@@ -1,14 +1,14 @@
-//! The in-process endpoint and the HTTP endpoint, with real sockets on loopback.
+//! The endpoint of the app and the HTTP endpoint, with real sockets on loopback.
 
 use std::{net::Ipv6Addr, time::Duration};
 
+use covey_os::task::Task;
 use covey_types::{Wall, certificate::Role};
 use futures::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream},
-    runtime::Handle,
     sync::mpsc,
     time::{sleep, timeout},
 };
@@ -23,20 +23,65 @@ use super::{
 };
 use crate::{
     control::{
-        COMMANDS, ConfirmationLevel, Control, Frame, FrameRows, Local, Subscription, Token,
+        COMMANDS, ConfirmationLevel, Control, Frame, FrameRows, Subscription, Token,
         endpoint::{Endpoint, PersistedEndpoint},
         to_json,
     },
-    endpoints::http::HttpEndpoint,
+    endpoints::{
+        http::HttpEndpoint,
+        pipe::{PipeEndpoint, Report, Request},
+    },
 };
 
 const TOKEN: [u8; 32] = [0xab; 32];
 
+/// The app's end of a [`PipeEndpoint`].
+struct App {
+    requests: mpsc::Sender<Request>,
+    reports: mpsc::Receiver<Report>,
+    _server: Task,
+}
+
+impl App {
+    fn new(control: &Control) -> Self {
+        let (requests, request_receiver) = mpsc::channel(8);
+        let (report_sender, reports) = mpsc::channel(8);
+        let mut endpoint = PipeEndpoint::on_channels(request_receiver, report_sender);
+        let control = control.clone();
+        let server = Task::spawn(async move { endpoint.serve(&control).await });
+        Self { requests, reports, _server: server }
+    }
+
+    async fn send(&self, request: Request) {
+        self.requests.send(request).await.unwrap();
+    }
+
+    async fn call(&mut self, command: &str, arguments: Value) -> Result<Value, Value> {
+        self.send(Request::Call { id: 0, command: command.to_owned(), arguments })
+            .await;
+        let Some(Report::Reply { result, .. }) = self.reports.recv().await else {
+            panic!("the next report is no reply")
+        };
+        result.map(|reply| to_json(&reply)).map_err(|error| to_json(&error))
+    }
+
+    async fn subscribe(&self, id: u64, topic: &str) {
+        self.send(Request::Subscribe { id, topic: topic.to_owned(), params: json!({}) })
+            .await;
+    }
+
+    async fn next_frame(&mut self) -> Frame {
+        let Some(Report::Frame { frame, .. }) = self.reports.recv().await else {
+            panic!("the next report is no frame")
+        };
+        serde_json::from_str(frame.get()).unwrap()
+    }
+}
+
 /// Read-only commands without arguments succeed. All others are refused because of their arguments.
 #[tokio::test]
-async fn every_command_responds_alike_over_http_and_in_process() {
+async fn every_command_responds_alike_over_http_and_pipes() {
     let (_site, control, endpoint) = node_with_endpoint().await;
-    let local = Local::new(control.clone(), Handle::current());
     let mut successes = 0;
     for entry in COMMANDS {
         // The doctor's response contains the age of its checks, which differs between calls.
@@ -47,9 +92,8 @@ async fn every_command_responds_alike_over_http_and_in_process() {
         let is_timed = entry.name == "agent.availability";
         let comparable = |mut reply: Value| if is_timed { reply["agents"].take() } else { reply };
         let call_locally = async || {
-            let response = local.call(entry.name.to_owned(), arguments.clone()).await;
-            response
-                .map_or_else(|error| (false, to_json(&error)), |reply| (true, comparable(reply)))
+            let response = App::new(&control).call(entry.name, arguments.clone()).await;
+            response.map_or_else(|error| (false, error), |reply| (true, comparable(reply)))
         };
 
         // The HTTP call runs between two local calls. If their responses are equal, the state did
@@ -69,61 +113,59 @@ async fn every_command_responds_alike_over_http_and_in_process() {
 }
 
 #[tokio::test]
-async fn errors_are_alike_over_http_and_in_process() {
+async fn errors_are_alike_over_http_and_pipes() {
     let (_site, control, endpoint) = node_with_endpoint().await;
-    let local = Local::new(control, Handle::current());
+    let mut app = App::new(&control);
 
-    let local_result = local.call("agent.stop".to_owned(), json!({ "nmae": "x" })).await;
+    let local_result = app.call("agent.stop", json!({ "nmae": "x" })).await;
     let (status, http_error) = post(&endpoint, "agent.stop", &json!({ "nmae": "x" })).await;
 
     assert_eq!(status, 400);
-    assert_eq!(to_json(&local_result.unwrap_err()), http_error);
+    assert_eq!(local_result.unwrap_err(), http_error);
 }
 
 #[tokio::test]
-async fn frames_are_alike_over_http_and_in_process() {
+async fn frames_are_alike_over_http_and_pipes() {
     let (_site, views, control, endpoint) = node_with_fake_views().await;
-    let local = Local::new(control, Handle::current());
-    let (sender, mut local_frames) = mpsc::channel(8);
+    let mut app = App::new(&control);
 
-    let _watch =
-        local.subscribe(1, "agents", json!({}), move |frame| sender.try_send(frame).is_ok());
+    app.subscribe(1, "agents").await;
     let mut http_socket = subscribe_socket(&endpoint, "agents").await;
 
     assert_eq!(
-        without_times(local_frames.recv().await.unwrap()),
+        without_times(app.next_frame().await),
         without_times(next_frame(&mut http_socket).await)
     );
     views.change(|views| views.agents.clear());
     assert_eq!(
-        without_times(local_frames.recv().await.unwrap()),
+        without_times(app.next_frame().await),
         without_times(next_frame(&mut http_socket).await)
     );
 }
 
 #[tokio::test]
-async fn hidden_rows_are_deferred_over_http_and_in_process() {
+async fn hidden_rows_are_deferred_over_http_and_pipes() {
     let (_site, views, control, endpoint) = node_with_fake_views().await;
     views.change(|views| views.agents = (0..9).map(|i| agent(&format!("agent-{i}"))).collect());
-    let local = Local::new(control, Handle::current());
-    let (sender, mut local_frames) = mpsc::channel(8);
-    let watch = local
-        .subscribe(1, "agents", json!({}), move |frame| sender.try_send(frame).is_ok())
-        .unwrap();
+    let mut app = App::new(&control);
+    app.subscribe(1, "agents").await;
     let mut http_socket = subscribe_socket(&endpoint, "agents").await;
     assert_eq!(
-        without_times(local_frames.recv().await.unwrap()),
+        without_times(app.next_frame().await),
         without_times(next_frame(&mut http_socket).await)
     );
 
-    watch.viewport().set_visible(Some(vec!["agent-4".to_owned()]));
+    app.send(Request::See { id: 1, rows: Some(vec!["agent-4".to_owned()]) })
+        .await;
     send_json(&mut http_socket, &json!({ "see": { "id": 1, "rows": ["agent-4"] } })).await;
     // The error frame for the unknown topic proves that the server has read the earlier messages.
     send_json(&mut http_socket, &json!({ "subscribe": { "id": 2, "topic": "weather" } })).await;
     next_frame(&mut http_socket).await;
+    app.subscribe(2, "weather").await;
+    app.next_frame().await;
     views.change(|views| views.agents.iter_mut().for_each(|agent| agent.restarts += 1));
 
-    for patch in [local_frames.recv().await.unwrap(), next_frame(&mut http_socket).await] {
+    for patch in [app.next_frame().await, next_frame(&mut http_socket).await] {
         let Frame::Patch(FrameRows { rows, .. }) = patch else {
             panic!("{patch:?}")
         };
@@ -132,17 +174,19 @@ async fn hidden_rows_are_deferred_over_http_and_in_process() {
 }
 
 #[tokio::test]
-async fn dropped_watch_ends_its_subscription() {
-    let (_site, control) = lone_node().await;
-    let local = Local::new(control, Handle::current());
-    let (sender, mut frames) = mpsc::channel(8);
-    let watch =
-        local.subscribe(1, "agents", json!({}), move |frame| sender.try_send(frame).is_ok());
-    assert!(frames.recv().await.is_some());
+async fn ended_subscription_of_the_app_gets_no_frames() {
+    let (_site, views, control, _endpoint) = node_with_fake_views().await;
+    let mut app = App::new(&control);
+    app.subscribe(1, "agents").await;
+    app.next_frame().await;
 
-    drop(watch);
+    app.send(Request::Unsubscribe { id: 1 }).await;
+    app.subscribe(2, "agents").await;
+    app.next_frame().await;
+    views.change(|views| views.agents.clear());
 
-    assert_eq!(frames.recv().await, None);
+    assert!(matches!(app.next_frame().await, Frame::Patch(FrameRows { id: 2, .. })));
+    app.call("status.get", json!({})).await.unwrap();
 }
 
 #[tokio::test]

@@ -74,6 +74,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         waiting: Vec::new(),
         moving_to: None,
         data: None,
+        replication: None,
         backup: None,
         unprotected: Vec::new(),
         group: None,

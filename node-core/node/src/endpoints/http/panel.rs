@@ -15,9 +15,10 @@ static FILES: &[File] = include!(concat!(env!("OUT_DIR"), "/panel.rs"));
 struct File {
     /// Path below the folder of the panel.
     name: &'static str,
-    /// Entity tag: a quoted hash of the data.
+    /// Entity tag: a quoted hash of the content.
     tag: &'static str,
-    data: &'static [u8],
+    /// Content, compressed with Zstandard.
+    compressed: &'static [u8],
 }
 
 /// Responds with a file of the panel. The caller has checked the `Host` header.
@@ -51,8 +52,10 @@ fn file_response(file: &File, request_headers: &HeaderMap) -> Response {
         .is_some_and(|tag| tag == file.tag);
     let mut response = if is_cached {
         StatusCode::NOT_MODIFIED.into_response()
+    } else if let Ok(content) = zstd::decode_all(file.compressed) {
+        content.into_response()
     } else {
-        file.data.into_response()
+        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
     };
 
     let headers = response.headers_mut();

@@ -61,6 +61,7 @@ struct Sample {
 pub(super) async fn run(base: Base, availability: Availability, mut names: watch::Receiver<u64>) {
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
     let mut previous: Option<Sample> = None;
+    let mut pause_end = tokio::time::Instant::now();
     loop {
         let is_running = tokio::select! {
             is_running = ticks.next() => is_running,
@@ -69,6 +70,9 @@ pub(super) async fn run(base: Base, availability: Availability, mut names: watch
         if !is_running {
             return;
         }
+
+        // By the next tick the pause is usually over, and needs no wake-up.
+        tokio::time::sleep_until(pause_end).await;
 
         let recorder = Arc::clone(&availability.recorder);
         let known_event = previous.as_ref().and_then(|sample| sample.latest_event);
@@ -80,7 +84,7 @@ pub(super) async fn run(base: Base, availability: Availability, mut names: watch
         availability.load(sample.cluster).await;
         availability.record(&mut sample, previous.as_ref());
 
-        tokio::time::sleep((sample.cost * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        pause_end = tokio::time::Instant::now() + (sample.cost * PAUSE_FACTOR).min(MAX_PAUSE);
         previous = Some(sample);
     }
 }

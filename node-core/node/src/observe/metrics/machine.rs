@@ -21,7 +21,7 @@ use covey_node_logic::{
     metrics::{AlertEvaluator, Histogram, Metric, MetricSource, Point, Recorder},
     records::Breach,
 };
-use covey_os::{clock, task::propagate_panic};
+use covey_os::{clock, task::propagate_panic, timer::Alarm};
 use covey_runner::Sampler;
 use covey_types::{
     Epoch, Instant, Name, NodeId, Now, ShortName, Wall,
@@ -310,13 +310,14 @@ async fn collect(
     collector: Arc<Mutex<MetricsCollector>>,
     values: watch::Receiver<Arc<Values>>,
 ) {
+    let mut alarm = Alarm::default();
     loop {
         let values = Arc::clone(&values.borrow());
         let monitor = monitor.clone();
         let collector = Arc::clone(&collector);
         propagate_panic(spawn_blocking(move || collect_once(&monitor, &collector, &values)).await);
 
-        next_second(SAMPLE_OFFSET_MS).await;
+        next_second(&mut alarm, SAMPLE_OFFSET_MS).await;
     }
 }
 

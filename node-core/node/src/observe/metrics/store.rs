@@ -3,6 +3,9 @@
 //! The recorder keeps the latest minutes in memory, second by second. Every ten seconds it
 //! completes a *slice*, a summary that is appended to the history on disk. A query combines both,
 //! so that it also sees the measurements that have not been written yet.
+//!
+//! Each append rewrites a whole page, here and in each copy. An idle computer therefore writes its
+//! slices in batches, to spare SD cards.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -24,6 +27,12 @@ use crate::rpc::MAX_BODY_LEN;
 /// Maximum number of slices that wait while the disk refuses writes: fifteen minutes. Older slices
 /// are dropped.
 const MAX_UNWRITTEN: usize = 90;
+/// Slices that an idle computer writes at once, and may lose in a power failure: 90 seconds.
+const IDLE_BATCH: usize = 9;
+/// Mean CPU load of a slice, in percent, below which the computer may count as idle.
+const IDLE_CPU_PERCENT: f64 = 25.0;
+/// Seconds after a request to an agent in which the computer does not count as idle.
+const BUSY_SECONDS: u64 = 300;
 /// Bytes of records after which a response ends.
 const PAGE_LEN: usize = MAX_BODY_LEN / 2;
 /// A `Load` query includes this many workloads (agents, jobs and programs) with the most CPU time,
@@ -46,12 +55,47 @@ struct RecentMetrics {
     recorder: Recorder,
     /// Complete slices that are not on disk yet, oldest first.
     unwritten: VecDeque<MetricRecord>,
+    /// Start of the latest slice with a request to an agent.
+    requested_at: Option<u64>,
+    /// Whether the latest write has failed.
+    is_failing: bool,
+}
+
+impl RecentMetrics {
+    /// Queues complete slices. Returns `true` if the queue should be written now.
+    fn enqueue(&mut self, slices: Vec<MetricRecord>) -> bool {
+        let mut is_due = false;
+        for slice in slices {
+            if slice.sources.values().any(|source| !source.latency.is_empty()) {
+                self.requested_at = Some(slice.at);
+            }
+            is_due |= !self.is_idle(&slice) || self.unwritten.len() + 1 >= IDLE_BATCH;
+            self.unwritten.push_back(slice);
+        }
+
+        let excess = self.unwritten.len().saturating_sub(MAX_UNWRITTEN);
+        self.unwritten.drain(..excess);
+        is_due
+    }
+
+    fn is_idle(&self, slice: &MetricRecord) -> bool {
+        let cpu = slice.point(&MetricSource::Node, Metric::Cpu);
+        cpu.is_some_and(|cpu| cpu.sum < IDLE_CPU_PERCENT * f64::from(cpu.seconds))
+            && self
+                .requested_at
+                .is_none_or(|at| at.abs_diff(slice.at) >= BUSY_SECONDS)
+    }
 }
 
 impl MetricStore {
     /// Opens the store of the node `me`, whose machine has `cpus` logical CPUs.
     pub(crate) fn new(me: NodeId, cpus: u16, folder: PathBuf) -> Self {
-        let recent = RecentMetrics { recorder: Recorder::new(cpus), unwritten: VecDeque::new() };
+        let recent = RecentMetrics {
+            recorder: Recorder::new(cpus),
+            unwritten: VecDeque::new(),
+            requested_at: None,
+            is_failing: false,
+        };
         Self {
             me,
             recent: Mutex::new(recent),
@@ -68,7 +112,10 @@ impl MetricStore {
     /// Records the samples taken at the Unix time `second`. Their counts cover the last `elapsed_s`
     /// seconds, which is more than one after a stall.
     pub(super) fn record_elapsed(&self, second: u64, elapsed_s: u64, samples: Vec<Sample>) {
-        self.write(|recorder| recorder.record(second, elapsed_s, samples));
+        self.write(|recent| {
+            let slices = recent.recorder.record(second, elapsed_s, samples);
+            recent.enqueue(slices)
+        });
     }
 
     /// Records samples whose counts took one second.
@@ -77,29 +124,26 @@ impl MetricStore {
         self.record_elapsed(second, 1, samples);
     }
 
-    /// Writes the current, unfinished slice. Called when the node stops.
+    /// Writes all slices, even the unfinished one. Called when the node stops.
     pub(crate) fn close(&self) {
-        self.write(|recorder| Vec::from_iter(recorder.finish()));
+        self.write(|recent| {
+            recent.unwritten.extend(recent.recorder.finish());
+            true
+        });
     }
 
-    /// Runs `update` on the recorder, and writes the finished slices that it returns. Slices left
-    /// over from a failed write go first.
-    fn write(&self, update: impl FnOnce(&mut Recorder) -> Vec<MetricRecord>) {
+    /// Runs `update`, and writes the queued slices if it returns `true`.
+    fn write(&self, update: impl FnOnce(&mut RecentMetrics) -> bool) {
         let _writing = self.writing.lock();
         let mut recent = self.recent.lock();
-        let slices = update(&mut recent.recorder);
-        if slices.is_empty() {
+        if !update(&mut recent) {
             return;
         }
-
-        let was_failing = !recent.unwritten.is_empty();
-        recent.unwritten.extend(slices);
-        let excess = recent.unwritten.len().saturating_sub(MAX_UNWRITTEN);
-        recent.unwritten.drain(..excess);
 
         while let Some(slice) = recent.unwritten.front().cloned() {
             // The lock is released during the write, so that a slow disk does not block readers.
             let appended = MutexGuard::unlocked(&mut recent, || self.history.append(&slice));
+            let was_failing = std::mem::replace(&mut recent.is_failing, appended.is_err());
             if let Err(error) = appended {
                 if !was_failing {
                     tracing::warn!(%error, "cannot store metrics");

@@ -74,6 +74,11 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
         }
     }
 
+    if plan.agents.iter().any(|agent| contents.loses_sync_replication(agent)) {
+        let with_texts = Box::pin(contents::read_for(node, plan)).await?;
+        with_texts.keep_sync_replication(plan);
+    }
+
     Ok(())
 }
 

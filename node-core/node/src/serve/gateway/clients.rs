@@ -42,6 +42,10 @@ impl ClientLimits {
     /// use half of it.
     pub(super) const CONTAINERS: Self =
         Self { connections: 1_024, per_address: 512, ..Self::LOOPBACK };
+    /// Limits at a port that the node opens in place of the container engine. One address may be a
+    /// reverse proxy with all its clients.
+    pub(super) const PUBLISHED: Self =
+        Self { connections: 4_096, per_address: 2_048, ..Self::LOOPBACK };
     /// Limits for the untrusted devices on the LAN. A browser opens six connections to a host. Each
     /// request may take a file descriptor, so a connection carries one request at a time, as in
     /// HTTP/1.1.

@@ -6,6 +6,7 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
+    pin::Pin,
     sync::Arc,
     time::Duration,
 };
@@ -16,9 +17,9 @@ use covey_os::task::Task;
 use covey_types::{Name, NodeId};
 use hyper::client::conn::http1::SendRequest;
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, Sleep, sleep};
 
-use super::AgentPort;
+use super::{AgentPort, http::ROUTE_CHECK_INTERVAL, keep_alive::KeepAlive};
 use crate::{base::supervisor::Supervisor, observe::traffic::TrafficMeter};
 
 /// Lifetime of a pooled connection. It is long enough for a page or a burst, and short because some
@@ -26,6 +27,8 @@ use crate::{base::supervisor::Supervisor, observe::traffic::TrafficMeter};
 const LIFETIME: Duration = Duration::from_secs(1);
 /// Maximum number of idle connections: a quarter of the tunnels that a node may open.
 const MAX_IDLE: usize = 256;
+/// Maximum number of ports whose [`KeepAlive`] is remembered. A forgotten port is probed again.
+const MAX_KNOWN_PORTS: usize = 256;
 
 /// Running instance of an agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,6 +50,8 @@ struct ConnectionTable {
     in_flight: BTreeMap<Name, usize>,
     /// Pooled connections, oldest first. Some still transfer the end of a response.
     idle: VecDeque<HttpConnection>,
+    /// Ports to which connections were opened, the least recent first.
+    known_ports: VecDeque<(Instance, AgentPort, KeepAlive)>,
     /// Task that closes pooled connections at the end of their lifetime; `None` once the pool is
     /// empty.
     expiry: Option<Task>,
@@ -59,8 +64,35 @@ pub(super) struct HttpConnection {
     pub(super) instance: Instance,
     pub(super) port: AgentPort,
     pub(super) opened: Instant,
+    /// `true` if the instance is on another node.
+    pub(super) is_remote: bool,
     pub(super) sender: SendRequest<Body>,
     pub(super) meter: Arc<TrafficMeter>,
+    pub(super) keep_alive: KeepAlive,
+    /// Time at which the previous request was sent; `None` unless it succeeded.
+    pub(super) last_success: Option<Instant>,
+    /// Timer of the next check of the route. The requests share it, so that none has to set one.
+    pub(super) route_check: Pin<Box<Sleep>>,
+}
+
+impl ConnectionTable {
+    /// Returns what is known about a port, and marks the port as the most recent one.
+    fn keep_alive(&mut self, instance: &Instance, port: AgentPort) -> KeepAlive {
+        let ports = &mut self.known_ports;
+        let index = ports
+            .iter()
+            .rposition(|known| known.0 == *instance && known.1 == port);
+        let keep_alive = match index.and_then(|index| ports.remove(index)) {
+            Some((.., keep_alive)) => keep_alive,
+            None => KeepAlive::default(),
+        };
+
+        if ports.len() == MAX_KNOWN_PORTS {
+            ports.pop_front();
+        }
+        ports.push_back((instance.clone(), port, keep_alive.clone()));
+        keep_alive
+    }
 }
 
 impl Connections {
@@ -86,7 +118,10 @@ impl Connections {
 
     /// Counts a request or a TCP connection until the returned value is dropped.
     pub(super) fn begin(&self, instance: &Name) -> InFlight {
-        let mut table = self.0.lock();
+        self.begin_in(&mut self.0.lock(), instance)
+    }
+
+    fn begin_in(&self, table: &mut ConnectionTable, instance: &Name) -> InFlight {
         table.round_robin = table.round_robin.wrapping_add(1);
         *table.in_flight.entry(instance.clone()).or_default() += 1;
         InFlight { connections: self.clone(), instance: instance.clone() }
@@ -95,6 +130,28 @@ impl Connections {
     /// Returns the number of requests and TCP connections in flight, for each instance with any.
     pub(super) fn in_flight(&self) -> BTreeMap<Name, usize> {
         self.0.lock().in_flight.clone()
+    }
+
+    /// Wraps the sender of a connection that was just opened.
+    pub(super) fn wrap(
+        &self,
+        instance: Instance,
+        port: AgentPort,
+        sender: SendRequest<Body>,
+        meter: Arc<TrafficMeter>,
+    ) -> HttpConnection {
+        let keep_alive = self.0.lock().keep_alive(&instance, port);
+        HttpConnection {
+            instance,
+            port,
+            opened: Instant::now(),
+            is_remote: false,
+            sender,
+            meter,
+            keep_alive,
+            last_success: None,
+            route_check: Box::pin(sleep(ROUTE_CHECK_INTERVAL)),
+        }
     }
 
     /// Adds a connection to the pool, even if it still transfers the end of a response. A
@@ -120,13 +177,19 @@ impl Connections {
         }
     }
 
-    /// Removes from the pool the newest idle connection to this port of `instance`.
-    pub(super) fn take(&self, instance: &Instance, port: AgentPort) -> Option<HttpConnection> {
+    /// Removes from the pool the newest idle connection to this port of `instance`, and counts a
+    /// request like [`Self::begin`].
+    pub(super) fn take(
+        &self,
+        instance: &Instance,
+        port: AgentPort,
+    ) -> Option<(HttpConnection, InFlight)> {
         let mut table = self.0.lock();
         let index = table.idle.iter().rposition(|idle| {
             idle.instance == *instance && idle.port == port && idle.sender.is_ready()
         })?;
-        table.idle.remove(index)
+        let connection = table.idle.remove(index)?;
+        Some((connection, self.begin_in(&mut table, &instance.name)))
     }
 
     /// Closes pooled connections at the end of their lifetime, until the pool is empty.
@@ -190,16 +253,8 @@ mod tests {
         drop(tokio::spawn(connection.without_shutdown()));
         sender.ready().await.unwrap();
         let connections = Connections::default();
-        let opened = Instant::now();
 
-        let meter = Arc::default();
-        connections.keep(HttpConnection {
-            instance: instance("photos", 1, 1),
-            port: PORT,
-            opened,
-            sender,
-            meter,
-        });
+        connections.keep(connections.wrap(instance("photos", 1, 1), PORT, sender, Arc::default()));
         assert!(
             connections.take(&instance("photos", 1, 2), PORT).is_none(),
             "it is a later instance"
@@ -209,7 +264,7 @@ mod tests {
                 .take(&instance("photos", 1, 1), AgentPort::Tcp(81))
                 .is_none()
         );
-        let connection = connections.take(&instance("photos", 1, 1), PORT).unwrap();
+        let (connection, _) = connections.take(&instance("photos", 1, 1), PORT).unwrap();
         assert!(connections.take(&instance("photos", 1, 1), PORT).is_none(), "it is in use");
 
         connections.keep(connection);
@@ -224,15 +279,7 @@ mod tests {
         drop(tokio::spawn(connection.without_shutdown()));
         let supervisor = Supervisor::default();
         let connections = Connections::new(supervisor.clone());
-        let opened = Instant::now();
-        let meter = Arc::default();
-        connections.keep(HttpConnection {
-            instance: instance("photos", 1, 1),
-            port: PORT,
-            opened,
-            sender,
-            meter,
-        });
+        connections.keep(connections.wrap(instance("photos", 1, 1), PORT, sender, Arc::default()));
         yield_now().await;
 
         supervisor.faults.plant_panic("connection expiry");

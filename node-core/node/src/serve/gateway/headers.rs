@@ -16,7 +16,7 @@ use hyper::body::Body as _;
 use super::Downstream;
 
 /// Hop-by-hop headers, which apply to a single connection (RFC 9110, section 7.6.1).
-const HOP_BY_HOP: [HeaderName; 6] = [
+static HOP_BY_HOP: [HeaderName; 6] = [
     header::CONNECTION,
     header::UPGRADE,
     header::TE,
@@ -139,10 +139,12 @@ fn describes_client(name: &str) -> bool {
 /// Whether a header's name begins with `prefix`, counting `_` as `-`. CGI-style servers cannot tell
 /// the two apart (RFC 3875, section 4.1.18), so `X_Forwarded_For` could spoof the address too.
 fn has_cgi_prefix(name: &str, prefix: &str) -> bool {
-    name.bytes()
-        .map(|byte| if byte == b'_' { b'-' } else { byte })
-        .take(prefix.len())
-        .eq(prefix.bytes())
+    name.len() >= prefix.len()
+        && name
+            .bytes()
+            .map(|byte| if byte == b'_' { b'-' } else { byte })
+            .take(prefix.len())
+            .eq(prefix.bytes())
 }
 
 /// Returns the address of the client. Behind a trusted proxy, this is the address that the proxy
@@ -193,6 +195,11 @@ pub(super) fn set_framing_headers(parts: &mut Parts, body: &Body) {
 
 /// Removes the hop-by-hop headers, including those that `Connection` lists.
 pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
+    // A pass over the few names of a message costs less than hashing each name to look it up.
+    if !headers.keys().any(|name| HOP_BY_HOP.contains(name)) {
+        return;
+    }
+
     // `Transfer-Encoding` overrides `Content-Length` (RFC 9112, section 6.3). The length has to go
     // too, or it would take effect once `Transfer-Encoding` is removed.
     if headers.contains_key(header::TRANSFER_ENCODING) {
@@ -204,9 +211,11 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
         .iter()
         .filter_map(|value| value.to_str().ok())
         .flat_map(|value| value.split(','))
+        // Browsers list this name in every request, and it is removed anyway.
+        .filter(|name| *name != "keep-alive")
         .filter_map(|name| name.trim().parse().ok())
         .collect();
-    for name in HOP_BY_HOP.into_iter().chain(listed_names) {
+    for name in HOP_BY_HOP.iter().chain(&listed_names) {
         headers.remove(name);
     }
 }
@@ -215,6 +224,12 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
 /// page, which may belong to another agent, could otherwise read or control what an agent serves.
 /// Frames count too, since they enable clickjacking.
 pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
+    // Programs other than browsers send none of these headers.
+    static PAGE_HEADERS: [HeaderName; 3] = [header::ORIGIN, header::REFERER, FETCH_SITE];
+    if !headers.keys().any(|name| PAGE_HEADERS.contains(name)) {
+        return false;
+    }
+
     let host = header_text(headers, header::HOST);
     let fetch_site = header_text(headers, FETCH_SITE);
 

@@ -3,31 +3,18 @@
 //! Every endpoint calls `Gateway::serve` once it knows which agent a request is for. That method
 //! refuses requests from other sites' web pages, selects an instance, and streams the request and
 //! the response. It also relays upgraded connections.
-//!
-//! A request is *repeatable* if it has a safe method, such as `GET`, and no body. Only such a
-//! request is retried when its instance is lost (invariant G1 in `gateway`).
 
-use std::{
-    io, mem,
-    pin::Pin,
-    task::{Context, Poll},
-    time::Duration,
-};
+use std::{io, mem, time::Duration};
 
 use axum::{
-    body::{Body, Bytes},
+    body::Body,
     extract::Request,
     http::{HeaderMap, StatusCode, Version},
     response::{IntoResponse as _, Response},
 };
 use covey_types::Name;
 use futures::FutureExt as _;
-use http_body_util::BodyExt as _;
-use hyper::{
-    body::{Body as _, Frame, Incoming},
-    client::conn::http1,
-    upgrade::OnUpgrade,
-};
+use hyper::{client::conn::http1, upgrade::OnUpgrade};
 use hyper_util::rt::TokioIo;
 use tokio::{
     io::copy_bidirectional,
@@ -35,22 +22,19 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection, agent_of,
+    AgentPort, ConnectError, Downstream, Gateway, NewConnection, agent_of,
     audience::host_of,
     connections::{HttpConnection, InFlight, Instance},
+    exchange::{AgentResponseBody, HttpExchange},
     grpc::is_grpc,
     headers::{
         FOREIGN_PAGE_TEXT, client_address, is_from_another_site, is_from_listed_origin, is_upgrade,
         port_of, prepare, remove_hop_by_hop, set_framing_headers, strip_domain,
     },
     outside_access::until_revoked,
-    spare_routing::wait_for_detour_or_loss,
     upload::{LingeringStream, expect_early_response},
 };
-use crate::{
-    observe::traffic::PendingCount,
-    rpc::{AgentCallError, Routes},
-};
+use crate::rpc::{AgentCallError, Routes};
 
 /// Maximum number of attempts of a repeatable request. A request that crashes its agent must not
 /// crash every following instance too.
@@ -66,42 +50,15 @@ pub(super) const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// this long nothing more can arrive.
 const LOSS_CHECK_INTERVAL: Duration = Duration::from_secs(8);
 
-/// Body of an agent's response. The request is in flight until the body is dropped.
-struct AgentResponseBody {
-    /// First frame of the body, if it was read ahead.
-    first: Option<Frame<Bytes>>,
-    rest: Incoming,
-    in_flight: InFlight,
-}
-
-impl hyper::body::Body for AgentResponseBody {
-    type Data = Bytes;
-    type Error = hyper::Error;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<hyper::Result<Frame<Bytes>>>> {
-        match self.first.take() {
-            Some(first) => Poll::Ready(Some(Ok(first))),
-            None => Pin::new(&mut self.rest).poll_frame(context),
-        }
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.first.is_none() && self.rest.is_end_stream()
-    }
-}
-
 impl Gateway {
     /// Forwards a request to an agent's first HTTP port, and returns the agent's response.
-    pub(crate) async fn serve(
+    pub(crate) fn serve(
         &self,
         agent: &Name,
         request: Request,
         client: &Downstream,
-    ) -> Response {
-        self.serve_port(agent, AgentPort::Http, request, client).await
+    ) -> impl Future<Output = Response> {
+        self.serve_port(agent, AgentPort::Http, request, client)
     }
 
     /// Like [`Self::serve`], for any port that speaks HTTP.
@@ -139,8 +96,17 @@ impl Gateway {
                 response.map(|rest| AgentResponseBody { first: None, rest, in_flight })
             })
         } else {
-            self.forward(target, port, request, client, wants_upgrade, &mut count)
-                .await
+            self.rewrite_request(&mut request, client, wants_upgrade);
+            let exchange = HttpExchange {
+                agent: target,
+                wants_upgrade,
+                routes: self.rpc.routes(),
+                connections: &self.connections,
+                tasks: &self.tasks,
+            };
+            let idle = self.take_idle_connection(target, port);
+            let open = |deadline| self.open_http(target, port, wants_upgrade, deadline);
+            exchange.run(&mut request, idle, open, &mut count).await
         };
 
         let (instance, response) = match result {
@@ -180,73 +146,16 @@ impl Gateway {
         self.endpoint_port.get().copied()
     }
 
-    /// Sends the request. A repeatable request is retried if its connection breaks, or its
-    /// instance is lost, before the response.
-    async fn forward(
-        &self,
-        agent: &Name,
-        port: AgentPort,
-        request: Request,
-        client: &Downstream,
-        wants_upgrade: bool,
-        count: &mut PendingCount<'_>,
-    ) -> Result<hyper::Response<AgentResponseBody>, GatewayError> {
-        let (mut parts, mut body) = request.into_parts();
+    /// Converts a client's request into the HTTP/1.1 request for the agent.
+    fn rewrite_request(&self, request: &mut Request, client: &Downstream, wants_upgrade: bool) {
+        let (mut parts, body) = mem::take(request).into_parts();
         prepare(&mut parts, client, wants_upgrade);
         set_framing_headers(&mut parts, &body);
-        let is_repeatable = parts.method.is_safe() && body.is_end_stream();
-        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        parts.version = Version::HTTP_11;
+        parts.extensions.clear();
 
-        // The server may close an idle connection at any moment, so only a repeatable request can
-        // risk using one. Other requests take it from the pool just to close it: a single-threaded
-        // server would not accept their new connection while the idle one is open.
-        let mut idle = self.take_idle_connection(agent, port);
-        if !is_repeatable || wants_upgrade {
-            idle = None;
-        }
-
-        let mut attempts = 0;
-        loop {
-            attempts += 1;
-            let (mut connection, in_flight) = match idle.take() {
-                Some(idle) => idle,
-                None => Box::pin(self.open_http(agent, port, wants_upgrade, deadline)).await?,
-            };
-
-            // The first attempt takes the body. A request with a body gets no second attempt.
-            let mut request = Request::new(mem::take(&mut body));
-            *request.method_mut() = parts.method.clone();
-            *request.uri_mut() = parts.uri.clone();
-            *request.headers_mut() = parts.headers.clone();
-            expect_early_response(&mut request, &self.tasks);
-
-            let is_last_attempt = !is_repeatable || attempts == MAX_ATTEMPTS;
-            let response = read_response_start(connection.sender.send_request(request), in_flight);
-            // A node that loses its power or its cable does not close the connection, so the
-            // request also watches the route.
-            let detour = wait_for_detour_or_loss(self.rpc.routes(), agent, &connection.instance);
-            let result = tokio::select! {
-                biased;
-                result = response => result,
-                () = detour, if !is_last_attempt => continue,
-            };
-
-            match result {
-                Ok(response) => {
-                    count.finish_in(&connection.meter, response.status().as_u16());
-                    if !wants_upgrade {
-                        self.connections.keep(connection);
-                    }
-                    return Ok(response);
-                }
-                Err(error) if is_last_attempt || error.is_parse() => {
-                    count.finish_in(&connection.meter, StatusCode::BAD_GATEWAY.as_u16());
-                    return Err(error.into());
-                }
-                // The connection broke, so the next attempt opens a new one.
-                Err(_) => {}
-            }
-        }
+        *request = Request::from_parts(parts, body);
+        expect_early_response(request, &self.tasks);
     }
 
     /// Converts an agent's response into the response for the client. The request is in flight
@@ -293,8 +202,9 @@ impl Gateway {
     /// needed because a node that loses its power or its cable does not close the connection.
     pub(super) async fn run_connection(&self, instance: &Instance, connection: impl Future) {
         tokio::select! {
-            _ = connection => {}
+            biased;
             () = wait_for_instance_loss(self.rpc.routes(), instance) => {}
+            _ = connection => {}
         }
     }
 
@@ -304,14 +214,22 @@ impl Gateway {
         agent: &Name,
         port: AgentPort,
     ) -> Option<(HttpConnection, InFlight)> {
-        let instance = self.instances(agent).into_iter().next()?;
-        let connection = self.connections.take(&instance, port)?;
         // This node may have lost the right to call agents since it opened the connection.
         if !self.rpc.may_call() {
             return None;
         }
 
-        Some((connection, self.connections.begin(&instance.name)))
+        let instance = match self.rpc.routes().serving(agent) {
+            Some(route) => Instance { name: agent.clone(), route },
+            None => self.instances(agent).into_iter().next()?,
+        };
+
+        // The route outlasts the beginning of a stop. A new connection waits for the next instance.
+        let is_local = instance.route.node == self.net.node();
+        if is_local && !self.host.accepts_requests(&instance.name, instance.route.epoch) {
+            return None;
+        }
+        self.connections.take(&instance, port)
     }
 
     /// Opens an HTTP/1.1 connection to an instance of `agent`, and drives it in a new task.
@@ -351,7 +269,9 @@ impl Gateway {
             .spawn(async move { gateway.run_connection(&target, connection).await });
 
         let meter = self.meters.meter(&instance.name);
-        Ok((HttpConnection { instance, port, opened: Instant::now(), sender, meter }, in_flight))
+        let mut connection = self.connections.wrap(instance, port, sender, meter);
+        connection.is_remote = connection.instance.route.node != self.net.node();
+        Ok((connection, in_flight))
     }
 }
 
@@ -367,24 +287,6 @@ async fn wait_for_instance_loss(routes: &Routes, instance: &Instance) {
             missed_checks += 1;
         }
     }
-}
-
-/// Waits for the head of a response, and for the first frame of a body of known length.
-///
-/// That frame follows the head at once. Until it arrives, nothing is sent to the client, so the
-/// request can still be retried.
-async fn read_response_start(
-    response: impl Future<Output = hyper::Result<hyper::Response<Incoming>>>,
-    in_flight: InFlight,
-) -> hyper::Result<hyper::Response<AgentResponseBody>> {
-    let mut response = response.await?;
-    let has_length = response.body().size_hint().exact().is_some_and(|length| length > 0);
-    let first = if has_length {
-        response.body_mut().frame().await.transpose()?
-    } else {
-        None
-    };
-    Ok(response.map(|rest| AgentResponseBody { first, rest, in_flight }))
 }
 
 /// Reason why a request got no response from an agent.
@@ -429,15 +331,12 @@ async fn relay_upgraded(client: OnUpgrade, server: OnUpgrade) -> io::Result<()> 
 
 #[cfg(test)]
 mod tests {
-    use std::future::ready;
-
-    use axum::http::Method;
     use covey_node_logic::outbox::Route;
     use covey_types::{Epoch, NodeId};
     use futures::stream;
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
+    use tokio::io::{AsyncReadExt as _, duplex};
 
-    use super::{super::Connections, *};
+    use super::*;
 
     #[tokio::test(start_paused = true)]
     async fn instance_is_lost_after_two_checks_without_a_route() {
@@ -480,24 +379,5 @@ mod tests {
         }
 
         assert!(String::from_utf8_lossy(&received).contains("\r\n\r\n5\r\nquery\r\n"));
-    }
-
-    #[tokio::test]
-    async fn head_response_adds_no_content_length() {
-        let (client, mut server) = duplex(1_024);
-        let (mut sender, connection) = http1::handshake(TokioIo::new(client)).await.unwrap();
-        drop(tokio::spawn(connection));
-        let mut request = Request::new(Body::empty());
-        *request.method_mut() = Method::HEAD;
-
-        let serve = async {
-            assert_ne!(server.read(&mut [0; 256]).await.unwrap(), 0);
-            server.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
-        };
-        let (response, ()) = tokio::join!(sender.send_request(request), serve);
-        let in_flight = Connections::default().begin(&Name::new("photos").unwrap());
-        let response = read_response_start(ready(response), in_flight).await.unwrap();
-
-        assert_eq!(response.body().size_hint().exact(), None);
     }
 }

@@ -24,6 +24,11 @@ impl Gateway {
     /// Returns the agent for the host `{labels}.localhost`. For `api.shop.localhost`, that is the
     /// agent `api.shop` if it exists, and otherwise `shop`. Returns `None` for an invalid name.
     pub(crate) async fn agent_at(&self, labels: &str) -> Option<Name> {
+        // The usual name needs neither a conversion nor a lookup.
+        if !labels.bytes().any(|byte| byte == b'.' || byte.is_ascii_uppercase()) {
+            return Name::new(labels).ok();
+        }
+
         let labels = labels.to_ascii_lowercase();
         let name = Name::new(&labels).ok();
         if !labels.contains('.') {

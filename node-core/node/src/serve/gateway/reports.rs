@@ -10,7 +10,7 @@ use std::{
 };
 
 use covey_node_logic::Node;
-use covey_os::clock;
+use covey_os::{clock, timer::Alarm};
 use covey_types::{Name, NodeId};
 use futures::future::join_all;
 
@@ -30,6 +30,7 @@ struct ReportDelivery {
 /// Reports the traffic of each second that had any, until the node stops.
 pub(super) async fn send_reports(base: Base, gateway: Gateway, table: TrafficTable) {
     let mut model_usage = gateway.model_usage();
+    let mut alarm = Alarm::default();
     let mut had_connections = false;
     let mut pending = VecDeque::new();
 
@@ -37,7 +38,7 @@ pub(super) async fn send_reports(base: Base, gateway: Gateway, table: TrafficTab
         // Report at the start of each second. Metrics are sampled in the middle of a second, so
         // each sample then sees exactly one new report.
         let offset_into_second = 0;
-        next_second(offset_into_second).await;
+        next_second(&mut alarm, offset_into_second).await;
         let entries = gateway.take_traffic(&mut model_usage);
         // Stay quiet while idle. After the last connection has closed, one more report is needed to
         // tell the members that the count is zero.

@@ -6,12 +6,14 @@
 
 use std::{
     convert::Infallible,
+    future::poll_fn,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     pin::pin,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
+    task::Poll,
     time::Duration,
 };
 
@@ -195,8 +197,15 @@ fn connection_builder(limits: ClientLimits) -> Builder<TokioExecutor> {
 /// Runs a connection, but closes it if no request has arrived within [`HEAD_TIMEOUT`]. The timeout
 /// of hyper begins only once the first bytes have shown that the protocol is HTTP/1.1.
 async fn close_if_silent(mut connection: BoxFuture<'static, ()>, has_request: Arc<AtomicBool>) {
-    let is_still_open = timeout(HEAD_TIMEOUT, &mut connection).await.is_err();
-    if is_still_open && has_request.load(Ordering::Relaxed) {
+    // The timer ends with the first request, so that later requests need not poll it.
+    let first_request = poll_fn(|context| match connection.poll_unpin(context) {
+        Poll::Ready(()) => Poll::Ready(false),
+        Poll::Pending if has_request.load(Ordering::Relaxed) => Poll::Ready(true),
+        Poll::Pending => Poll::Pending,
+    });
+
+    let is_in_use = timeout(HEAD_TIMEOUT, first_request).await.unwrap_or(false);
+    if is_in_use {
         connection.await;
     }
 }

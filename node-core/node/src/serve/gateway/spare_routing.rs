@@ -5,10 +5,10 @@
 //! as a replica or a *spare*, a second instance of the service, can answer elsewhere. Without such
 //! a detour the request keeps waiting, so that a short outage fails nothing.
 
-use std::time::Duration;
+use std::{pin::Pin, time::Duration};
 
 use covey_types::{Name, NodeId};
-use tokio::time::sleep;
+use tokio::time::{Instant, Sleep, sleep};
 
 use super::{connections::Instance, http::ROUTE_CHECK_INTERVAL};
 use crate::rpc::Routes;
@@ -26,12 +26,27 @@ pub(super) async fn wait_for_detour(routes: &Routes, service: &Name, node: NodeI
 }
 
 /// Waits like [`wait_for_detour`], or until the route to an instance of `service` is gone.
-pub(super) async fn wait_for_detour_or_loss(routes: &Routes, service: &Name, instance: &Instance) {
-    while routes.leads_to(&instance.name, instance.route)
-        && let Some(pause) = pause_before_detour(routes, service, instance.route.node)
-    {
-        sleep(pause).await;
+/// The first check is made when `timer` expires.
+pub(super) async fn wait_for_detour_or_loss(
+    routes: &Routes,
+    service: &Name,
+    instance: &Instance,
+    timer: &mut Pin<Box<Sleep>>,
+) {
+    timer.as_mut().await;
+    while let Some(pause) = pause_before_leaving(routes, service, instance) {
+        timer.as_mut().reset(Instant::now() + pause);
+        timer.as_mut().await;
     }
+}
+
+/// Like [`pause_before_detour`], but also returns `None` if the route to `instance` is gone.
+fn pause_before_leaving(routes: &Routes, service: &Name, instance: &Instance) -> Option<Duration> {
+    if !routes.leads_to(&instance.name, instance.route) {
+        return None;
+    }
+
+    pause_before_detour(routes, service, instance.route.node)
 }
 
 /// Returns the time until the next check, or `None` if the request should take a detour now.
@@ -50,12 +65,11 @@ fn pause_before_detour(routes: &Routes, service: &Name, node: NodeId) -> Option<
 mod tests {
     use covey_node_logic::outbox::{Detours, Route};
     use covey_types::Epoch;
-    use futures::FutureExt as _;
 
     use super::*;
 
-    #[tokio::test]
-    async fn request_leaves_an_overdue_member_only_for_a_spare() {
+    #[test]
+    fn request_leaves_an_overdue_member_only_for_a_spare() {
         let routes = Routes::default();
         let Instance { name: photos, route: first } = instance("photos", 1);
         let spare = instance("photos", 2).route;
@@ -77,8 +91,8 @@ mod tests {
         assert!(is_left(spare));
     }
 
-    #[tokio::test]
-    async fn request_leaves_an_overdue_replica_unless_it_names_that_one() {
+    #[test]
+    fn request_leaves_an_overdue_replica_unless_it_names_that_one() {
         let routes = Routes::default();
         let replicas = [instance("photos.1", 1), instance("photos.2", 2)];
         for Instance { name, route } in &replicas {
@@ -95,9 +109,7 @@ mod tests {
     }
 
     fn is_left(routes: &Routes, service: &Name, instance: &Instance) -> bool {
-        wait_for_detour_or_loss(routes, service, instance)
-            .now_or_never()
-            .is_some()
+        pause_before_leaving(routes, service, instance).is_none()
     }
 
     fn instance(name: &str, node: u8) -> Instance {

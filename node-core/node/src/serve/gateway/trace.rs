@@ -5,7 +5,7 @@
 
 use axum::{
     extract::Request,
-    http::{HeaderName, StatusCode},
+    http::{HeaderMap, HeaderName, StatusCode},
 };
 use covey_types::{Name, trace::TraceContext};
 
@@ -30,15 +30,9 @@ impl Gateway {
     /// then reaches the service unchanged.
     pub(super) fn begin_span(&self, request: &mut Request) -> Option<RequestSpan> {
         let headers = request.headers_mut();
-        let traceparent = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());
-        let span = match traceparent.and_then(|text| text.parse::<TraceContext>().ok()) {
+        let span = match parent_of(headers) {
             Some(parent) => OpenSpan::child_of(parent)?,
-            None => {
-                // Without a valid parent, the client's trace state has no meaning either.
-                headers.remove(TRACEPARENT);
-                headers.remove(TRACESTATE);
-                self.traces.begin()?
-            }
+            None => self.traces.begin()?,
         };
         headers.insert(TRACEPARENT, span.context.to_string().parse().ok()?);
 
@@ -69,4 +63,20 @@ impl Gateway {
         self.traces
             .end(request.span, request.name, agent.clone(), node, error);
     }
+}
+
+/// Returns the trace context of a request. Without a valid one, removes both headers of a trace.
+fn parent_of(headers: &mut HeaderMap) -> Option<TraceContext> {
+    // Most requests have neither, and one pass over their names costs less than three lookups.
+    if !headers.keys().any(|name| name.as_str().starts_with("trace")) {
+        return None;
+    }
+
+    let traceparent = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());
+    let parent = traceparent.and_then(|text| text.parse::<TraceContext>().ok());
+    if parent.is_none() {
+        headers.remove(TRACEPARENT);
+        headers.remove(TRACESTATE);
+    }
+    parent
 }

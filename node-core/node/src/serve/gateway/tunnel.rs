@@ -20,7 +20,10 @@ use tokio::{
     time::timeout,
 };
 
-use super::{AgentPort, ConnectFailure, Gateway, model_filter::filtered, upload::LingeringStream};
+use super::{
+    AgentPort, CommitFilters, ConnectFailure, Gateway, keep_alive::STOP_DELAY,
+    model_filter::filtered, upload::LingeringStream,
+};
 use crate::base::tunnel::{TunnelRequest, open, read, write};
 
 /// Request for a connection to a port of an instance.
@@ -103,6 +106,7 @@ impl Gateway {
 /// Connects a tunnel that a member opened to a port of an instance, until either side closes it.
 pub(super) async fn accept(host: Host, tasks: TaskSet, request: PortRequest, mut tunnel: Tunnel) {
     let PortRequest { agent, epoch, port } = request;
+    host.expect_requests(&agent, epoch, STOP_DELAY);
     let result = connect_local(&host, &tasks, &agent, epoch, port).await;
     let response = match &result {
         Ok(_) => TunnelAnswer::Connected,
@@ -140,6 +144,12 @@ async fn connect_local(
         return Ok(Box::new(stream));
     }
 
+    // These come before `ports`, which fails if the instance has ended in the meantime.
+    let is_synchronous = host.is_synchronous(agent, epoch);
+    let private_port = match port {
+        AgentPort::Tcp(number) => host.private_port(agent, epoch, number),
+        AgentPort::Http | AgentPort::Mcp | AgentPort::Models => None,
+    };
     let ports = host.ports(agent, epoch).ok_or(TunnelAnswer::NotHere)?;
     host.mark_served(agent, epoch);
 
@@ -147,9 +157,9 @@ async fn connect_local(
         AgentPort::Http | AgentPort::Models => {
             ports.iter().find(|(_, protocol)| protocol.is_http())
         }
-        AgentPort::Tcp(tcp_port) => ports
-            .iter()
-            .find(|(number, protocol)| *number == tcp_port && !protocol.is_http()),
+        AgentPort::Tcp(tcp_port) => ports.iter().find(|(number, protocol)| {
+            *number == private_port.unwrap_or(tcp_port) && !protocol.is_http()
+        }),
         AgentPort::Mcp => {
             let stream = host.connect_mcp(agent, epoch).ok_or(TunnelAnswer::NoPort)?;
             return Ok(Box::new(stream));
@@ -161,15 +171,22 @@ async fn connect_local(
     // Without `TCP_NODELAY`, small messages wait for an acknowledgement.
     stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
 
+    // A relayed TCP port may speak HTTP too.
+    let stream: Tunnel = if is_synchronous && (protocol.is_http() || private_port.is_some()) {
+        let filters = CommitFilters { host: host.clone(), tasks: tasks.clone() };
+        Box::new(LingeringStream::new(filters.of(agent, epoch).connect(stream)))
+    } else if protocol.is_http() {
+        Box::new(LingeringStream::with_quick_ack(stream))
+    } else {
+        Box::new(stream)
+    };
+
     // Every connection to a model server goes through the filter, so that no client can manage the
     // server, for example delete a model.
     if protocol == PortProtocol::Openai {
         return Ok(filtered(stream, tasks));
     }
-    if protocol.is_http() {
-        return Ok(Box::new(LingeringStream::new(stream)));
-    }
-    Ok(Box::new(stream))
+    Ok(stream)
 }
 
 /// Connects to a port of this node, at 127.0.0.1 or else at `::1`.
@@ -177,7 +194,7 @@ async fn connect_local(
 /// A program that has just started gets all waiting requests at once. Linux drops the connections
 /// that exceed its listen backlog, and TCP retries only after a second. Many attempts with a short
 /// timeout get through sooner than one long attempt.
-async fn connect(number: u16) -> Option<TcpStream> {
+pub(super) async fn connect(number: u16) -> Option<TcpStream> {
     let addresses: [SocketAddr; 2] =
         [(Ipv4Addr::LOCALHOST, number).into(), (Ipv6Addr::LOCALHOST, number).into()];
 

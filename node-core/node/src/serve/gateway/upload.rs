@@ -26,6 +26,7 @@ use http_body_util::BodyExt as _;
 use hyper::body::{Body as _, Frame, SizeHint};
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
+    net::TcpStream,
     sync::Notify,
     time::{Instant, timeout},
 };
@@ -52,6 +53,8 @@ pub(super) struct LingeringStream<S> {
     stream: S,
     /// Time at which the first write failed.
     failed_at: Option<Instant>,
+    /// Called after a read that seems to end with the head of a response.
+    after_head: fn(&S),
 }
 
 /// Prepares a request with a body for an early response of the agent.
@@ -135,9 +138,24 @@ impl Drop for Upload {
     }
 }
 
+impl LingeringStream<TcpStream> {
+    /// Wraps a socket, and acknowledges at once the head of a response that arrives on its own.
+    ///
+    /// Servers without `TCP_NODELAY`, such as Python's, hold back the body until then (RFC 896). On
+    /// a reused connection, Linux would delay the acknowledgement by 40 ms.
+    pub(super) fn with_quick_ack(stream: TcpStream) -> Self {
+        let after_head: fn(&TcpStream) = |_socket| {
+            // A failure only leaves the delay.
+            #[cfg(target_os = "linux")]
+            let _ = _socket.set_quickack(true);
+        };
+        Self { stream, failed_at: None, after_head }
+    }
+}
+
 impl<S> LingeringStream<S> {
     pub(super) fn new(stream: S) -> Self {
-        Self { stream, failed_at: None }
+        Self { stream, failed_at: None, after_head: |_| {} }
     }
 
     /// Returns the result of a write of `length` bytes. For `LINGER_TIME` after the first failure,
@@ -164,7 +182,15 @@ impl<S: AsyncRead + Unpin> AsyncRead for LingeringStream<S> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(context, buffer)
+        ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
+
+        // A chunked body ends with an empty line too.
+        if let Some(text) = buffer.filled().strip_suffix(b"\r\n\r\n")
+            && !text.ends_with(b"\n0")
+        {
+            (self.after_head)(&self.stream);
+        }
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -207,7 +233,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
 mod tests {
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
-        net::{TcpListener, TcpStream},
+        net::TcpListener,
     };
 
     use super::*;

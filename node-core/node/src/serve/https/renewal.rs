@@ -15,14 +15,14 @@ use covey_node_logic::{
     Command, Node,
     records::{SharedKey, SharedValue, TlsAuthority},
 };
-use covey_os::{clock, entropy};
+use covey_os::{clock, entropy, timer};
 use covey_types::{
     NodeId, Wall,
     certificate::Role,
     ids::ClusterId,
     secret::{SecretName, SecretValue},
 };
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::{
     Https,
@@ -183,7 +183,7 @@ impl Https {
     pub(super) async fn keep_renewing(self) {
         loop {
             self.renew().await;
-            sleep(CHECK_INTERVAL).await;
+            timer::pause(CHECK_INTERVAL).await;
         }
     }
 

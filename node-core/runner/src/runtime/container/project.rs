@@ -19,6 +19,7 @@ mod mount_sources;
 mod network;
 mod outage;
 mod proxies;
+mod relays;
 mod request;
 mod service;
 mod start;
@@ -124,6 +125,9 @@ async fn run(
         context.instance.set_workload(Some(workload.clone()));
     }
 
+    let kept_listeners =
+        relays::open_kept(programs, context, &containers.engine, &containers.record()).await;
+
     // Pulling images can take long, so an order to stop or kill may interrupt the preparation.
     let Preparation { project, secrets, kept, volumes } = tokio::select! {
         result = start::prepare(programs, context, project, containers) => result?,
@@ -133,9 +137,11 @@ async fn run(
     let log = context.log.masking(&secrets);
     let context = RunContext { log: &log, secrets: &secrets, ..context };
     start::clear(programs, context, containers, &kept, begin_trial).await?;
+    drop(kept_listeners);
 
-    let ports = match start::create(programs, context, project, containers, volumes).await {
-        Ok(ports) => ports,
+    let creation = start::create(programs, context, project, containers, volumes);
+    let (ports, _listeners) = match creation.await {
+        Ok(created) => created,
         Err(error) => {
             // No new container has started, so none can still be running.
             let unconfirmed = Vec::new();

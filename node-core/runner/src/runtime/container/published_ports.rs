@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use covey_os::timer;
 use covey_types::agent::{Port, Project};
 use http_body_util::BodyExt as _;
 use hyper::Method;
@@ -20,13 +21,16 @@ use serde_json::Value;
 use tokio::{
     fs,
     sync::watch,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 
 use super::{
     compose::PARKED_LABEL,
     engine::{Engine, EngineError, NODE_LABEL, no_response},
 };
+
+/// Label with the ports at which the node listens for a container, separated by commas.
+pub(super) const RELAYED_LABEL: &str = "covey.relayed-ports";
 
 /// Time for which the port of a removed container stays free for its next `docker compose up`.
 const RETENTION: Duration = Duration::from_hours(24);
@@ -93,7 +97,7 @@ pub(crate) async fn follow(home: &Path, ports: &watch::Sender<Option<BTreeSet<u1
         ports.send_modify(|ports| {
             ports.get_or_insert_with(|| reserved.foreign.keys().copied().collect());
         });
-        sleep(CONNECT_INTERVAL).await;
+        timer::pause(CONNECT_INTERVAL).await;
     }
 }
 
@@ -214,7 +218,7 @@ impl ListedPublisher {
         self.labels.as_ref()?.get(name).map(String::as_str)
     }
 
-    /// Iterates over the TCP ports of the computer that the container has open.
+    /// Iterates over the TCP ports of the computer that the container has open, also through its node.
     fn open_ports(&self) -> impl Iterator<Item = u16> {
         // Podman lists the ports of stopped containers too.
         let is_active = matches!(self.state.as_str(), "running" | "paused");
@@ -222,11 +226,13 @@ impl ListedPublisher {
             Some(ports) if is_active => ports.as_slice(),
             _ => &[],
         };
+        let relayed = self.label(RELAYED_LABEL).filter(|_| is_active).unwrap_or_default();
 
         ports
             .iter()
             .filter(|port| port.get("Type").is_some_and(|kind| kind == "tcp"))
             .filter_map(|port| u16::try_from(port.get("PublicPort")?.as_u64()?).ok())
+            .chain(relayed.split(',').filter_map(|number| number.parse::<u16>().ok()))
     }
 }
 

@@ -9,7 +9,10 @@ use std::io;
 use covey_types::agent::{DataOutcome, DataStart, ExitReason};
 use tokio::sync::mpsc;
 
-use super::InstanceFolder;
+use super::{
+    InstanceFolder,
+    capture::{Attempt, Occasion},
+};
 use crate::runtime::{
     host_state::HostInner,
     instance::Instance,
@@ -71,8 +74,8 @@ impl InstanceFolder {
         }
 
         let _no_other_snapshot = self.has_ended.lock().await;
-        let is_saved = self.snapshot(host, instance).await?;
-        if !is_saved {
+        let attempt = self.snapshot(host, instance, Occasion::Requested).await?;
+        if !matches!(attempt, Attempt::Done(())) {
             return Err(io::Error::other("the stack is stopping"));
         }
 

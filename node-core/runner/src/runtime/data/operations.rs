@@ -57,7 +57,7 @@ impl HostInner {
 
     /// Fetches one of a snapshot's file trees, and deletes old snapshots if it does not fit. `size`
     /// is the size of the snapshot in bytes.
-    async fn fetch_tree(
+    pub(crate) async fn fetch_tree(
         &self,
         name: &Name,
         tree: ContentId,

@@ -6,12 +6,12 @@
 
 use std::time::Duration;
 
+use covey_os::timer;
 use covey_types::{
     Name,
     agent::{DataFolder, DataOutcome},
 };
 use futures::FutureExt as _;
-use tokio::time::sleep;
 
 use crate::{
     node_api::FetchError,
@@ -83,6 +83,6 @@ pub(super) async fn expect_writes(host: &HostInner, name: &Name, folder: &DataFo
         if let Err(error) = host.on_disk(move |folders| folders.expect_writes(&agent, span)).await {
             tracing::debug!(agent = %name, %error, "time of the latest writes is not recorded");
         }
-        sleep(RENEWAL_INTERVAL).await;
+        timer::pause(RENEWAL_INTERVAL).await;
     }
 }

@@ -11,7 +11,9 @@ use covey_types::{
     agent::{Capture, Catalog, SnapshotCause},
 };
 
-use super::{CATALOG, DataFolders, OWNER_PREFIX, SnapshotContext, files_of, owner_of};
+use super::{
+    CATALOG, DataFolders, OWNER_PREFIX, SnapshotContext, files_of, journal::JOURNAL, owner_of,
+};
 
 impl DataFolders {
     /// Reads all catalogs. A data folder that no catalog lists has an unknown history, and the next
@@ -21,8 +23,11 @@ impl DataFolders {
             for entry in entries.flatten() {
                 // Directory names have a `+` for each `/` in the agent's name.
                 let text = entry.file_name().to_string_lossy().replace('+', "/");
-                if let Ok(name) = Name::new(&text) {
-                    self.load_catalog(&name);
+                if let Ok(name) = Name::new(&text)
+                    && let Err(error) = self.load_catalog(&name)
+                {
+                    tracing::warn!(agent = %name, %error, "cannot replay the journal");
+                    self.missing.lock().insert(name);
                 }
             }
         }
@@ -47,7 +52,7 @@ impl DataFolders {
     /// # Errors
     ///
     /// The directory is still missing. Carrying on would start the agent with an empty folder, or
-    /// let the store delete its snapshots.
+    /// let the store delete its snapshots. Or the journal still cannot be replayed.
     pub(super) fn load_if_missing(&self, name: &Name) -> io::Result<bool> {
         let mut missing = self.missing.lock();
         if !missing.contains(name) {
@@ -63,8 +68,14 @@ impl DataFolders {
             )));
         }
 
+        self.load_catalog(name).map_err(|error| {
+            io::Error::other(format!(
+                "its latest snapshots cannot be loaded ({error}): check the disk and its free \
+                 space. To continue without them, delete {}",
+                path.join(JOURNAL).display()
+            ))
+        })?;
         tracing::info!(agent = %name, "directory of a data folder has appeared");
-        self.load_catalog(name);
         Ok(missing.remove(name))
     }
 
@@ -88,10 +99,12 @@ impl DataFolders {
     }
 
     /// Reads the catalog of an agent, and corrects it for a folder or snapshots that have gone.
-    fn load_catalog(&self, name: &Name) {
+    /// If the replay of the journal fails, the catalog is out of date, and must not be written.
+    fn load_catalog(&self, name: &Name) -> io::Result<()> {
         let Some(mut catalog) = self.read_catalog(name) else {
-            return;
+            return Ok(());
         };
+        let replay = self.replay_journal(name, &mut catalog);
 
         // A stack with grants keeps data in the user's own folders. That data is still there when
         // the node's folder is missing, and `repair_places` restores the rest.
@@ -104,9 +117,11 @@ impl DataFolders {
         if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(name)) {
             tracing::warn!(agent = %name, "content store has lost all snapshots");
             catalog.lose_snapshots();
+            *self.agent_entry(name).writing.lock() = None;
         }
 
         *self.agent_entry(name).catalog.write() = Arc::new(catalog);
+        replay
     }
 
     /// Reads an agent's catalog. If the file is damaged or lost, rebuilds it from the snapshots in

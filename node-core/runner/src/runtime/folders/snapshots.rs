@@ -2,15 +2,18 @@
 //!
 //! A snapshot takes two steps: a *scan* copies the files into the content store, and the result is
 //! then *recorded* in the agent's catalog. For a running program, the scan can be split further
-//! into `freeze` and `store_frozen`, so that the program is paused only for the first part.
+//! into `prescan`, `freeze` and `store_frozen`, so that the program is paused only for `freeze`.
 
 use std::{io, path::Path};
 
-use covey_blobs::{ContentError, ContentStore, FrozenFolder, OutsidePlace, ScanSource};
+use covey_blobs::{
+    ContentError, ContentStore, FirstPass, FirstPassOutcome, FolderWatch, FrozenFolder,
+    OutsidePlace, ScanSource,
+};
 use covey_os::{clock, entropy};
 use covey_types::{
     ContentId, DurationExt as _, Name, Wall,
-    agent::{Capture, Holder, SnapshotCause, SnapshotFiles},
+    agent::{Capture, Catalog, Holder, SnapshotCause, SnapshotFiles},
 };
 
 use super::{DataFolders, FolderUse, SnapshotContext, files_of, places::STAMPS};
@@ -21,6 +24,60 @@ impl DataFolders {
         self.scan_folder(name, &mut self.agent_entry(name).folder.lock())
     }
 
+    /// Does the part of a [`scan`](Self::scan) that is worth doing while the program runs.
+    pub(crate) fn prescan(&self, name: &Name, pass: FirstPass) -> io::Result<FirstPassOutcome> {
+        let agent_entry = self.agent_entry(name);
+        let mut folder = agent_entry.folder.lock();
+        agent_entry.watch.lock().get_or_insert_default();
+        self.repair_places(name)?;
+
+        let outcome = self.read_folder(name, folder.scanned, |store, agent, source, last| {
+            store.prescan_data(agent, source, last, pass)
+        })?;
+        if let FirstPassOutcome::Instant(stored) | FirstPassOutcome::Stored(stored) = outcome {
+            folder.scanned = Some(stored.content);
+        }
+        Ok(outcome)
+    }
+
+    /// Does the upkeep of the folder's watch, which is too slow for a commit or a pause.
+    pub(crate) fn maintain_watch(&self, name: &Name) {
+        if let Some(watch) = self.watch(name) {
+            watch.maintain();
+        }
+    }
+
+    /// Makes the next scan list every file. Does not access the disk.
+    pub(crate) fn request_full_scan(&self, name: &Name) {
+        if let Some(watch) = self.watch(name) {
+            watch.rescan();
+        }
+    }
+
+    /// Makes all earlier writes to the folder and its places durable. Does not wait for a scan.
+    pub(crate) fn flush(&self, name: &Name) -> io::Result<()> {
+        let path = self.path(name);
+        let catalog = self.catalog(name);
+        let proxy = self.proxy_for(name)?;
+        let places = self.places(name)?;
+        let source = ScanSource {
+            exclude: &catalog.exclude,
+            proxy: proxy.as_ref(),
+            places: &places,
+            ..ScanSource::new(&path)
+        };
+
+        // A new watch knows nothing about the folder, and so syncs all of it.
+        self.watch(name)
+            .unwrap_or_default()
+            .flush(source)
+            .map_err(io::Error::other)
+    }
+
+    fn watch(&self, name: &Name) -> Option<FolderWatch> {
+        self.agent_entry(name).watch.lock().clone()
+    }
+
     /// Does the part of a [`scan`](Self::scan) that needs the program to be paused.
     pub(crate) fn freeze(&self, name: &Name) -> io::Result<FrozenFolder> {
         let agent_entry = self.agent_entry(name);
@@ -28,8 +85,8 @@ impl DataFolders {
         self.read_folder(name, folder.scanned, ContentStore::freeze_data)
     }
 
-    /// Completes a scan after [`freeze`](Self::freeze). If the store is full by now, this fails,
-    /// and the next scan makes room.
+    /// Completes a scan after [`freeze`](Self::freeze). If the store is full by now, this fails
+    /// without making room.
     pub(crate) fn store_frozen(
         &self,
         name: &Name,
@@ -65,9 +122,30 @@ impl DataFolders {
         Ok(())
     }
 
+    /// Returns `true` if [`record`](Self::record) would change nothing for a running program. Does
+    /// not block.
+    pub(crate) fn is_recorded(
+        &self,
+        name: &Name,
+        files: SnapshotFiles,
+        context: SnapshotContext,
+    ) -> io::Result<bool> {
+        let catalog = self.catalog(name);
+        if catalog
+            .folder_snapshot()
+            .is_none_or(|snapshot| snapshot.files != files)
+        {
+            return Ok(false);
+        }
+
+        let mut recorded = Catalog::clone(&catalog);
+        recorded.capture(&self.capture(files, context)?);
+        Ok(recorded == *catalog)
+    }
+
     /// Returns `true` if `files` have the same contents as the folder's snapshot, but other
     /// permissions.
-    fn has_only_new_modes(&self, name: &Name, files: SnapshotFiles) -> bool {
+    pub(super) fn has_only_new_modes(&self, name: &Name, files: SnapshotFiles) -> bool {
         let catalog = self.catalog(name);
         let Some(snapshot) = catalog.folder_snapshot() else {
             return false;
@@ -136,6 +214,7 @@ impl DataFolders {
     ) -> io::Result<()> {
         if !self.folder_exists(name)? && !self.has_grants(name) {
             tracing::debug!(agent = %name, "data folder is missing, so no snapshot is taken");
+            *self.agent_entry(name).watch.lock() = None;
             self.update(name, |catalog| catalog.folder = None)?;
             return Ok(());
         }
@@ -144,6 +223,7 @@ impl DataFolders {
         let result = self
             .scan_folder(name, folder)
             .and_then(|files| self.record(name, files, context));
+        *self.agent_entry(name).watch.lock() = None;
         if result.is_err() {
             self.mark_behind(name);
         }
@@ -157,6 +237,9 @@ impl DataFolders {
         folder: &mut FolderUse,
     ) -> io::Result<SnapshotFiles> {
         self.repair_places(name)?;
+
+        // Files may be replaced on the strength of this scan, so it relies on no notification.
+        self.request_full_scan(name);
         let summary = self.read_folder(name, folder.scanned, ContentStore::scan_data)?;
         folder.scanned = Some(summary.content);
         Ok(files_of(summary))
@@ -199,7 +282,9 @@ impl DataFolders {
         let last = if has_stamps { scanned.or(recorded) } else { None };
 
         let stamp_file = self.agent_path(name).join(STAMPS);
+        let watch = self.watch(name);
         let source = ScanSource {
+            watch: watch.as_ref(),
             exclude: &catalog.exclude,
             proxy: proxy.as_ref(),
             places: &places,

@@ -9,6 +9,7 @@
 //! process may end at any moment.
 
 mod group;
+mod search;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,6 +27,7 @@ use tokio::task;
 pub(crate) use self::group::{
     CAN_PAUSE, EndWatch, command, ended, group_of, signal_group, signal_of, watch_end,
 };
+use self::search::FamilySearch;
 pub(crate) use super::signal::GroupSignal;
 #[cfg(target_os = "macos")]
 pub(crate) use crate::macos::processes::resume_below;
@@ -78,8 +80,10 @@ struct CachedTable {
 /// Timeout for all processes to pause. A process that is writing to a busy disk may need some
 /// hundred milliseconds.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
-/// Interval between checks that all processes have paused. A signal normally takes effect much
-/// sooner.
+/// First interval between checks that all processes have paused; about the time that a signal
+/// takes. It doubles up to [`CHECK_INTERVAL`].
+const FIRST_CHECK_INTERVAL: Duration = Duration::from_micros(30);
+/// Longest interval between such checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Stops the descendants of `group` that are in other groups. The caller has already signalled
@@ -201,14 +205,18 @@ pub(crate) fn resume_below(folder: &std::path::Path) {
 
 impl StoppedProcesses {
     /// Stops the descendants of a stopped group. A descendant may fork before its signal arrives,
-    /// so the search is repeated until it finds no new process and all processes are paused.
+    /// so the search is repeated until it finds only processes that were paused before it began.
     fn stop_descendants(&mut self, group: Pid) -> io::Result<()> {
         let group = group.as_raw_pid();
         let start = Instant::now();
+        let mut search = FamilySearch::new(group);
+        let mut members = search.guess();
+        let mut interval = FIRST_CHECK_INTERVAL;
 
         loop {
-            let family = family(group)?;
-            let mut is_complete = family.keys().all(|id| is_stopped(*id));
+            let stopped: BTreeSet<i32> = members.into_iter().filter(|id| is_stopped(*id)).collect();
+            let family = search.find()?;
+            let mut is_complete = family.keys().all(|id| stopped.contains(id));
             for (&id, &process_group) in &family {
                 if process_group != group && self.0.insert(id) {
                     signal(id, Signal::STOP);
@@ -216,15 +224,19 @@ impl StoppedProcesses {
                 }
             }
 
+            members = family.into_keys().collect();
             if is_complete {
+                search.remember(members);
                 return Ok(());
             }
-            if start.elapsed() > STOP_TIMEOUT {
+            // On an overloaded computer, the first few searches alone can take that long.
+            if interval == CHECK_INTERVAL && start.elapsed() > STOP_TIMEOUT {
                 let text = "a process of the program was not suspended";
                 return Err(io::Error::new(io::ErrorKind::TimedOut, text));
             }
 
-            thread::sleep(CHECK_INTERVAL);
+            thread::sleep(interval);
+            interval = CHECK_INTERVAL.min(interval * 2);
         }
     }
 
@@ -281,6 +293,11 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
     static TABLE: ProcessTable = ProcessTable(Mutex::new(None));
 
     let table = TABLE.since(Instant::now())?;
+    Ok(family_among(group, &table))
+}
+
+/// Returns those processes of `table` that belong to the [`family`] of `group`.
+fn family_among(group: i32, table: &[ProcessEntry]) -> BTreeMap<i32, i32> {
     let mut family: BTreeMap<i32, i32> = table
         .iter()
         .filter(|process| process.group == group || process.program == Some(group))
@@ -290,14 +307,14 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
     // A child may precede its parent in the table, so children are added until a pass finds none.
     loop {
         let previous_len = family.len();
-        for process in &*table {
+        for process in table {
             if family.contains_key(&process.parent) {
                 family.insert(process.id, process.group);
             }
         }
 
         if family.len() == previous_len {
-            return Ok(family);
+            return family;
         }
     }
 }
@@ -305,19 +322,30 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
 /// Returns all processes of the system.
 #[cfg(target_os = "linux")]
 fn processes() -> io::Result<Vec<ProcessEntry>> {
-    Ok(std::fs::read_dir("/proc")?
-        .flatten()
-        .filter_map(|file| read_process(&file))
+    let files = std::fs::read_dir("/proc")?.flatten();
+    Ok(files
+        .filter_map(|file| read_process(file.file_name().to_str()?.parse().ok()?))
         .collect())
 }
 
-/// Reads an entry of `/proc`; `None` if it is not a process, or the process has ended meanwhile.
+/// Reads a process; `None` if it has ended, or if `id` belongs to one of its further threads.
 #[cfg(target_os = "linux")]
-fn read_process(file: &std::fs::DirEntry) -> Option<ProcessEntry> {
-    let id = file.file_name().to_str()?.parse().ok()?;
-    let stat = std::fs::read_to_string(file.path().join("stat")).ok()?;
+fn read_process(id: i32) -> Option<ProcessEntry> {
+    let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
     let ProcessStat { parent, group, .. } = state_in_stat(&stat)?;
+
+    // Field 38 is the signal that the parent gets at the end, and a thread has none.
+    let (_, after_name) = stat.rsplit_once(')')?;
+    if after_name.split_ascii_whitespace().nth(35) == Some("-1") {
+        return None;
+    }
     Some(ProcessEntry { id, parent, group, program: program_of(id) })
+}
+
+/// Reads a process; `None` if it has ended.
+#[cfg(target_os = "macos")]
+fn read_process(id: i32) -> Option<ProcessEntry> {
+    processes().ok()?.into_iter().find(|process| process.id == id)
 }
 
 /// Returns all processes of the system. Only Linux has the mark.
@@ -353,12 +381,24 @@ fn is_stopped(process: i32) -> bool {
         if let Ok(text) = std::fs::read_to_string(thread.path().join("stat"))
             && let Some(stat) = state_in_stat(&text)
             && !HALTED_STATES.contains(stat.state)
+            && (stat.state != "D" || !awaits_vfork(&thread.path()))
         {
             return false;
         }
     }
 
     true
+}
+
+/// Returns `true` if the thread with this folder in `/proc` waits in `vfork(2)`. It cannot stop
+/// while its child is stopped, but it runs no more code of the program either.
+#[cfg(target_os = "linux")]
+fn awaits_vfork(thread: &std::path::Path) -> bool {
+    /// Names of the waiting function in different versions and builds of Linux.
+    const FUNCTIONS: [&str; 3] = ["kernel_clone", "_do_fork", "wait_for_vfork_done"];
+
+    std::fs::read_to_string(thread.join("wchan"))
+        .is_ok_and(|function| FUNCTIONS.iter().any(|name| function.starts_with(name)))
 }
 
 /// Parses the text of `/proc/PID/stat`.
@@ -375,56 +415,4 @@ pub(crate) fn state_in_stat(stat: &str) -> Option<ProcessStat<'_>> {
 }
 
 #[cfg(all(test, target_os = "linux"))]
-mod tests {
-    use std::{
-        io::{BufRead as _, BufReader, Read as _},
-        os::unix::process::CommandExt as _,
-        process::{Command, Stdio},
-    };
-
-    use rustix::process::kill_process_group;
-
-    use super::*;
-
-    #[test]
-    fn concurrent_readers_share_one_process_table() {
-        let table = ProcessTable(Mutex::new(None));
-        let request_time = Instant::now();
-
-        let first = table.since(request_time).unwrap();
-
-        assert!(Arc::ptr_eq(&first, &table.since(request_time).unwrap()));
-        assert!(!Arc::ptr_eq(&first, &table.since(Instant::now()).unwrap()));
-    }
-
-    #[tokio::test]
-    async fn processes_of_other_groups_pause_and_end_with_their_program() {
-        let child = "setsid sh -c 'echo $$; exec sleep 1000' & exec sleep 1000".to_owned();
-        let node = mark_of(std::process::id(), 0);
-        let mark = format!("prlimit --pid $$ --locks=$(({node} + $$)):");
-        let daemon =
-            format!("{mark}; (setsid sh -c 'echo $$; exec sleep 1000' &); exec sleep 1000");
-
-        for script in [child, daemon] {
-            let mut command = Command::new("sh");
-            command.args(["-c", &script]).process_group(0).stdout(Stdio::piped());
-            let mut program = command.spawn().unwrap();
-            let mut output = BufReader::new(program.stdout.take().unwrap());
-            let mut line = String::new();
-            output.read_line(&mut line).unwrap();
-            let group = Pid::from_child(&program);
-            let descendant = line.trim().parse().unwrap();
-
-            kill_process_group(group, Signal::STOP).unwrap();
-            let stopped = stop_others(group).await.unwrap();
-            assert!(is_stopped(descendant), "{script}");
-            drop(stopped);
-            assert!(!is_stopped(descendant), "{script}");
-
-            kill(group).await;
-            program.wait().unwrap();
-            // The pipe reaches its end only after both processes have exited.
-            assert_eq!(output.read_to_string(&mut line).unwrap(), 0, "{script}");
-        }
-    }
-}
+mod tests;

@@ -2,12 +2,13 @@
 //!
 //! The kernel offers no list of a group's members, and a walk from parents to children would miss
 //! orphans. A search therefore lists the names in `/proc`, and reads the group of a process only
-//! the first time that it sees the process.
+//! the first time that it sees the process. While the machine starts no process, it lists nothing.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     os::unix::fs::DirEntryExt as _,
+    time::{Duration, Instant},
 };
 
 use parking_lot::Mutex;
@@ -27,15 +28,57 @@ struct ProcessKey {
 #[derive(Debug)]
 struct GroupCache(BTreeMap<ProcessKey, i32>);
 
+/// Decides whether `/proc` may have a process that its last listing lacks.
+#[derive(Debug)]
+struct Listings {
+    /// Id that the kernel assigned last, and the time since which that is known.
+    newest: Option<(u32, Instant)>,
+    listed_at: Option<Instant>,
+}
+
 /// Returns the leaders of `groups`, and the processes that were first seen in them. The caller
 /// checks that a process is still in its group.
 pub(super) fn find(groups: &BTreeSet<i32>) -> io::Result<Vec<i32>> {
     static CACHE: Mutex<GroupCache> = Mutex::new(GroupCache(BTreeMap::new()));
+    static LISTINGS: Mutex<Listings> = Mutex::new(Listings { newest: None, listed_at: None });
 
     let mut cache = CACHE.lock();
-    let processes = fs::read_dir("/proc")?.flatten().filter_map(|entry| key_of(&entry));
-    cache.update(processes, current_group);
+    let mut listings = LISTINGS.lock();
+    let now = Instant::now();
+    if listings.is_due(newest_id(), now) {
+        let processes = fs::read_dir("/proc")?.flatten().filter_map(|entry| key_of(&entry));
+        cache.update(processes, current_group);
+        listings.listed_at = Some(now);
+    }
+
     Ok(cache.members(groups))
+}
+
+/// Returns the id of the newest process or thread; `None` if the kernel does not tell.
+fn newest_id() -> Option<u32> {
+    fs::read_to_string("/proc/sys/kernel/ns_last_pid")
+        .ok()?
+        .trim()
+        .parse()
+        .ok()
+}
+
+impl Listings {
+    /// Time allowed for a process to appear in `/proc` after it got its id.
+    const FORK_TIME: Duration = Duration::from_millis(500);
+    /// Age at which a listing is repeated in any case.
+    const MAX_AGE: Duration = Duration::from_secs(30);
+
+    fn is_due(&mut self, newest_id: Option<u32>, now: Instant) -> bool {
+        if self.newest.map(|(id, _)| id) != newest_id {
+            self.newest = newest_id.map(|id| (id, now));
+        }
+
+        let (Some((_, since)), Some(listed_at)) = (self.newest, self.listed_at) else {
+            return true;
+        };
+        listed_at < since + Self::FORK_TIME || listed_at + Self::MAX_AGE <= now
+    }
 }
 
 /// Returns `None` for the entries of `/proc` that are not processes.
@@ -98,6 +141,18 @@ mod tests {
         cache.update([key(20, 1), key(21, 4), key(23, 5)], |_| Some(7));
 
         assert_eq!(cache.members(&BTreeSet::from([7])), [21, 23]);
+    }
+
+    #[test]
+    fn listing_is_repeated_if_a_process_may_have_started() {
+        let start = Instant::now();
+        let now = start + Listings::FORK_TIME;
+        let listed = |at| Listings { newest: Some((7, start)), listed_at: Some(at) };
+
+        assert!(!listed(now).is_due(Some(7), now));
+        assert!(listed(start).is_due(Some(7), now));
+        assert!(listed(now).is_due(Some(8), now));
+        assert!(listed(now).is_due(None, now));
     }
 
     #[test]

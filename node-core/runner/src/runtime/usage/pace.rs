@@ -10,14 +10,15 @@ use std::{
 };
 
 use covey_os::timer;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{GroupUsage, SAMPLE_INTERVAL};
 
 /// Interval of the checks for new groups while idle. A check reads nothing from the system.
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
-/// Checks per sample while idle: one second, the resolution of the metrics.
-const CHECKS_PER_IDLE_SAMPLE: u32 = 5;
+/// Time after an idle sample from which a check takes the next one. That makes one sample a second,
+/// the resolution of the metrics.
+const IDLE_SAMPLE_AFTER: Duration = Duration::from_millis(850);
 /// A group counts as idle if it uses at most this much CPU time between two samples. That is one
 /// clock tick in user mode plus one in the kernel.
 const MAX_IDLE_CPU: Duration = Duration::from_millis(20);
@@ -28,46 +29,44 @@ const MAX_IDLE_GROWTH_KIB: u64 = 1_024;
 #[derive(Debug, Default)]
 pub(crate) struct SamplePace {
     last_sample: BTreeMap<i32, GroupUsage>,
-    /// Checks since the last sample; `None` unless that sample found all groups idle.
-    idle_checks: Option<u32>,
+    /// Time of the last sample; `None` unless that sample found all groups idle.
+    idle_at: Option<Instant>,
 }
 
 impl SamplePace {
     /// Waits until a sample may be due.
     pub(crate) async fn wait(&self) {
-        if self.idle_checks.is_some() {
-            timer::pause(IDLE_CHECK_INTERVAL).await;
+        if self.idle_at.is_some() {
+            timer::pause_lazily(IDLE_CHECK_INTERVAL).await;
         } else {
             sleep(SAMPLE_INTERVAL).await;
         }
     }
 
-    /// Counts a check, and returns `true` if `groups` need a sample.
+    /// Returns `true` if `groups` need a sample.
     pub(crate) fn is_due(&mut self, groups: &BTreeSet<i32>) -> bool {
         if groups.is_empty() {
             // There is nothing to sample. An empty sample switches to the idle schedule.
             self.record(&BTreeMap::new());
             return false;
         }
-        let Some(earlier_checks) = self.idle_checks else {
+        let Some(idle_at) = self.idle_at else {
             return true;
         };
 
-        let checks = earlier_checks + 1;
         let has_same_groups = self.last_sample.keys().eq(groups);
-        if has_same_groups && checks < CHECKS_PER_IDLE_SAMPLE {
-            self.idle_checks = Some(checks);
+        if has_same_groups && idle_at.elapsed() < IDLE_SAMPLE_AFTER {
             return false;
         }
 
-        self.idle_checks = None;
+        self.idle_at = None;
         true
     }
 
     /// Records a sample.
     pub(crate) fn record(&mut self, sample: &BTreeMap<i32, GroupUsage>) {
         let are_all_idle = sample.iter().all(|(group, usage)| self.is_idle(*group, usage));
-        self.idle_checks = if are_all_idle { Some(0) } else { None };
+        self.idle_at = are_all_idle.then(Instant::now);
         self.last_sample.clone_from(sample);
     }
 
@@ -87,11 +86,15 @@ impl SamplePace {
 mod tests {
     use super::*;
 
-    #[test]
-    fn idle_group_is_sampled_at_every_fifth_check() {
+    #[tokio::test(start_paused = true)]
+    async fn idle_group_is_sampled_at_every_fifth_check() {
         let mut pace = pace_after(100, 10);
 
-        let checks = [(); 5].map(|()| pace.is_due(&BTreeSet::from([7])));
+        let mut checks = Vec::new();
+        for _ in 0..5 {
+            pace.wait().await;
+            checks.push(pace.is_due(&BTreeSet::from([7])));
+        }
 
         assert_eq!(checks, [false, false, false, false, true]);
     }

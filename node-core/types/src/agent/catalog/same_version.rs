@@ -28,6 +28,7 @@ impl Catalog {
             before_update: None,
             amendment: Amendment::default(),
             outward_links: Vec::new(),
+            is_commit: false,
         };
         self.insert(snapshot);
     }

@@ -1,5 +1,6 @@
 //! Lineage of snapshots, and their history.
 
+mod commits;
 mod edits;
 mod forks;
 

@@ -15,9 +15,11 @@ use crate::agent::{
 };
 
 impl Catalog {
-    /// Longest time between two snapshots that counts as work, in seconds. In a conflict, the copy
-    /// with far more work is preferred, and an idle week or a clock jump should not decide that.
-    const MAX_WORK_STEP_S: u64 = 15 * 60;
+    /// Longest time between two snapshots that counts as work, in milliseconds. In a conflict, the
+    /// copy with far more work is preferred, and an idle week or a clock jump should not decide.
+    const MAX_WORK_STEP_MS: u64 = 15 * 60_000;
+    /// Least work of a snapshot that follows no commit, in milliseconds.
+    const MIN_WORK_STEP_MS: u64 = 1_000;
     /// Smallest clock jump that makes us take a new writer, in milliseconds. Reverting a virtual
     /// machine causes a larger jump than this.
     const MIN_CLOCK_JUMP_MS: u64 = 5_000;
@@ -91,22 +93,23 @@ impl Catalog {
         });
     }
 
-    /// Returns the seconds for which the program has worked between `parent` and `capture`. This is
-    /// at least 1, even if we cannot tell, because every snapshot must advance the version.
+    /// Returns the milliseconds for which the program has worked between `parent` and `capture`.
+    /// This is never zero, even if we cannot tell, because every snapshot must advance the version.
     fn work_since(&self, parent: Option<&DataSnapshot>, capture: &Capture) -> u64 {
         use SnapshotCause::{Killed, Running, Stopped};
 
-        let Some(parent) = parent else { return 1 };
+        let Some(parent) = parent else {
+            return Self::MIN_WORK_STEP_MS;
+        };
         let is_same_run = Some(parent.change) == self.last_change
             && matches!(capture.cause, Running | Stopped | Killed);
         if !is_same_run {
-            return 1;
+            return Self::MIN_WORK_STEP_MS;
         }
 
-        capture
-            .taken
-            .since(parent.taken)
-            .as_secs()
-            .clamp(1, Self::MAX_WORK_STEP_S)
+        // Commits follow each other within milliseconds.
+        let min_step = if parent.is_commit { 1 } else { Self::MIN_WORK_STEP_MS };
+        let elapsed = capture.taken.0.saturating_sub(parent.taken.0);
+        (elapsed - elapsed % min_step).clamp(min_step, Self::MAX_WORK_STEP_MS)
     }
 }

@@ -42,6 +42,10 @@ impl StackLease {
     const MIN_WAIT: Duration = Duration::from_secs(15);
     /// Longest time that is reserved for stopping the containers. This is Compose's default.
     const STOP_TIME: Duration = Duration::from_secs(10);
+    /// Wait before a takeover with synchronous replication: little more than seeing a loss takes.
+    const SYNCHRONOUS_WAIT: Duration = Duration::from_secs(10);
+    /// Part of that wait that is reserved for stopping the containers.
+    const SYNCHRONOUS_STOP_TIME: Duration = Duration::from_secs(4);
     /// Margin between the kill and the takeover. The kill takes time, and the node may have renewed
     /// the lease shortly after the last heartbeat that the others saw.
     const KILL_TIME: Duration = Duration::from_secs(2);
@@ -62,12 +66,17 @@ impl StackLease {
     /// to a limited lease just before it went silent.
     #[must_use]
     pub fn times(self, spec: &AgentSpec) -> LeaseTimes {
-        let wait_s = spec.data.clone().unwrap_or_default().takeover_after_s;
-        let wait = Duration::from_secs(wait_s).max(Self::MIN_WAIT);
+        let folder = spec.data.clone().unwrap_or_default();
+        let (wait, stop_time) = if folder.synchronous {
+            (Self::SYNCHRONOUS_WAIT, Self::SYNCHRONOUS_STOP_TIME)
+        } else {
+            let wait = folder.takeover_wait().max(Self::MIN_WAIT);
+            (wait, Self::STOP_TIME.min(wait / 3))
+        };
         let takeover = wait.saturating_add(self.extension());
 
         LeaseTimes {
-            stop: takeover.saturating_sub(Self::STOP_TIME.min(wait / 3)),
+            stop: takeover.saturating_sub(stop_time),
             kill: takeover.saturating_sub(Self::KILL_TIME),
             takeover,
         }

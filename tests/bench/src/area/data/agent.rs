@@ -19,8 +19,8 @@ use crate::{
     wait::{STEP_TIMEOUT, until},
 };
 
-/// Timeout of a snapshot or a move; long enough for a first snapshot of 2 GiB.
-const COPY_TIMEOUT: Duration = Duration::from_secs(180);
+/// Timeout of a snapshot or a move; long enough for the interval after a pause of three seconds.
+const COPY_TIMEOUT: Duration = Duration::from_secs(330);
 /// Polling interval for snapshots; shorter than the precision with which their ages are reported.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// Polling interval while traffic is counted, because each poll causes about 2 kB on loopback.
@@ -148,11 +148,26 @@ impl<'a> DataAgent<'a> {
 
     /// Waits until the agent has a snapshot with at least `size` bytes, on any node.
     pub(crate) async fn await_local_snapshot(&self, size: u64) -> Result<(), BenchError> {
+        self.local_snapshot_after(Duration::ZERO, size).await.map(drop)
+    }
+
+    /// Waits until any node has a snapshot from after `time`, with at least `size` bytes. Returns
+    /// its time since the Unix epoch, and its pause.
+    pub(super) async fn local_snapshot_after(
+        &self,
+        time: Duration,
+        size: u64,
+    ) -> Result<(Duration, Duration), BenchError> {
         until(format!("{} has a snapshot", self.name), COPY_TIMEOUT, async || {
             sleep(CHECK_INTERVAL).await;
             let data = self.data().await?;
-            let is_whole = data.get("size").and_then(Value::as_u64) >= Some(size);
-            is_whole.then_some(()).ok_or_else(|| data.to_string())
+            let number = |field| data.get(field).and_then(Value::as_u64).unwrap_or_default();
+
+            let taken_at = Duration::from_millis(number("taken"));
+            if taken_at <= time || number("size") < size {
+                return Err(data.to_string());
+            }
+            Ok((taken_at, Duration::from_micros(number("pause_us"))))
         })
         .await
     }

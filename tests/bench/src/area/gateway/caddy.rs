@@ -21,7 +21,7 @@ use super::{
     super::{NO_PEERS, RUNS},
     LOCAL_PORT,
     client::Client,
-    rates::run_clients,
+    rates::{LoadRequest, run_clients},
 };
 use crate::{
     error::BenchError,
@@ -99,7 +99,7 @@ async fn compare<S: io::AsyncRead + io::AsyncWrite + Unpin + Send + 'static>(
             for host in CLIENT_HOSTS.repeat(CONNECTIONS_PER_HOST) {
                 clients.push(open(host, port).await.map_err(BenchError::io("connect"))?);
             }
-            let load = run_clients(clients).await?;
+            let load = run_clients(clients, LoadRequest::Get).await?;
             rates.extend((run > 0).then_some(load.rate));
         }
     }

@@ -53,6 +53,18 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Client<S> {
         self.skip(length).await
     }
 
+    /// Sends a POST request in a single write, and reads the response to its end.
+    pub(super) async fn post(&mut self, body: &str) -> io::Result<()> {
+        let (host, length) = (&self.host, body.len());
+        let request =
+            format!("POST / HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\n\r\n{body}");
+        self.stream.write_all(request.as_bytes()).await?;
+        self.stream.flush().await?;
+
+        let length = self.read_head().await?;
+        self.skip(length).await
+    }
+
     /// Sends a GET request, and returns the body of the response.
     pub(super) async fn text(&mut self, path: &str) -> io::Result<String> {
         self.send(path).await?;

@@ -24,6 +24,8 @@ const RUN_DURATION: Duration = Duration::from_secs(1);
 const BARE_STREAM_REQUESTS: usize = 2_000;
 /// Size of a small HTTP response, including its head.
 const RESPONSE_BYTES: usize = 1_200;
+/// Size of the body of a POST request.
+const POST_BYTES: usize = 200;
 
 /// Figure names of the rate, the median latency, and the 99th percentile of the latency.
 type Names = [&'static str; 3];
@@ -39,10 +41,18 @@ const NAMES_64_CONNECTIONS: [Names; 3] = [
     ["nginx_64", "nginx_64_p50", "nginx_64_p99"],
 ];
 
+/// Request that a load repeats.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LoadRequest {
+    Get,
+    Post,
+}
+
 /// Requests a second, and latencies in microseconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LoadResult {
     pub(super) rate: f64,
+    pub(super) requests: usize,
     p50: f64,
     p99: f64,
 }
@@ -59,7 +69,7 @@ pub(super) async fn measure(
         let mut loads: Vec<Vec<LoadResult>> = vec![Vec::new(); targets.len()];
         for run in 0..=RUNS {
             for (target, loads) in targets.iter().zip(&mut loads) {
-                let load = run_load(target, connections).await?;
+                let load = run_load(target, connections, LoadRequest::Get).await?;
                 loads.extend((run > 0).then_some(load));
             }
             if connections == 1 {
@@ -67,7 +77,7 @@ pub(super) async fn measure(
                     .await
                     .map_err(BenchError::io("use a bare stream"))?;
                 round_trips.extend((run > 0).then_some(time));
-                let load = run_load(relays, connections).await?;
+                let load = run_load(relays, connections, LoadRequest::Get).await?;
                 relay_latencies.extend((run > 0).then_some(load.p50));
             }
         }
@@ -83,10 +93,6 @@ pub(super) async fn measure(
             report.median("relays_1_p50", "µs", &relay_latencies);
             report.median("relays_p50", "ratio", &ratios(&relay_latencies, &round_trips));
         }
-        if let (64, [local, _, nginx]) = (connections, loads.as_slice()) {
-            let [local, nginx] = [local, nginx].map(|loads| samples_of(loads, |load| load.rate));
-            report.median("local_rps", "ratio", &ratios(&local, &nginx));
-        }
     }
     Ok(())
 }
@@ -100,28 +106,34 @@ fn samples_of(loads: &[LoadResult], field: fn(&LoadResult) -> f64) -> Vec<f64> {
 pub(super) async fn run_load(
     target: &Target,
     connections: usize,
+    request: LoadRequest,
 ) -> Result<LoadResult, BenchError> {
     let io_error = || BenchError::io("ask the service");
     let mut clients = Vec::new();
     for _ in 0..connections {
         clients.push(Client::connect(target).await.map_err(io_error())?);
     }
-    run_clients(clients).await
+    run_clients(clients, request).await
 }
 
 /// Sends requests like [`run_load`], over connections that are open already.
 pub(super) async fn run_clients<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     clients: Vec<Client<S>>,
+    request: LoadRequest,
 ) -> Result<LoadResult, BenchError> {
     let io_error = || BenchError::io("ask the service");
     let started_at = Instant::now();
     let mut requests = JoinSet::new();
     for mut client in clients {
         requests.spawn(async move {
+            let body = "x".repeat(POST_BYTES);
             let mut times = Vec::new();
             while started_at.elapsed() < RUN_DURATION {
                 let sent_at = Instant::now();
-                client.get("/").await?;
+                match request {
+                    LoadRequest::Get => client.get("/").await?,
+                    LoadRequest::Post => client.post(&body).await?,
+                }
                 times.push(sent_at.elapsed().as_secs_f64() * 1e6);
             }
             Ok::<_, io::Error>(times)
@@ -136,7 +148,7 @@ pub(super) async fn run_clients<S: AsyncRead + AsyncWrite + Unpin + Send + 'stat
     times.sort_by(f64::total_cmp);
     let [p50, p99] =
         [50, 99].map(|percent| times.get(times.len() * percent / 100).copied().unwrap_or_default());
-    Ok(LoadResult { rate, p50, p99 })
+    Ok(LoadResult { rate, requests: times.len(), p50, p99 })
 }
 
 /// Median latency of a request over the bare stream, in microseconds.

@@ -8,7 +8,7 @@ use super::{
     super::RUNS,
     client::{Client, Target},
     loopback_target,
-    rates::run_load,
+    rates::{LoadRequest, run_load},
 };
 use crate::{
     backend::PART_BYTES,
@@ -42,9 +42,9 @@ pub(super) async fn measure(
     let mut ratios = Vec::new();
     for run in 0..=RUNS {
         let reader = tokio::spawn(read_slowly(target.clone()));
-        let with_reader = run_load(target, FAST_CONNECTIONS).await?;
+        let with_reader = run_load(target, FAST_CONNECTIONS, LoadRequest::Get).await?;
         reader.abort();
-        let without_reader = run_load(target, FAST_CONNECTIONS).await?;
+        let without_reader = run_load(target, FAST_CONNECTIONS, LoadRequest::Get).await?;
         ratios.extend((run > 0).then_some(with_reader.rate / without_reader.rate));
     }
     report.median("beside_slow_reader", "ratio", &ratios);

@@ -26,6 +26,19 @@ fn power_cut_loses_only_the_open_slice_at_any_step() {
 }
 
 #[test]
+fn idle_computer_writes_in_batches_and_at_its_stop() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = store_with(folder.path(), 0..0);
+    let seconds_on_disk = || measured_seconds(&store_with(folder.path(), 0..0), 10);
+
+    (0..115).for_each(|second| store.record(START + second, vec![cpu(1.0)]));
+
+    assert_eq!((measured_seconds(&store, 10), seconds_on_disk()), (115, 90));
+    store.close();
+    assert_eq!(seconds_on_disk(), 115);
+}
+
+#[test]
 fn slices_wait_in_memory_while_the_disk_refuses_them() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(format!("{}.recent", START / 600));
@@ -70,17 +83,17 @@ fn query_for_too_many_points_is_refused() {
 fn average_includes_its_change_from_the_previous_minute() {
     let folder = tempfile::tempdir().unwrap();
     let store = store_with(folder.path(), 0..90);
-    (90..150).for_each(|second| store.record(START + second, vec![cpu(30.0)]));
+    (90..150).for_each(|second| store.record(START + second, vec![cpu(60.0)]));
 
     let rows = averages(ME, &store.recorder(), 60);
 
     let [(_, values)] = &rows[..] else { panic!("{rows:?}") };
-    assert_eq!((values[0].value, values[0].change), (30.0, Some(18.0)));
+    assert_eq!((values[0].value, values[0].change), (60.0, Some(18.0)));
 }
 
 fn store_with(folder: &Path, seconds: impl Iterator<Item = u64>) -> MetricStore {
     let store = MetricStore::new(ME, 1, folder.to_owned());
-    seconds.for_each(|second| store.record(START + second, vec![cpu(12.0)]));
+    seconds.for_each(|second| store.record(START + second, vec![cpu(42.0)]));
     store
 }
 

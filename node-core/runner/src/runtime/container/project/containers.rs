@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use covey_os::timer;
 use covey_types::{
     NodeId,
     agent::{AgentSpec, Project, ProjectHealth, ServiceCondition, ServicePhase, ServiceStatus},
@@ -21,7 +22,7 @@ use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::{
     sync::{RwLock, mpsc, watch},
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 
 use self::{commands::ServiceCommand, pause::Pause};
@@ -37,10 +38,14 @@ use crate::runtime::{
     stack_table::{Halt, StackRecord, StackTable, boot_id},
 };
 
-/// Interval at which a project with one service is measured.
+/// Interval at which a working project with one service is measured.
 const SINGLE_MEASURE_INTERVAL: Duration = Duration::from_secs(1);
 /// Longer interval for a project with several services, because each service costs a request.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval for an idle project. Each request costs Docker about 3 ms of CPU time.
+const IDLE_MEASURE_INTERVAL: Duration = Duration::from_secs(10);
+/// A project is idle while it uses less than one part in this many of a CPU.
+const IDLE_CPU_DIVISOR: u32 = 200;
 /// Interval at which the engine is asked, for each service, whether it is paused.
 const PAUSE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Time without a response from which a container counts as hanging.
@@ -312,7 +317,7 @@ impl ProjectContainers {
     /// returns.
     pub(super) async fn watch_pauses(self: Arc<Self>) {
         loop {
-            sleep(PAUSE_CHECK_INTERVAL).await;
+            timer::pause(PAUSE_CHECK_INTERVAL).await;
             let paused_service = self.find_paused_service().await;
             *self.paused_service.lock() = paused_service;
         }
@@ -342,16 +347,18 @@ impl ProjectContainers {
     /// Records the memory of each service, and the total usage of the instance; never returns.
     pub(super) async fn measure(self: Arc<Self>, instance: Arc<Instance>) {
         let mut cpu_times = BTreeMap::<String, Duration>::new();
-        let mut total_cpu = None;
-        let interval = if self.statuses().len() == 1 {
+        let mut total_cpu: Option<Duration> = None;
+        let busy_interval = if self.statuses().len() == 1 {
             SINGLE_MEASURE_INTERVAL
         } else {
             MEASURE_INTERVAL
         };
 
+        let mut interval = busy_interval;
         loop {
-            sleep(interval).await;
+            timer::pause(interval).await;
 
+            let idle_limit = total_cpu.map(|cpu| cpu + interval / IDLE_CPU_DIVISOR);
             let mut total_kib = None;
             for (name, status) in self.statuses() {
                 let container = self.container(&name).name;
@@ -376,6 +383,9 @@ impl ProjectContainers {
             if let Some(kib) = total_kib {
                 instance.meter.set_usage(total_cpu, kib);
             }
+
+            let is_idle = total_kib.is_some() && total_cpu < idle_limit;
+            interval = if is_idle { IDLE_MEASURE_INTERVAL } else { busy_interval };
         }
     }
 }

@@ -6,9 +6,10 @@
 
 use std::future::pending;
 
+use covey_os::timer;
 use covey_types::agent::{AgentSpec, ExitReason};
 use futures::future::join_all;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::runtime::{
     container::{CHECK_INTERVAL, ENGINE_RESTART_TIMEOUT, engine::Engine},
@@ -33,7 +34,7 @@ pub(super) async fn until_given_up(
 
     let mut last_response = Instant::now();
     while last_response.elapsed() < ENGINE_RESTART_TIMEOUT {
-        sleep(CHECK_INTERVAL).await;
+        timer::pause(CHECK_INTERVAL).await;
         if engine.answers().await || is_serving(ports).await {
             last_response = Instant::now();
         }

@@ -15,6 +15,7 @@ use covey_types::{
     agent::{Project, ProjectService},
 };
 use hyper::Method;
+use parking_lot::Mutex;
 use serde_json::{Deserializer, Value, json};
 use tokio::{
     sync::{RwLock, RwLockReadGuard},
@@ -38,6 +39,18 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Start of the latest repair. Pauses lock it for reading, and a repair for writing.
 static LAST_REPAIR: RwLock<Option<Instant>> = RwLock::const_new(None);
+
+/// What the events have shown so far. Docker remembers only 256 events, and frequent pauses push
+/// the others out within seconds.
+static SEEN_EVENTS: Mutex<SeenEvents> =
+    Mutex::new(SeenEvents { checked_until: Wall(0), reads_until: Wall(0) });
+
+#[derive(Debug)]
+struct SeenEvents {
+    checked_until: Wall,
+    /// Time until which a proxy may read the containers because of these events.
+    reads_until: Wall,
+}
 
 /// Holds repairs back while it lives.
 pub(super) type PausePermit = RwLockReadGuard<'static, Option<Instant>>;
@@ -71,15 +84,7 @@ async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(
     let resumed_at = Instant::now();
 
     // A route can only be missing if some event has made a proxy read during the pause.
-    let since = paused_at.0.saturating_sub(REACTION_MS) / 1_000;
-    let Wall(now) = clock::wall();
-    let path = format!("/events?since={since}&until={}.{:03}", now / 1_000, now % 1_000);
-    let events = engine.call(Method::GET, &path, None).await?;
-    let may_have_read = Deserializer::from_slice(&events)
-        .into_iter::<Value>()
-        .map_while(Result::ok)
-        .any(|event| may_cause_reading(&event, paused_at));
-    if !may_have_read {
+    if !may_have_read(engine, paused_at).await? {
         return Ok(());
     }
 
@@ -99,6 +104,27 @@ async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(
 
     // The lock is still held, so no pause begins while the proxies read.
     await_reading(engine).await
+}
+
+/// Returns `true` if an event may have made a proxy read the containers since `paused_at`.
+async fn may_have_read(engine: &Engine, paused_at: Wall) -> Result<bool, EngineError> {
+    let Wall(checked_until) = SEEN_EVENTS.lock().checked_until;
+    let since = checked_until.clamp(paused_at.0.saturating_sub(REACTION_MS), paused_at.0) / 1_000;
+    let Wall(now) = clock::wall();
+    let path = format!("/events?since={since}&until={}.{:03}", now / 1_000, now % 1_000);
+    let events = engine.call(Method::GET, &path, None).await?;
+
+    let mut seen = SEEN_EVENTS.lock();
+    let reads_until = Deserializer::from_slice(&events)
+        .into_iter::<Value>()
+        .map_while(Result::ok)
+        .filter_map(|event| end_of_reading(&event, Wall(now)))
+        .fold(seen.reads_until, Wall::max);
+
+    // The bound matters after the clock was set back.
+    seen.reads_until = reads_until.min(Wall(now + REACTION_MS));
+    seen.checked_until = Wall(now);
+    Ok(seen.reads_until >= paused_at)
 }
 
 /// Waits as long as a proxy needs to read all containers twice: after the start of the repair's
@@ -136,17 +162,22 @@ async fn cause_event(engine: &Engine, node: NodeId) -> Result<(), EngineError> {
     result
 }
 
-/// Returns `true` if a proxy may have read the containers after `paused_at` because of an event.
-fn may_cause_reading(event: &Value, paused_at: Wall) -> bool {
+/// Returns the time until which a proxy may read the containers because of an event; `None` if
+/// proxies ignore the event.
+fn end_of_reading(event: &Value, now: Wall) -> Option<Wall> {
     let action = event.get("Action").and_then(Value::as_str).unwrap_or_default();
     let is_trigger = matches!(action, "start" | "die") || action.starts_with("health_status");
     if !is_trigger {
-        return false;
+        return None;
     }
 
     // The event of an earlier repair counts for a shorter time than other events.
     let container = event.pointer("/Actor/Attributes/name").and_then(Value::as_str);
     let is_repair = container.is_some_and(|name| name.starts_with(REPAIR_NAME_PREFIX));
-    let at_ms = event.get("timeNano").and_then(Value::as_u64).unwrap_or(0) / 1_000_000;
-    !is_repair || at_ms + REPAIR_REACTION_MS >= paused_at.0
+    let at_ms = event.get("timeNano").and_then(Value::as_u64).map(|at| at / 1_000_000);
+    if is_repair {
+        Some(Wall(at_ms? + REPAIR_REACTION_MS))
+    } else {
+        Some(Wall(at_ms.unwrap_or(now.0) + REACTION_MS))
+    }
 }

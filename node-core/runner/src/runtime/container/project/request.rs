@@ -22,8 +22,12 @@ use serde_json::{Value, json};
 
 use super::mount_sources::MountSources;
 use super::network::ProjectNetworks;
+use super::relays::AssignedRelay;
 use crate::runtime::{
-    container::{cpu_limit, engine::NODE_LABEL, written_files::INLINE_FILES_LABEL},
+    container::{
+        cpu_limit, engine::NODE_LABEL, published_ports::RELAYED_LABEL,
+        written_files::INLINE_FILES_LABEL,
+    },
     ports::{self, AssignedPort},
     resources::RunContext,
 };
@@ -39,6 +43,7 @@ pub(super) struct ProjectPlan<'a> {
     pub(super) volumes: &'a MountSources,
     /// Published ports, in the order of the specification.
     pub(super) ports: &'a [AssignedPort],
+    pub(super) relays: &'a [AssignedRelay<'a>],
     pub(super) networks: &'a ProjectNetworks,
     pub(super) is_podman: bool,
 }
@@ -49,7 +54,7 @@ impl ProjectPlan<'_> {
         let substitutions = self.substitutions();
         let variables = self.environment(service, &substitutions);
         let labels = self.labels(name, service);
-        let bindings = self.port_bindings(service);
+        let bindings = self.port_bindings(name, service);
         let exposed_ports: BTreeMap<_, _> = bindings.keys().map(|port| (port, json!({}))).collect();
 
         let expand = |words: &[String]| -> Vec<String> {
@@ -81,6 +86,15 @@ impl ProjectPlan<'_> {
         self.with_options(body, service)
     }
 
+    /// Returns the ports of the service `name` that the node relays.
+    pub(super) fn relays_of(&self, name: &str) -> Vec<AssignedRelay<'_>> {
+        self.relays
+            .iter()
+            .filter(|relay| relay.port.service == name)
+            .copied()
+            .collect()
+    }
+
     /// Returns the environment variables of a service, each as `NAME=value`.
     fn environment(
         &self,
@@ -110,6 +124,15 @@ impl ProjectPlan<'_> {
         if !service.files.is_empty() {
             let paths: Vec<&str> = service.files.iter().map(|file| file.path.as_str()).collect();
             labels.insert(INLINE_FILES_LABEL.to_owned(), paths.join("\n"));
+        }
+
+        let relayed: Vec<String> = self
+            .relays_of(name)
+            .iter()
+            .map(|relay| relay.port.number.to_string())
+            .collect();
+        if !relayed.is_empty() {
+            labels.insert(RELAYED_LABEL.to_owned(), relayed.join(","));
         }
 
         labels.extend([

@@ -11,12 +11,13 @@ use std::{
 };
 
 use covey_node_logic::supervision::needs_restart;
-use covey_types::agent::{AgentSpec, LogStream, Mount, Project, ProjectService};
+use covey_os::task::Task;
+use covey_types::agent::{LogStream, Mount, Project, ProjectService};
 use futures::future::BoxFuture;
 use tokio::task::spawn_blocking;
 
 use super::{
-    ProjectContainers, changes, image_volumes, inline_files, network, request::ProjectPlan,
+    ProjectContainers, changes, image_volumes, inline_files, network, relays, request::ProjectPlan,
     service, volume_record::VolumeRecord, volumes,
 };
 use crate::{
@@ -24,7 +25,7 @@ use crate::{
     runtime::{
         container::{cleanup, cpu_limit, detached, engine::Engine, image::ImageStore},
         lifecycle::ProgramStartError,
-        ports::{self, AssignedPort},
+        ports::AssignedPort,
         resources::{RunContext, RuntimeResources},
         stack_table::{Halt, ServiceRecord, StackRecord},
     },
@@ -127,7 +128,8 @@ pub(super) async fn clear(
     Ok(())
 }
 
-/// Creates the volumes, the networks and the missing containers, and returns the published ports.
+/// Creates the volumes, the networks and the missing containers. Returns the published ports, and
+/// the node's listeners at the relayed ones.
 ///
 /// No container is started, so a project that this computer cannot run changes no data.
 pub(super) async fn create(
@@ -136,18 +138,19 @@ pub(super) async fn create(
     project: &Project,
     containers: &ProjectContainers,
     volumes: Option<VolumeRecord>,
-) -> Result<Vec<AssignedPort>, ProgramStartError> {
+) -> Result<(Vec<AssignedPort>, Vec<Task>), ProgramStartError> {
     let engine = &containers.engine;
     let spec = context.spec;
     let mut record = StackRecord { spec: spec.clone(), ..StackRecord::clone(&containers.record()) };
-    let ports = assign_ports(spec, project, &record).await?;
+    let (ports, relays) = relays::assign(spec, project, &relays::kept_numbers(&record)).await?;
     let networks = network::ensure(programs, engine, spec, project, &record.prefix).await;
+    let listeners = relays::open(programs, context, engine, &record, &relays).await?;
 
     // `volumes` is `None` if all containers stay, so nothing has to be created. A failure of
     // `ensure` is then ignored, because it is no reason to end running containers.
     let Some(volume_record) = volumes else {
         containers.change(|stored| *stored = record).await;
-        return Ok(ports);
+        return Ok((ports, listeners));
     };
 
     let networks = networks?;
@@ -169,6 +172,7 @@ pub(super) async fn create(
         prefix: &record.prefix,
         volumes: &volumes,
         ports: &ports,
+        relays: &relays,
         networks: &networks,
         is_podman: engine.podman_version().await?.is_some(),
     };
@@ -190,7 +194,7 @@ pub(super) async fn create(
     }
 
     containers.change(|stored| *stored = record).await;
-    Ok(ports)
+    Ok((ports, listeners))
 }
 
 /// Keeps the services off that a person has stopped, except those that a starting service needs.
@@ -262,6 +266,9 @@ async fn create_container(
             ports.insert(port.name.clone(), assigned.local.number);
         }
     }
+    for relay in plan.relays_of(name) {
+        ports.insert(relays::record_key(relay.port), relay.private);
+    }
 
     Ok(ServiceRecord {
         id: created.id,
@@ -271,38 +278,6 @@ async fn create_container(
         data_paths: data_paths(plan.project, service),
         halt: None,
     })
-}
-
-/// Chooses a number on this computer for each port. The containers in `record` keep their numbers.
-async fn assign_ports(
-    spec: &AgentSpec,
-    project: &Project,
-    record: &StackRecord,
-) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    // `publish_project` checks that the requested numbers are free, which fails for a number that a
-    // kept container holds. Such a port requests no number, and gets its old one back below.
-    let mut probes = spec.ports.clone();
-    for probe in &mut probes {
-        if kept_number(record, &probe.name).is_some() {
-            probe.number = None;
-        }
-    }
-
-    let mut ports = ports::publish_project(&probes, project).await?;
-    for (assigned, port) in ports.iter_mut().zip(&spec.ports) {
-        if let Some(number) = kept_number(record, &port.name) {
-            assigned.local.number = number;
-        }
-    }
-    Ok(ports)
-}
-
-/// Returns the number at which a container of `record` already publishes a port.
-fn kept_number(record: &StackRecord, port: &str) -> Option<u16> {
-    record
-        .services
-        .values()
-        .find_map(|service| service.ports.get(port).copied())
 }
 
 /// Returns the paths in the data folder to which a service can write.

@@ -179,6 +179,7 @@ impl DataFolders {
             places: &self.locate(&grants)?,
             stamp_file: Some(&stamp_file),
             progress: Some(progress),
+            watch: None,
         };
 
         let _guard = self.guard();

@@ -5,9 +5,9 @@
 
 use std::{io, time::Duration};
 
+use covey_os::timer;
 use covey_types::agent::{ExitReason, Project};
 use serde_json::Value;
-use tokio::time::sleep;
 
 use crate::runtime::{
     container::{InstanceContainer, engine::Engine, project::ProjectContainers},
@@ -33,7 +33,7 @@ impl ProjectContainers {
         }
 
         loop {
-            sleep(CHECK_INTERVAL).await;
+            timer::pause(CHECK_INTERVAL).await;
 
             for (name, owner) in &joins {
                 let container = self.container(name).name;

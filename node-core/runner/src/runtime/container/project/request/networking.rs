@@ -85,13 +85,28 @@ impl ProjectPlan<'_> {
 
     /// Returns the field `PortBindings`: the addresses on the computer for each port of the
     /// container, such as `80/tcp`.
-    pub(super) fn port_bindings(&self, service: &ProjectService) -> BTreeMap<String, Vec<Value>> {
+    pub(super) fn port_bindings(
+        &self,
+        name: &str,
+        service: &ProjectService,
+    ) -> BTreeMap<String, Vec<Value>> {
         let mut bindings = BTreeMap::<String, Vec<Value>>::new();
         if !service.network.publishes_ports() {
             return bindings;
         }
 
+        // All relayed ports with one target have the same private number.
+        let relays = self.relays_of(name);
+        for relay in &relays {
+            let binding = host_binding(Some(Ipv4Addr::LOCALHOST.into()), Some(relay.private));
+            bindings.insert(format!("{}/tcp", relay.port.target), vec![binding]);
+        }
+
         for binding in &service.bindings {
+            if relays.iter().any(|relay| relay.port.replaces(name, *binding)) {
+                continue;
+            }
+
             for (number, target) in binding.pairs() {
                 let port = format!("{target}/{}", binding.protocol);
                 bindings
@@ -104,7 +119,8 @@ impl ProjectPlan<'_> {
         // The gateway must reach each port of the agent, even if the service has no binding for it.
         for (port, assigned_port) in self.context.spec.ports.iter().zip(self.ports) {
             let is_own = service.ports.iter().any(|link| link.name == port.name);
-            if is_own && self.project.bound_number(port).is_none() {
+            let is_relayed = assigned_port.relayed_from.is_some();
+            if is_own && !is_relayed && self.project.bound_number(port).is_none() {
                 let target = format!("{}/tcp", assigned_port.own_number());
                 let binding = host_binding(
                     Some(Ipv4Addr::LOCALHOST.into()),

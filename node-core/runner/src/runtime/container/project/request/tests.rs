@@ -9,7 +9,11 @@ use covey_types::{
 use super::*;
 use crate::{
     log::AgentLogStore,
-    runtime::{container::route::NodeRoute, instance::Instance, mailbox::Mailbox},
+    runtime::{
+        container::{project::relays, route::NodeRoute},
+        instance::Instance,
+        mailbox::Mailbox,
+    },
 };
 
 #[tokio::test]
@@ -105,6 +109,27 @@ async fn single_container_gets_the_ports_data_and_limits_of_its_agent() {
     assert_eq!(podman["HostConfig"]["NetworkMode"], "pasta");
 }
 
+#[tokio::test]
+async fn engine_publishes_a_relayed_port_only_on_loopback() {
+    let web = json!({
+        "ports": [{ "name": "web", "target": 80 }],
+        "bindings": [{ "number": 81, "target": 80 }, { "number": 2_200, "target": 22 }],
+    });
+    let project: Project = serde_json::from_value(json!({ "services": { "web": web } })).unwrap();
+    let port = Port { published: Some(81), ..Port::default() };
+    let mut spec = project.into_spec(Name::new("shop").unwrap(), vec![port]);
+    spec.data = Some(DataFolder { synchronous: true, ..DataFolder::default() });
+
+    let (docker, _) = requests_of(spec, "web").await;
+
+    let bindings = &docker["HostConfig"]["PortBindings"];
+    let private = &bindings["80/tcp"][0]["HostPort"];
+    assert_ne!(private, "81");
+    assert_eq!(bindings["80/tcp"], json!([{ "HostIp": "127.0.0.1", "HostPort": private }]));
+    assert_eq!(bindings["22/tcp"], json!([{ "HostIp": "", "HostPort": "2200" }]));
+    assert_eq!(docker["Labels"][RELAYED_LABEL], "81");
+}
+
 /// Returns the requests to Docker and to Podman for `web`, in a project with a service `db`.
 async fn requests(web: &Value) -> (Value, Value) {
     let services = json!({ "web": web, "db": { "image": "db", "secrets": ["db/PASSWORD"] } });
@@ -125,7 +150,7 @@ async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
     let log = logs.open(&spec.name);
     let secrets = &["web/KEY", "db/PASSWORD"]
         .map(|name| (SecretName::new(name).unwrap(), SecretValue::new(name.to_owned()).unwrap()));
-    let ports = ports::publish_project(&spec.ports, &project).await.unwrap();
+    let (ports, relays) = relays::assign(&spec, &project, &BTreeMap::new()).await.unwrap();
     let route = NodeRoute { address: "10.88.0.1".to_owned(), network_mode: None, bridge: None };
     let rootless_route = NodeRoute { network_mode: Some("pasta"), ..route.clone() };
     let [networks, rootless] = [route, rootless_route].map(|route| {
@@ -143,6 +168,7 @@ async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
         prefix: "covey-shop-7",
         volumes: &MountSources::in_folder("/data".into()),
         ports: &ports,
+        relays: &relays,
         networks: &networks,
         is_podman: false,
     };

@@ -1,0 +1,289 @@
+//! Write-ahead log that makes a tree durable with one append and one `fdatasync`.
+//!
+//! [`ContentStore::keep`] syncs each new object, which is too slow for a hundred trees a second. A
+//! journal takes a copy of the unsynced objects instead, together with a *state* of its caller that
+//! names the trees. Only the last state counts. At a *checkpoint*, the caller keeps the trees that
+//! it still needs, writes its state elsewhere, and clears the journal.
+//!
+//! A record is the BLAKE3 hash of its body, the body's length in four bytes, big-endian, and the
+//! body. Nothing is appended after a crash or a failed write, so only the last record can be torn.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    fs::{self, File},
+    io::{self, ErrorKind, Write as _},
+    mem,
+    path::PathBuf,
+};
+
+use covey_os::folder;
+use covey_types::{ContentId, content::ObjectId, wire};
+use serde::{Deserialize, Serialize};
+
+use crate::{Bytes, ContentError, ContentStore, Delta, TreePin, index::Class, store::hash};
+
+/// Length in bytes from which a journal needs a checkpoint. A recovery reads all of it into memory.
+const MAX_LEN: u64 = 32 << 20;
+/// Bytes of superseded objects that guards may hold back. A guard can last for hours, in which a
+/// busy database would fill the store.
+const MAX_GUARDED_GARBAGE: u64 = 1 << 30;
+
+/// Journal in one file, which the first record creates. All methods may block.
+#[derive(Debug)]
+pub struct Journal {
+    store: ContentStore,
+    path: PathBuf,
+    /// Bytes appended since the checkpoint. A file of another length takes no further record.
+    length: u64,
+    /// `true` from a failed write, or the beginning of a checkpoint, until a checkpoint ends.
+    is_sealed: bool,
+    /// `true` once the name of the file is known to be durable.
+    is_linked: bool,
+    /// Objects in the file.
+    objects: BTreeSet<ObjectId>,
+    /// Trees of the last state.
+    pins: Vec<TreePin>,
+    /// Former contents of the file that a guard may still protect, the oldest first.
+    cleared: VecDeque<ClearedObjects>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Record {
+    revision: u64,
+    state: Bytes,
+    trees: Vec<ContentId>,
+    /// Objects of `trees` that are neither synced nor in an earlier record.
+    objects: Delta,
+}
+
+/// Objects that the journal had at a checkpoint.
+#[derive(Debug)]
+struct ClearedObjects {
+    ids: BTreeSet<ObjectId>,
+    /// Length of the journal in bytes.
+    size: u64,
+    /// Value of the store's use counter at the checkpoint.
+    cleared_at: u64,
+}
+
+impl Journal {
+    /// Creates the journal at `path`, without touching the disk.
+    #[must_use]
+    pub fn new(store: ContentStore, path: PathBuf) -> Self {
+        Self {
+            store,
+            path,
+            length: 0,
+            is_sealed: false,
+            is_linked: false,
+            objects: BTreeSet::new(),
+            pins: Vec::new(),
+            cleared: VecDeque::new(),
+        }
+    }
+
+    /// Makes `state` durable, with the `trees` that it needs beyond those of the checkpoint.
+    ///
+    /// Returns `false`, and writes nothing, if the caller has to make a checkpoint instead: the
+    /// journal is full, it has seen a crash or a failure, or the change is too large to copy.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if a new tree is incomplete, [`ContentError::is_full`], and I/O
+    /// errors. The previous state stays in effect.
+    pub fn append(
+        &mut self,
+        revision: u64,
+        state: Vec<u8>,
+        trees: &[ContentId],
+    ) -> Result<bool, ContentError> {
+        let mut file = File::options().append(true).create(true).open(&self.path)?;
+        if self.is_sealed || self.length >= MAX_LEN || file.metadata()?.len() != self.length {
+            return Ok(false);
+        }
+
+        let mut new_trees = trees.to_vec();
+        new_trees.retain(|tree| self.pins.iter().all(|pin| pin.id != *tree));
+        let mut new_pins = Vec::new();
+        for tree in &new_trees {
+            new_pins.push(self.store.pin(*tree)?);
+        }
+
+        let mut ids = self.store.index()?.unsynced(&new_trees).objects;
+        ids.retain(|id| !self.objects.contains(id));
+        let Some(objects) = self.store.read_delta(&ids)? else {
+            return Ok(false);
+        };
+
+        let record = Record { revision, state: Bytes(state), trees: trees.to_vec(), objects };
+        let bytes = record.encode()?;
+        self.store.make_room_at(&self.path, bytes.len() as u64)?;
+        if let Err(error) = self.write(&mut file, &bytes) {
+            self.is_sealed = true;
+            // A partial record would take the last space of a full disk.
+            let _ = file.set_len(self.length);
+            return Err(error.into());
+        }
+
+        // A recovery needs the previous trees up to this point.
+        self.pins.retain(|pin| trees.contains(&pin.id));
+        self.pins.extend(new_pins);
+        self.objects.extend(ids);
+        self.length += bytes.len() as u64;
+        Ok(true)
+    }
+
+    fn write(&mut self, file: &mut File, bytes: &[u8]) -> io::Result<()> {
+        if !self.is_linked
+            && let Some(parent) = self.path.parent()
+        {
+            folder::sync(parent)?;
+            self.is_linked = true;
+        }
+
+        file.write_all(bytes)?;
+        file.sync_data()
+    }
+
+    /// Returns the last state if its revision is later than `checkpoint`. Its trees get back the
+    /// objects that a power failure has lost or torn, even beyond the quota, and are pinned.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors. The file is unchanged, and the call may be repeated.
+    pub fn recover(&mut self, checkpoint: u64) -> Result<Option<Vec<u8>>, ContentError> {
+        let bytes = match fs::read(&self.path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            bytes => bytes?,
+        };
+
+        let mut objects = BTreeMap::new();
+        let mut last = None;
+        let mut rest = bytes.as_slice();
+        while let Some((body, after)) = split_record(rest) {
+            let mut record: Record = wire::from_bytes(body).map_err(io::Error::other)?;
+            objects.extend(record.objects.0.drain(..).map(|object| (hash(&object.0), object)));
+            last = Some(record);
+            rest = after;
+        }
+        let Some(last) = last.filter(|record| record.revision > checkpoint) else {
+            return Ok(None);
+        };
+
+        // If only the process has crashed, the last record may be readable but not durable.
+        File::options().write(true).open(&self.path)?.sync_data()?;
+
+        let _guard = self.store.guard();
+        let mut pins = Vec::new();
+        for tree in last.trees {
+            self.restore(tree, &mut objects)?;
+            pins.push(self.store.pin_unchecked(tree)?);
+        }
+        self.pins = pins;
+
+        // Superseded objects would otherwise stay as a cache.
+        let mut index = self.store.index()?;
+        for id in objects.keys() {
+            index.touch(id, 0, Class::Data);
+        }
+        Ok(Some(last.state.0))
+    }
+
+    /// Moves those `objects` to the store that `tree` lacks there.
+    fn restore(
+        &self,
+        tree: ContentId,
+        objects: &mut BTreeMap<ObjectId, Bytes>,
+    ) -> Result<(), ContentError> {
+        // Each pass reaches the objects below the pages that the previous one has restored.
+        loop {
+            let count = objects.len();
+            for id in self.store.missing(tree)? {
+                let Some(Bytes(bytes)) = objects.remove(&id) else {
+                    continue;
+                };
+
+                let mut index = self.store.index()?;
+                let is_repair = index.is_needed_but_missing(&id);
+                self.store.write(&self.store.path(&id), &bytes, is_repair)?;
+                self.store.register(&mut index, id, bytes.len() as u64, Class::Data);
+            }
+
+            if objects.len() == count {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Begins a checkpoint: restores the objects that the store has lost since they were appended.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn begin_checkpoint(&mut self) -> Result<(), ContentError> {
+        // A checkpoint that fails may still reach the disk, and would hide a state of its revision.
+        self.is_sealed = true;
+
+        let trees: Vec<ContentId> = self.pins.iter().map(|pin| pin.id).collect();
+        let is_intact = trees.is_empty() || self.store.index()?.damaged(&trees).is_empty();
+        if is_intact { Ok(()) } else { self.recover(0).map(drop) }
+    }
+
+    /// Ends a checkpoint, whose revision is at least that of the last state. This needs no sync,
+    /// because a recovery ignores such a state.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors. The journal may then take no record until the next checkpoint.
+    pub fn clear(&mut self) -> Result<(), ContentError> {
+        self.pins.clear();
+        self.is_sealed = false;
+        let size = mem::take(&mut self.length);
+        let ids = mem::take(&mut self.objects);
+
+        if fs::metadata(&self.path).is_ok_and(|file| file.len() > 0) {
+            File::options().write(true).open(&self.path)?.set_len(0)?;
+        }
+
+        if !ids.is_empty() {
+            self.cleared
+                .push_back(ClearedObjects { ids, size, cleared_at: self.store.next_use() });
+        }
+        self.limit_garbage(MAX_GUARDED_GARBAGE)
+    }
+
+    /// Deletes the oldest superseded objects, while guards hold back more than `limit` bytes.
+    /// Objects that have had an owner, or a use since their checkpoint, are spared.
+    pub(crate) fn limit_garbage(&mut self, limit: u64) -> Result<(), ContentError> {
+        let first_guarded_use = self.store.first_guarded_use();
+        self.cleared.retain(|cleared| cleared.cleared_at > first_guarded_use);
+
+        while self.cleared.iter().map(|cleared| cleared.size).sum::<u64>() > limit
+            && let Some(oldest) = self.cleared.pop_front()
+        {
+            for id in &oldest.ids {
+                let mut index = self.store.index()?;
+                if index.is_unsynced(id) && index.unused_size(id, oldest.cleared_at).is_some() {
+                    self.store.delete(&mut index, id)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Record {
+    fn encode(&self) -> io::Result<Vec<u8>> {
+        let body = wire::to_bytes(self).map_err(io::Error::other)?;
+        let length = u32::try_from(body.len()).map_err(io::Error::other)?;
+        Ok([hash(&body).0.as_slice(), length.to_be_bytes().as_slice(), body.as_slice()].concat())
+    }
+}
+
+/// Returns the body of the first record, and the bytes after it; `None` if the record is torn.
+fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (checksum, rest) = bytes.split_first_chunk::<32>()?;
+    let (length, rest) = rest.split_first_chunk::<4>()?;
+    let (body, rest) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*length)).ok()?)?;
+    (hash(body).0 == *checksum).then_some((body, rest))
+}

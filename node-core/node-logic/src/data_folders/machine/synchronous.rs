@@ -1,0 +1,308 @@
+//! Synchronous replication in the data service (invariants D8 and D9 of `data_folders`).
+//!
+//! This file connects the holder's [`Replicator`] and the standby's [`TakeoverLease`] with the
+//! members and the host. See `docs/internals/synchronous-replication.md`.
+
+use std::time::Duration;
+
+use covey_types::{
+    agent::{AgentPhase, DataOperation, DataSnapshot, Holder, HolderState},
+    ids::{Name, NodeId},
+};
+
+use super::{DataService, Evaluation};
+use crate::{
+    data_folders::{
+        local::LocalData,
+        replicator::{Absence, Replicator},
+        standby::keepers,
+        takeover_lease::TakeoverLease,
+    },
+    message::{LeaseMessage, Message},
+    outbox::{Effect, Outbox},
+    supervision::{DesiredState, LocalView, Supervision, status_of},
+};
+
+impl DataService {
+    /// Handles a message about the takeover lease of an agent.
+    pub(crate) fn on_lease_message(
+        &mut self,
+        from: NodeId,
+        name: &Name,
+        message: LeaseMessage,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        let local = self.mark_dirty(view.now, name);
+
+        match message {
+            LeaseMessage::Grant(grant) => {
+                if let Some(lease) = &mut local.lease {
+                    lease.on_grant(from, grant);
+                }
+            }
+            LeaseMessage::Revoke { attempt } => {
+                local.lease.take_if(|lease| lease.holder == from);
+
+                // A successor that is starting is not the holder yet, so the answer would mislead.
+                if !is_active_beside(from, name, view) {
+                    let holder = local.holder.clone();
+                    send(from, name, LeaseMessage::Revoked { attempt, holder }, out);
+                }
+            }
+
+            _ if local.replicator.standby != Some(from) => {}
+            LeaseMessage::Request(request) => local.replicator.on_request(request),
+            LeaseMessage::Return { session } => local.replicator.on_return(view.now.at, session),
+            LeaseMessage::Revoked { attempt, holder } => {
+                if let Some((holder, known)) = holder.zip(local.holder.as_mut())
+                    && holder.supersedes(known)
+                {
+                    *known = holder;
+                }
+                local.replicator.on_revoked(attempt);
+            }
+        }
+    }
+
+    /// Returns all leases if this node is about to sleep or leave, so that no holder waits for it.
+    pub(super) fn return_leases(
+        &mut self,
+        supervision: &Supervision,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        if !is_departing(supervision, view) {
+            return;
+        }
+
+        for (name, local) in &mut self.agents {
+            if let Some(lease) = local.lease.take() {
+                send(lease.holder, name, LeaseMessage::Return { session: lease.session }, out);
+            }
+        }
+    }
+}
+
+impl Evaluation<'_> {
+    /// Does this node's part in the synchronous replication of the agent.
+    pub(super) fn replicate(
+        &self,
+        local: &mut LocalData,
+        supervision: &Supervision,
+        out: &mut Outbox,
+    ) {
+        if !self.lineage.is_synchronous() && local.replicator.is_idle() {
+            local.lease = None;
+            local.guarantee = None;
+            return;
+        }
+
+        let standby = local.replicator.standby;
+        let own_term = local
+            .holder
+            .as_ref()
+            .filter(|it| it.node == self.me)
+            .map(|it| it.term);
+        if let Some((desired, term)) = self.desired.as_ref().zip(own_term) {
+            self.replicate_as_holder(desired, term, local, out);
+        } else {
+            Self::resign(local);
+        }
+
+        // The same standby may have been recorded a moment ago, and cleared since.
+        let operation = DataOperation::RecordSynchronousStandby(local.replicator.standby);
+        if local.replicator.standby != standby {
+            local.permit_repeat(&operation);
+        }
+        if local.replicator.standby != local.catalog.synchronous_standby {
+            self.request(operation, local, out);
+        }
+
+        if !is_departing(supervision, self.view) {
+            self.request_lease(local, out);
+        }
+        self.update_guarantee(local);
+    }
+
+    fn replicate_as_holder(
+        &self,
+        desired: &DesiredState<'_>,
+        term: u64,
+        local: &mut LocalData,
+        out: &mut Outbox,
+    ) {
+        let now = self.view.now.at;
+        let LocalData { replicator, catalog, .. } = local;
+
+        // A takeover or a move is under way. Writes that this node acknowledged alone would lose.
+        if is_active_beside(self.me, self.name, self.view) && !replicator.is_idle() {
+            return;
+        }
+
+        self.review_absence(desired, replicator);
+        replicator.advance(now, self.choose_standby(desired), catalog.synchronous_standby, out);
+        if let Some(folder) = &catalog.folder {
+            replicator.follow_branch(&folder.version, out);
+        }
+
+        if let Some(policy) = replicator.poll_policy() {
+            let operation = DataOperation::SetCommitPolicy(policy);
+            out.effect(Effect::Data { name: self.name.clone(), operation });
+        }
+        if let Some(standby) = replicator.standby
+            && self.view.membership.is_present(standby)
+            && let Some(message) = replicator.poll_message(now, term, self.lease_length(desired))
+        {
+            send(standby, self.name, message, out);
+        }
+    }
+
+    /// Ends the replication on a former holder. Its catalog names the standby until it also names
+    /// the successor, and until the last snapshot is marked as replicated.
+    fn resign(local: &mut LocalData) {
+        let is_recorded = local.catalog.holder == local.holder
+            && local.catalog.synchronous_standby == local.replicator.standby;
+
+        local.replicator.resign();
+        if is_recorded && !local.is_folder_open() {
+            local.replicator.standby = None;
+        }
+    }
+
+    /// Ends the wait for the standby after a restart or a sleep, if its answer is not needed.
+    fn review_absence(&self, desired: &DesiredState<'_>, replicator: &mut Replicator) {
+        let Some((absence, standby)) = replicator.absence.zip(replicator.standby) else {
+            return;
+        };
+
+        let stays_here = desired.spec.is_pinned()
+            || (desired.intent.pin == Some(self.me) && desired.travels(self.view));
+        // Only a person makes another member than the standby declare this node lost.
+        let is_loss_accepted = self.lineage.guarantors().any(|node| node != standby)
+            && self
+                .lineage
+                .holder()
+                .is_some_and(|it| matches!(it.state, HolderState::Lost(_)));
+        let is_member = self.view.roster.role(standby).is_some();
+
+        if stays_here || is_loss_accepted || !is_member || !self.lineage.is_synchronous() {
+            replicator.end_wait();
+        } else if absence == Absence::Restart && self.phase() == Some(AgentPhase::Running) {
+            // The stack has outlived the restart, and its watchdog stops it before any takeover.
+            replicator.absence = None;
+        }
+    }
+
+    /// Returns the target of a move, or else the member that would store the next snapshot.
+    fn choose_standby(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
+        // An agent that is being stopped still answers its last requests.
+        if !self.lineage.is_synchronous() || !(desired.intent.run || self.is_in_use()) {
+            return None;
+        }
+
+        let arrival = phases_beside(self.me, self.name, self.view)
+            .find(|(_, phase)| *phase == AgentPhase::Arriving);
+        if let Some((target, _)) = arrival {
+            return Some(target);
+        }
+
+        let next = DataSnapshot { node: self.me, ..self.lineage.head()?.clone() };
+        keepers(&next, desired, &self.lineage, self.candidates, self.view)
+            .into_iter()
+            .find(|node| *node != self.me)
+    }
+
+    fn lease_length(&self, desired: &DesiredState<'_>) -> Duration {
+        if !desired.spec.outlives_node() {
+            return Replicator::PROGRAM_LEASE;
+        }
+
+        let status = status_of(self.view.gossip, self.me, self.name);
+        Replicator::STACK_LEASE + status.map_or(Duration::ZERO, |status| status.lease.extension())
+    }
+
+    /// Asks for a lease while the holder names this node as its standby.
+    fn request_lease(&self, local: &mut LocalData, out: &mut Outbox) {
+        let Some(holder) = self.lineage.holder().map(|holder| holder.node) else {
+            return;
+        };
+        local.lease.take_if(|lease| lease.holder != holder);
+        if !self.is_named_standby() || !self.view.membership.is_present(holder) {
+            return;
+        }
+
+        let lease = local
+            .lease
+            .get_or_insert_with(|| TakeoverLease::new(holder, out.random_below(u64::MAX)));
+        if let Some(request) = lease.poll_request(self.view.now) {
+            send(holder, self.name, LeaseMessage::Request(request), out);
+        }
+    }
+
+    fn is_named_standby(&self) -> bool {
+        self.is_informed && self.lineage.replication().is_some_and(|it| it.standby == self.me)
+    }
+
+    /// Guarantees this node's own verdict once it is in the catalog. From then on the host refuses
+    /// the holder's commits, so the published snapshots contain all that it has acknowledged.
+    fn update_guarantee(&self, local: &mut LocalData) {
+        let Some(holder) = &local.holder else { return };
+
+        let is_recorded = local.verdict == local.holder && local.catalog.holder == local.holder;
+        let is_stopped = matches!(holder.state, HolderState::Released(_))
+            && self.desired.as_ref().is_some_and(|desired| !desired.intent.run);
+        if is_recorded || is_stopped {
+            local.guarantee = Some(holder.clone());
+        }
+    }
+
+    /// Returns `false` if synchronous replication forbids this node to give `holder` that `state`.
+    pub(super) fn may_state(
+        &self,
+        local: &LocalData,
+        holder: &Holder,
+        state: &HolderState,
+    ) -> bool {
+        // The holder may have learned of the switch before this node.
+        if !self.lineage.is_synchronous() && self.lineage.replication().is_none() {
+            return true;
+        }
+        let HolderState::Lost(version) = state else {
+            return self.is_named_standby();
+        };
+
+        // A last commit may have arrived while the verdict was written.
+        let is_correction = local.verdict.as_ref() == Some(holder)
+            && matches!(&holder.state, HolderState::Lost(stated) if version.descends_from(stated));
+        let lease = local.lease.as_ref();
+        is_correction || lease.is_some_and(|lease| lease.permits(self.view.now, holder, version))
+    }
+}
+
+/// Returns `true` if an online member other than `holder` starts or runs the agent.
+fn is_active_beside(holder: NodeId, name: &Name, view: LocalView<'_>) -> bool {
+    phases_beside(holder, name, view)
+        .any(|(_, phase)| matches!(phase, AgentPhase::Starting | AgentPhase::Running))
+}
+
+/// Returns the phases of the agent on the online members other than `holder`.
+fn phases_beside(
+    holder: NodeId,
+    name: &Name,
+    view: LocalView<'_>,
+) -> impl Iterator<Item = (NodeId, AgentPhase)> {
+    view.roster
+        .iter()
+        .filter(move |(node, _)| *node != holder && view.membership.is_present(*node))
+        .filter_map(move |(node, _)| Some((node, status_of(view.gossip, node, name)?.phase)))
+}
+
+fn is_departing(supervision: &Supervision, view: LocalView<'_>) -> bool {
+    supervision.is_leaving() || view.membership.is_asleep()
+}
+
+fn send(to: NodeId, name: &Name, message: LeaseMessage, out: &mut Outbox) {
+    let message = Message::TakeoverLease(name.clone(), Box::new(message));
+    out.effect(Effect::Send { to, message });
+}

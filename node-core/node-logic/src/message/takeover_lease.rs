@@ -1,0 +1,48 @@
+//! Messages about the takeover lease of an agent with synchronous replication.
+//!
+//! While the lease runs, the holder of the data acknowledges no write that its standby lacks, so
+//! the standby may take over. Any of these messages may be lost, repeated or late.
+
+use covey_types::{
+    agent::{Holder, Version},
+    time::Wall,
+};
+use serde::{Deserialize, Serialize};
+
+/// Message between the holder of an agent's data and its standby.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LeaseMessage {
+    /// The standby asks for a lease, or for its renewal.
+    Request(LeaseRequest),
+    /// The holder answers a request.
+    Grant(LeaseGrant),
+    /// The standby has given up the leases of `session`, because it sleeps or leaves.
+    Return { session: u64 },
+    /// The holder asks the standby to give up all leases.
+    Revoke { attempt: u64 },
+    /// The standby has done so. `holder` is the latest one that it knows.
+    Revoked { attempt: u64, holder: Option<Holder> },
+}
+
+/// Request for a lease. Only the standby interprets its times.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeaseRequest {
+    /// Random number, which the standby draws again to void all earlier requests.
+    pub session: u64,
+    /// Monotonic time of the request, in microseconds.
+    pub at_us: u64,
+    /// Wall time of the request. Unlike the monotonic clock, it runs during a sleep.
+    pub wall: Wall,
+}
+
+/// Lease that runs from the time of its request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeaseGrant {
+    pub request: LeaseRequest,
+    /// [`Holder::term`] of the sender.
+    pub term: u64,
+    /// Version with all writes that the holder has acknowledged alone.
+    pub min_version: Version,
+    /// Length of the lease, in seconds.
+    pub length_s: u64,
+}

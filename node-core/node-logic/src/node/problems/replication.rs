@@ -1,0 +1,46 @@
+//! Problem of an agent with synchronous replication whose writes reach no second computer.
+
+use covey_types::{alert::Subject, ids::Name};
+
+use super::data::name_of;
+use crate::{
+    data_folders::{DataStatus, ReplicationStatus},
+    node::NodeView,
+    problems::{ProblemKind, ProblemView, Remedy},
+};
+
+/// Returns the problem of a running agent that acknowledges writes without its standby.
+pub(super) fn replication_problem(
+    name: &Name,
+    status: &DataStatus,
+    nodes: &[NodeView],
+) -> Option<ProblemView> {
+    let holder = name_of(status.holder?, nodes);
+    let problem = |advice: &str| {
+        let text = format!("Writes to {name} are not replicated");
+        ProblemView::new(ProblemKind::DataUnprotected, Subject::Agent(name.clone()), text)
+            .detail(format!("If {holder} fails, {name} waits for it. {advice}"))
+    };
+
+    Some(match status.replication.as_ref()? {
+        ReplicationStatus::Unknown
+        | ReplicationStatus::InSync { .. }
+        | ReplicationStatus::Waiting { .. } => return None,
+        ReplicationStatus::CatchingUp { standby } => {
+            let advice = format!("{} is catching up.", name_of(*standby, nodes));
+            problem(&advice).quiet().remedy(Remedy::view_snapshots(name))
+        }
+        ReplicationStatus::Alone { failure: Some((standby, reason)) } => {
+            let computer = name_of(*standby, nodes);
+            problem(&format!("Copies to {computer} fail: {reason}"))
+                .remedy(Remedy::view_node(*standby, &computer))
+        }
+        ReplicationStatus::Alone { failure: None } if nodes.len() == 1 => {
+            problem("Add a second computer.").remedy(Remedy::connect_computer())
+        }
+        ReplicationStatus::Alone { failure: None } => {
+            problem("Turn on a computer that is allowed to run it, and has room for its data.")
+                .remedy(Remedy::view_placement(name))
+        }
+    })
+}

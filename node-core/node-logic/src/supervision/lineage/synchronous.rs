@@ -1,0 +1,69 @@
+//! Further preconditions of a start with synchronous replication (invariant D9 in `data_folders`).
+//!
+//! Any node that has run the agent may have acknowledged writes alone. So the agent does not start
+//! while an offline member may have run it without the knowledge of the others.
+
+use covey_types::{agent::HolderState, ids::NodeId};
+
+use super::{DataGate, Lineage};
+use crate::records::ReplicationRecord;
+
+impl<'a> Lineage<'a> {
+    /// Returns `true` if the agent has synchronous replication.
+    pub(crate) fn is_synchronous(&self) -> bool {
+        self.is_synchronous
+    }
+
+    /// Returns what the holder has last published about its standby.
+    pub(crate) fn replication(&self) -> Option<&'a ReplicationRecord> {
+        self.record(self.holder?.node)?.replication.as_ref()
+    }
+
+    /// Returns the online members that guarantee the latest statement about the holder.
+    pub(crate) fn guarantors(&self) -> impl Iterator<Item = NodeId> {
+        self.present()
+            .filter(|(_, record)| record.is_guarantor && record.holder.as_ref() == self.holder)
+            .map(|(node, _)| node)
+    }
+
+    /// Returns the offline member for which the agent waits: to start, or to acknowledge writes.
+    pub(crate) fn awaited_member(&self) -> Option<NodeId> {
+        if let DataGate::Awaits(node) = self.gate() {
+            return Some(node);
+        }
+        self.unheard_standby()
+            .filter(|node| !self.view.membership.is_present(*node))
+    }
+
+    /// Returns the gate while a member may have continued the agent unnoticed.
+    pub(super) fn synchronous_gate(&self) -> Option<DataGate> {
+        let holder = self.holder.filter(|_| self.is_synchronous)?;
+        let is_absent = |node: &NodeId| !self.view.membership.is_present(*node);
+
+        match self.unheard_standby() {
+            Some(standby) if is_absent(&standby) => return Some(DataGate::Awaits(standby)),
+            Some(standby) => return Some(DataGate::Closing(standby)),
+            None => {}
+        }
+
+        // These statements let any member start. One that was read from a disk may be days old.
+        let is_free = matches!(holder.state, HolderState::Released(_) | HolderState::Lost(_));
+        if !is_free || self.guarantors().next().is_some() {
+            return None;
+        }
+
+        let absent_members = self.view.roster.iter().map(|(node, _)| node).filter(is_absent);
+        absent_members
+            .max_by_key(|node| *node == holder.node)
+            .map(DataGate::Awaits)
+    }
+
+    /// Returns the standby from which the online holder has not heard since its start or sleep.
+    fn unheard_standby(&self) -> Option<NodeId> {
+        let replication = self.replication().filter(|replication| replication.is_unheard)?;
+        self.view
+            .membership
+            .is_present(self.holder?.node)
+            .then_some(replication.standby)
+    }
+}

@@ -1,0 +1,85 @@
+//! Synchronous replication, on the node that runs an agent and on its standby.
+
+use std::sync::Arc;
+
+use covey_types::{
+    Epoch, Name, NodeId,
+    agent::{AgentSpec, CommitPolicy, HolderState},
+};
+
+use super::Host;
+use crate::{
+    node_api::CommitTunnel,
+    runtime::{
+        agent::RunningAgent,
+        commit::{self, CommitError},
+        table::InstanceLookup,
+    },
+};
+
+impl Host {
+    /// Returns `true` if the responses of an instance have to wait for [`Self::commit`]. The answer
+    /// stays the same until the agent's next instance starts here.
+    #[must_use]
+    pub fn is_synchronous(&self, name: &Name, epoch: Epoch) -> bool {
+        self.commits.barrier(name, epoch).is_some()
+    }
+
+    /// Announces a request that may write, before the instance gets it. A snapshot that precedes
+    /// the commit could otherwise take the write for an incidental change of the program's start.
+    pub fn expect_write(&self, name: &Name, epoch: Epoch) {
+        if let InstanceLookup::Found(agent) = self.table.find(name, epoch)
+            && let Some(folder) = &agent.folder
+        {
+            folder.mark_written();
+        }
+    }
+
+    /// Waits until all that an instance has written to its data folder is as safe as the
+    /// [policy](Self::set_commit_policy) demands, however long that takes. Cancel safe.
+    ///
+    /// # Errors
+    ///
+    /// The writes may be lost, so no client must be told that they have succeeded.
+    pub async fn commit(&self, name: &Name, epoch: Epoch) -> Result<(), CommitError> {
+        if !self.is_holder(name) {
+            return Err(CommitError::Ended);
+        }
+        self.expect_write(name, epoch);
+
+        let barrier = self.commits.barrier(name, epoch).ok_or(CommitError::Ended)?;
+        barrier.pass(|| self.is_holder(name)).await
+    }
+
+    /// Sets the policy for the running instance of an agent, and for later ones.
+    pub fn set_commit_policy(&self, name: &Name, policy: CommitPolicy) {
+        tracing::debug!(agent = %name, ?policy, "policy for commits set");
+        self.commits.set_policy(name, policy);
+    }
+
+    /// Serves the other end of [`NodeApi::open_commit_tunnel`](crate::NodeApi::open_commit_tunnel).
+    /// Emits [`HostEvent::Data`](crate::HostEvent::Data) before it acknowledges a commit.
+    pub async fn receive_commits(self, name: Name, from: NodeId, tunnel: Box<dyn CommitTunnel>) {
+        let service = commit::serve(&self.inner, &self.commits, &name, from, tunnel);
+        if let Err(error) = Box::pin(service).await {
+            tracing::debug!(agent = %name, peer = ?from, %error, "tunnel for commits ended");
+        }
+    }
+
+    /// Ends the commits of an agent's previous instance, and begins those of `agent`.
+    pub(super) fn begin_commits(&self, agent: &Arc<RunningAgent>, spec: &AgentSpec) {
+        self.commits.close(&spec.name);
+        if spec.is_synchronous() {
+            let barrier = self.commits.open(&spec.name, agent.instance.epoch);
+            let commits = commit::run(Arc::clone(&self.inner), Arc::clone(agent), barrier);
+            self.inner.tasks.spawn_critical("commits", commits);
+        }
+    }
+
+    /// Returns `false` if the catalog says that another node may continue with the agent's data.
+    fn is_holder(&self, name: &Name) -> bool {
+        self.catalog(name).holder.as_ref().is_none_or(|holder| {
+            holder.node == self.node() && !matches!(holder.state, HolderState::Lost(_))
+        })
+    }
+}

@@ -1,0 +1,254 @@
+//! The holder's side: takes the commits of an instance, and pushes them to the standby.
+
+use std::{io, sync::Arc, time::Duration};
+
+use covey_blobs::{Delta, TreePin};
+use covey_types::{
+    DurationExt as _, Name, NodeId,
+    agent::{DataOutcome, DataSnapshot, Holder, SnapshotId, Version},
+};
+use futures::future::BoxFuture;
+use tokio::{
+    io::AsyncReadExt as _,
+    task::spawn_blocking,
+    time::{Instant, timeout},
+};
+
+use super::{
+    barrier::{Barrier, Phase},
+    message::{self, Push, Reply},
+    rounds::{self, Replication},
+};
+use crate::{
+    node_api::CommitTunnel,
+    runtime::{agent::RunningAgent, folders::DataFolders, host_state::HostInner},
+};
+
+/// Longest silence of a standby during a round: five of its reports of progress.
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time after the end of an instance in which its last responses can still pass.
+const LINGER: Duration = Duration::from_secs(10);
+
+struct HolderSteps {
+    host: Arc<HostInner>,
+    agent: Arc<RunningAgent>,
+    standby: Option<NodeId>,
+    /// Tunnel to the standby, between two pushes. A failed or cancelled push closes it.
+    tunnel: Option<Box<dyn CommitTunnel>>,
+    /// Last tree that the standby has stored, from which the next delta is computed.
+    base: Option<Arc<TreePin>>,
+    /// Last snapshot that the standby has acknowledged under the current policy.
+    acknowledged: Option<SnapshotId>,
+}
+
+/// Commit that is durable on this node.
+struct LocalCommit {
+    holder: Holder,
+    snapshot: DataSnapshot,
+    /// Keeps the files for the standby, whose fetch may outlast the snapshot.
+    pin: Arc<TreePin>,
+}
+
+/// Serves the barrier of an instance, until shortly after the instance has ended.
+pub(crate) async fn run(host: Arc<HostInner>, agent: Arc<RunningAgent>, barrier: Barrier) {
+    // A program that is ready, or that has responded, has an open folder.
+    if let Some(handoff) = &agent.instance.handoff {
+        tokio::select! {
+            () = handoff.ready() => {}
+            () = barrier.until(|now| now.requested > 0 || now.phase != Phase::Running) => {}
+        }
+    }
+    if barrier.read(|now| now.phase) != Phase::Running {
+        return barrier.enter(Phase::Closed);
+    }
+
+    let close = async {
+        barrier.until(|now| now.phase != Phase::Running).await;
+        if !host.is_closed() {
+            let _ = timeout(LINGER, barrier.until(|now| now.phase == Phase::Closed)).await;
+        }
+        barrier.enter(Phase::Closed);
+    };
+    let mut steps = HolderSteps {
+        host: Arc::clone(&host),
+        agent: Arc::clone(&agent),
+        standby: None,
+        tunnel: None,
+        base: None,
+        acknowledged: None,
+    };
+
+    tokio::join!(
+        rounds::follow_policy(&barrier, &mut steps),
+        rounds::flush_on_demand(&barrier, || flush(&host, &agent.instance.name)),
+        close
+    );
+}
+
+/// Makes the live folder durable, from which this node continues after a power failure.
+async fn flush(host: &HostInner, name: &Name) -> io::Result<()> {
+    let start = Instant::now();
+    let agent = name.clone();
+    host.on_disk(move |folders| folders.flush(&agent)).await?;
+
+    let flush_us = start.elapsed().saturating_micros();
+    tracing::debug!(agent = %name, flush_us, "commit flushed");
+    Ok(())
+}
+
+impl Replication for HolderSteps {
+    type Commit = LocalCommit;
+
+    fn record(&mut self) -> BoxFuture<'_, io::Result<LocalCommit>> {
+        Box::pin(record(&self.host, &self.agent))
+    }
+
+    fn push(&mut self, standby: NodeId, commit: LocalCommit) -> BoxFuture<'_, io::Result<Version>> {
+        Box::pin(async move {
+            let version = commit.snapshot.version.clone();
+            let id = Some(commit.snapshot.id());
+            if self.acknowledged != id {
+                self.send(standby, commit).await?;
+                self.acknowledged = id;
+            }
+            Ok(version)
+        })
+    }
+
+    fn begin(&mut self, standby: Option<NodeId>) {
+        self.acknowledged = None;
+        if self.standby != standby {
+            self.standby = standby;
+            self.tunnel = None;
+            self.set_base(None);
+        }
+    }
+
+    fn report(&mut self, outcome: DataOutcome) -> BoxFuture<'_, ()> {
+        Box::pin(self.host.report_data(&self.agent.instance.name, outcome))
+    }
+}
+
+impl HolderSteps {
+    async fn send(&mut self, standby: NodeId, commit: LocalCommit) -> io::Result<()> {
+        let LocalCommit { holder, snapshot, pin } = commit;
+        let name = self.agent.instance.name.clone();
+        let start = Instant::now();
+
+        let mut objects = Delta::default();
+        if let Some(base) = self.base.clone() {
+            let tree = Arc::clone(&pin);
+            let delta = self.host.on_disk(move |folders| {
+                folders.content().delta(&base, &tree).map_err(io::Error::other)
+            });
+            objects = delta.await?.unwrap_or_default();
+        }
+        let delta_bytes = objects.size();
+        let delta_us = start.elapsed().saturating_micros();
+
+        let start = Instant::now();
+        let mut tunnel = match self.tunnel.take() {
+            Some(tunnel) => tunnel,
+            None => {
+                let node = &self.host.programs.agent_api;
+                in_time(node.open_commit_tunnel(name.clone(), standby)).await?
+            }
+        };
+        exchange(&mut tunnel, &Push { holder, snapshot, objects }).await?;
+        self.tunnel = Some(tunnel);
+        self.set_base(Some(pin));
+
+        let standby_us = start.elapsed().saturating_micros();
+        tracing::debug!(agent = %name, delta_bytes, delta_us, standby_us, "commit pushed");
+        Ok(())
+    }
+
+    fn set_base(&mut self, base: Option<Arc<TreePin>>) {
+        if let Some(former) = std::mem::replace(&mut self.base, base) {
+            spawn_blocking(move || drop(former));
+        }
+    }
+}
+
+/// Takes a commit of the running program, or else returns its last snapshot.
+async fn record(host: &HostInner, agent: &RunningAgent) -> io::Result<LocalCommit> {
+    let name = &agent.instance.name;
+    let folder = agent.folder.as_ref().ok_or_else(no_snapshot)?;
+
+    let start = Instant::now();
+    let capture = folder.capture_instant(host, &agent.instance).await?;
+    let capture_us = start.elapsed().saturating_micros();
+    let pause = capture.as_ref().and_then(|capture| capture.context.pause);
+    let pause_us = pause.map_or(0, |(_, length)| length.saturating_micros());
+
+    let start = Instant::now();
+    let own_name = name.clone();
+    let recording = host.on_disk(move |folders| {
+        // `capture` keeps other snapshots from superseding this one before it is pinned.
+        if let Some(capture) = &capture {
+            folders.record_commit(&own_name, capture.files, capture.context)?;
+        } else if folders.catalog(&own_name).successor_start().is_none() {
+            return Err(no_snapshot());
+        }
+        pin_latest(folders, &own_name)
+    });
+    let commit = recording.await?;
+    let journal_us = start.elapsed().saturating_micros();
+
+    host.report_data(name, DataOutcome::Committed).await;
+    tracing::debug!(agent = %name, capture_us, pause_us, journal_us, "commit recorded");
+    Ok(commit)
+}
+
+/// Pins the latest snapshot of the folder.
+fn pin_latest(folders: &DataFolders, name: &Name) -> io::Result<LocalCommit> {
+    let catalog = folders.catalog(name);
+    let folder = catalog.folder.as_ref().ok_or_else(no_snapshot)?;
+    let snapshot = catalog.folder_snapshot().ok_or_else(no_snapshot)?.clone();
+
+    let pin = folders
+        .content()
+        .pin(snapshot.files.content)
+        .map_err(io::Error::other)?;
+    Ok(LocalCommit { holder: folder.holder.clone(), snapshot, pin: Arc::new(pin) })
+}
+
+fn no_snapshot() -> io::Error {
+    io::Error::other("the agent's last changes are in no snapshot")
+}
+
+/// Sends a commit, and waits for its acknowledgement for as long as the standby makes progress.
+async fn exchange(tunnel: &mut Box<dyn CommitTunnel>, push: &Push) -> io::Result<()> {
+    let (mut reader, mut writer) = tokio::io::split(tunnel);
+
+    let acknowledgement = async {
+        loop {
+            let length = in_time(reader.read_u32()).await?;
+            let reply: Reply = in_time(message::read_body(&mut reader, length, || ())).await?;
+            match reply {
+                Reply::Working => {}
+                Reply::Stored => return Ok(()),
+                Reply::Refused(reason) => return Err(io::Error::other(reason)),
+            }
+        }
+    };
+    let sending = async {
+        message::write(&mut writer, push)
+            .await
+            .map_err(|error| broken(&error))
+    };
+
+    tokio::try_join!(sending, acknowledgement).map(drop)
+}
+
+/// Waits for an operation on the tunnel, and describes its failure for people.
+async fn in_time<T>(operation: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    match timeout(PROGRESS_TIMEOUT, operation).await {
+        Ok(result) => result.map_err(|error| broken(&error)),
+        Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, "the standby does not respond")),
+    }
+}
+
+fn broken(error: &io::Error) -> io::Error {
+    io::Error::other(format!("the connection to the standby fails: {error}"))
+}

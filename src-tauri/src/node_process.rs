@@ -1,0 +1,158 @@
+//! Runs the node as a child process: the program `covey`, which every package puts beside the app.
+//!
+//! A package thus holds the code of the node once, and the command line loads no library of the
+//! window. A hang of the window cannot stall the node, and after a crash of the app the node leaves
+//! its cluster gracefully.
+
+use std::{
+    env::{self, consts::EXE_SUFFIX},
+    io::{self, BufRead as _, BufReader},
+    path::PathBuf,
+    process::{Child, ChildStdin, ChildStdout, Command, Stdio},
+    sync::{Mutex, PoisonError},
+    thread::{self, JoinHandle},
+};
+
+use covey_node::{
+    StartOptions, driver,
+    endpoints::pipe::{self, End, FailureKind, Report, StartFailure},
+};
+
+use crate::client::Client;
+
+/// Flag for process creation: a separate console without a window.
+#[cfg(windows)]
+const CREATE_NO_WINDOW: u32 = 0x0800_0000;
+
+/// The app's handle to its node.
+#[derive(Debug)]
+pub(crate) struct Core {
+    title: String,
+    /// Data folder of the node.
+    folder: PathBuf,
+    /// Address of the panel for a browser.
+    panel: String,
+    port: u16,
+    client: Client,
+    /// Thread that reads the reports until the process has ended; `None` once it has been joined.
+    reader: Mutex<Option<JoinHandle<()>>>,
+}
+
+impl Core {
+    /// Starts the node of `profile` and waits until the node runs. Calls `on_end` when the node has
+    /// stopped.
+    pub(crate) fn start(
+        profile: &str,
+        on_end: impl FnOnce(End) + Send + 'static,
+    ) -> Result<Self, StartFailure> {
+        let folder = StartOptions::for_profile(profile)
+            .map_err(|error| StartFailure::new(FailureKind::Settings, &error))?
+            .data_dir;
+
+        let failed = |error: io::Error| StartFailure::new(FailureKind::Other, &error);
+        let (child, input, output) = spawn(profile).map_err(failed)?;
+        let mut reports = read_reports(output);
+        let first_report = reports.next();
+        let Some(Report::Started { endpoint, port }) = first_report else {
+            drop(input);
+            let detail = wait_for_exit(child);
+            return Err(match first_report {
+                Some(Report::Failed(failure)) => failure,
+                _ => StartFailure { kind: FailureKind::Other, detail },
+            });
+        };
+
+        let client = Client::new(input).map_err(failed)?;
+        let receiver = client.clone();
+        let read = move || {
+            let end = receiver.receive(reports);
+            let detail = wait_for_exit(child);
+            on_end(end.unwrap_or(End::Fault(detail)));
+        };
+        let reader = Mutex::new(Some(thread::Builder::new().spawn(read).map_err(failed)?));
+
+        let title = match profile {
+            StartOptions::DEFAULT_PROFILE => "Covey".to_owned(),
+            profile_name => format!("Covey: {profile_name}"),
+        };
+        Ok(Self { title, folder, panel: endpoint.printable_panel(), port, client, reader })
+    }
+
+    /// Deletes the identity of the stopped node, so that the next start creates a new one.
+    pub(crate) fn discard_identity(&self) -> io::Result<()> {
+        self.wait();
+        driver::discard_identity(&self.folder)
+    }
+
+    /// Returns the client of the node's control interface.
+    pub(crate) fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// Address of the panel for a browser on this machine; with the access token if standard output
+    /// is a terminal.
+    pub(crate) fn panel(&self) -> &str {
+        &self.panel
+    }
+
+    /// Port of the panel, which also serves the addresses of the agents.
+    pub(crate) fn port(&self) -> u16 {
+        self.port
+    }
+
+    /// Title of the window.
+    pub(crate) fn title(&self) -> &str {
+        &self.title
+    }
+
+    /// Stops the node: the node leaves gracefully and stops its agents. Blocks until its process
+    /// has ended; a second call waits for the first.
+    pub(crate) fn stop(&self) {
+        self.client.close();
+        self.wait();
+    }
+
+    /// Blocks until the process of the node has ended.
+    pub(crate) fn wait(&self) {
+        // The lock is held during the join, so that a second caller waits as well.
+        let mut reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(reader) = reader.take()
+            && reader.join().is_err()
+        {
+            tracing::error!("thread that reads from the node panicked");
+        }
+    }
+}
+
+/// Starts the process of the node. It logs to the standard error of the app.
+fn spawn(profile: &str) -> io::Result<(Child, ChildStdin, ChildStdout)> {
+    let program = env::current_exe()?.with_file_name(format!("covey{EXE_SUFFIX}"));
+    let mut command = Command::new(&program);
+    command.args([pipe::COMMAND, "--", profile]);
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    #[cfg(windows)]
+    std::os::windows::process::CommandExt::creation_flags(&mut command, CREATE_NO_WINDOW);
+
+    let mut child = command.spawn().map_err(|error| {
+        io::Error::other(format!("cannot run {}: {error}; install Covey again", program.display()))
+    })?;
+    let pipes = child.stdin.take().zip(child.stdout.take());
+    let (input, output) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
+    Ok((child, input, output))
+}
+
+/// Returns the reports in the output of the node, without any other lines.
+fn read_reports(output: ChildStdout) -> impl Iterator<Item = Report> {
+    BufReader::new(output)
+        .split(b'\n')
+        .map_while(Result::ok)
+        .filter_map(|line| serde_json::from_slice(&line).ok())
+}
+
+/// Waits for the end of the process, and describes it.
+fn wait_for_exit(mut child: Child) -> String {
+    match child.wait() {
+        Ok(status) => format!("the program covey has ended ({status})"),
+        Err(error) => format!("the program covey has ended ({error})"),
+    }
+}

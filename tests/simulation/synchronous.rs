@@ -1,0 +1,236 @@
+//! Synchronous replication: no acknowledged write is missing from a service that continued by
+//! itself (D8 and D9).
+
+mod generated;
+mod service;
+
+use std::time::Duration;
+
+use covey_node_logic::{
+    Command, data_folders::ReplicationStatus, problems::ProblemKind, supervision::DetachReason,
+};
+use covey_types::agent::DataFolder;
+
+use self::service::Service;
+use crate::harness::{each_seed, machine_of};
+
+#[test]
+fn standby_continues_within_fifteen_seconds_for_every_seed() {
+    each_seed("synchronous::standby_continues", 0..40, |seed| {
+        let (mut service, holder, _) = Service::in_sync(seed);
+
+        service.world.power_off(holder);
+
+        assert!(service.answers_within(15));
+        service.recover()?;
+        let status = service.world.node(0).unwrap().data_status(&service.name).unwrap();
+        assert!(status.conflicts.iter().all(|conflict| conflict.is_minor));
+        Ok(())
+    });
+}
+
+#[test]
+fn commits_neither_restart_the_agent_nor_fill_the_history() {
+    let (mut service, holder, standby) = Service::in_sync(0);
+    let instances = service.world.instances(&service.name);
+
+    service.write_for(30);
+
+    assert_eq!(service.world.instances(&service.name), instances);
+    for machine in [holder, standby] {
+        assert!(service.world.catalog(machine, &service.name).snapshots.len() < 10);
+    }
+}
+
+#[test]
+fn standby_that_was_away_does_not_take_over_for_every_seed() {
+    each_seed("synchronous::standby_that_was_away", 0..10, |seed| {
+        let (mut service, holder, standby) = Service::in_sync(seed * 2);
+
+        service.world.sleep(standby, false);
+        service.write_for(1);
+        assert!(!service.answers_within(10), "the lease still runs");
+        assert!(service.answers_within(13));
+        assert!(service.has_problem(holder, ProblemKind::DataUnprotected));
+
+        // The standby sees the loss, but cannot catch up before it.
+        service.world.full_disks.insert(standby);
+        service.world.wake_up(standby, true);
+        service.write_for(15);
+        service.world.power_off(holder);
+        service.world.full_disks.clear();
+
+        assert!(!service.answers_within(60));
+        assert!(service.has_problem(standby, ProblemKind::DataWaiting));
+        service.recover()
+    });
+}
+
+#[test]
+fn standby_that_sleeps_or_leaves_stalls_nobody_for_every_seed() {
+    each_seed("synchronous::standby_that_sleeps", 0..16, |seed| {
+        let (mut service, _, standby) = Service::in_sync(seed);
+
+        if seed % 8 < 4 {
+            service.close_lid(standby);
+        } else {
+            service.shut_down(standby);
+        }
+
+        service.write_for(2);
+        assert!(service.answers_within(2));
+        service.recover()
+    });
+}
+
+#[test]
+fn full_standby_gives_its_lease_back() {
+    let (mut service, holder, standby) = Service::in_sync(0);
+
+    service.world.full_disks.insert(standby);
+    service.write_for(1);
+
+    assert!(service.answers_within(9));
+    assert!(service.has_problem(holder, ProblemKind::DataUnprotected));
+    service.recover().unwrap();
+}
+
+#[test]
+fn returning_holder_waits_for_its_successor_or_a_person_for_every_seed() {
+    each_seed("synchronous::returning_holder", 0..16, |seed| {
+        let (mut service, holder, standby) = Service::in_sync(seed * 2);
+        if seed % 4 < 2 {
+            service.world.power_off(holder);
+        } else {
+            service.world.sleep(holder, false);
+        }
+        assert!(service.answers_within(15));
+
+        service.world.power_off(standby);
+        service.bring_back(holder);
+
+        assert!(!service.answers_within(120));
+        assert!(service.has_problem(holder, ProblemKind::DataWaiting));
+        if seed % 8 < 4 {
+            return service.recover();
+        }
+
+        service.execute(holder, Command::AcceptDataLoss { name: service.name.clone() });
+        assert!(service.answers_within(10));
+        Ok(())
+    });
+}
+
+#[test]
+fn holder_waits_for_the_target_of_its_move_for_every_seed() {
+    each_seed("synchronous::holder_waits_for_the_target", 0..16, |seed| {
+        let (mut service, holder, standby) = Service::in_sync(seed * 2 + 1);
+        let (target, name) = (3 - holder - standby, service.name.clone());
+        let to = Some(service.world.id(target));
+
+        // The others fail before they can store that the target is the holder.
+        service
+            .world
+            .command(holder, Command::MoveAgent { name: name.clone(), to });
+        assert!((0..30_000).any(|_| {
+            service.world.run_for(Duration::from_millis(1));
+            service.world.catalog(target, &name).folder.is_some()
+        }));
+        service.world.power_off(holder);
+        service.world.power_off(standby);
+        assert!(service.answers_within(30));
+
+        service.world.power_off(target);
+        service.bring_back(holder);
+        service.bring_back(standby);
+
+        assert!(!service.answers_within(120));
+        service.recover()
+    });
+}
+
+#[test]
+fn first_writes_of_a_successor_prevail_without_a_snapshot_for_every_seed() {
+    each_seed("synchronous::first_writes_of_a_successor", 0..16, |seed| {
+        let (mut service, holder, standby) = Service::in_sync(seed * 2);
+
+        // The holder will return with a descendant of all that the standby has.
+        service.world.write_unasked(holder, &service.name);
+        service.world.power_off(holder);
+        assert!(service.answers_within(15));
+
+        if seed % 4 < 2 {
+            service.world.power_off(standby);
+        }
+        service.recover()
+    });
+}
+
+#[test]
+fn update_after_a_crash_does_not_shorten_the_wait_for_the_containers() {
+    let mut service = Service::start(2, false);
+    let holder = machine_of(&service.world, &service.name);
+
+    service.world.kill(holder);
+    service.update(1 - holder, DataFolder { takeover_after_s: 15, ..DataFolder::default() });
+
+    assert!(!service.answers_within(25));
+    assert!(service.answers_within(30));
+}
+
+#[test]
+fn holder_that_ran_alone_restarts_alone() {
+    let (mut service, holder, standby) = Service::in_sync(0);
+    service.world.power_off(standby);
+    service.write_for(25);
+
+    service.world.power_off(holder);
+    service.world.boot(holder);
+
+    assert!(service.answers_within(90));
+    service.recover().unwrap();
+}
+
+#[test]
+fn announced_restart_of_a_stack_extends_the_lease() {
+    for does_return in [false, true] {
+        let (mut service, holder, _) = Service::in_sync(2);
+        service.execute(holder, Command::Detach(DetachReason::Restart));
+        service.write_for(1);
+        service.world.kill(holder);
+        assert!(!service.answers_within(35));
+
+        if does_return {
+            service.world.disk_mut(holder).running_stacks = vec![service.name.clone()];
+            service.world.boot(holder);
+        }
+
+        assert!(service.answers_within(if does_return { 8 } else { 20 }));
+        service.recover().unwrap();
+    }
+}
+
+#[test]
+fn holder_that_leaves_hands_over_for_every_seed() {
+    each_seed("synchronous::holder_that_leaves", 0..16, |seed| {
+        let (mut service, holder, _) = Service::in_sync(seed);
+
+        service.shut_down(holder);
+
+        assert!(service.answers_within(5));
+        service.recover()
+    });
+}
+
+#[test]
+fn switch_can_be_turned_off_and_on_again() {
+    let (mut service, holder, _) = Service::in_sync(0);
+
+    service.switch(false);
+    assert_eq!(service.status(), None);
+    assert_eq!(service.world.catalog(holder, &service.name).synchronous_standby, None);
+
+    service.switch(true);
+    assert!(matches!(service.status(), Some(ReplicationStatus::InSync { .. })));
+    service.recover().unwrap();
+}
