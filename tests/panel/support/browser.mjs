@@ -105,6 +105,8 @@ export async function open(
   const faults = [];
   listen(page);
   page.on("console", (message) => {
+    // Each start of a container can cause this, and the panel repeats its read.
+    if (message.text().includes("ERR_NETWORK_CHANGED")) return;
     if (message.type() === "error" || message.type() === "warning")
       faults.push(message.text());
   });

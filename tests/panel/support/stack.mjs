@@ -16,7 +16,11 @@ try {
   // The desktop window does this, and the editor has to load there too.
   await page.evaluate(() => void Object.freeze(Object.prototype));
 
-  await { add, edit }[step](page, page.getByRole("dialog"));
+  const dialog = page.getByRole("dialog");
+  await { add, edit }[step](page, dialog).catch(async (cause) => {
+    const shown = [...(await dialog.allInnerTexts()), ...faults].join("\n");
+    throw new Error(`the dialog and the console show: ${shown}`, { cause });
+  });
   assert.deepEqual(faults, []);
 } finally {
   await browser.close();
@@ -24,7 +28,7 @@ try {
 
 async function add(page, dialog) {
   await press(page, "Compose stack");
-  await dialog.getByRole("textbox", { name: "Compose text" }).fill(text);
+  await paste(dialog.getByRole("textbox", { name: "Compose text" }));
   await press(dialog, "Show plan");
   await dialog.getByText("Enter a name.").waitFor();
   await dialog.getByLabel("Name", { exact: true }).fill("wiki");
@@ -55,6 +59,14 @@ async function edit(page, dialog) {
   await expectAccessible(page);
   await go(page, "#/agents/wiki?tab=versions");
   await page.getByText("− content: hello").waitFor();
+}
+
+function paste(editor) {
+  return editor.evaluate((element, pasted) => {
+    const clipboardData = new DataTransfer();
+    clipboardData.setData("text/plain", pasted);
+    element.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
+  }, text);
 }
 
 function press(scope, name) {

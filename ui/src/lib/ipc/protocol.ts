@@ -1,6 +1,6 @@
 // Aliases for the generated interface, and a frame with typed rows.
 
-import type { Commands, Topics } from "./bindings";
+import { COMMANDS, type Commands, type Topics } from "./bindings";
 
 export type { Commands, EventQuery, SpecDraft, Topics } from "./bindings";
 
@@ -26,3 +26,7 @@ export type Frame<Row = unknown> = {
   rows: Row[];
   removed: string[];
 };
+
+/** Returns `true` unless the command only reads. */
+export const isChange = (name: CommandName): boolean =>
+  COMMANDS.find((entry) => entry.name === name)?.tier !== "read";

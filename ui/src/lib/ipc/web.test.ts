@@ -1,6 +1,6 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
-import { timeoutOf } from "./web";
+import { sendWithRetries, timeoutOf } from "./web";
 
 test("commands that wait get the longest timeout that the node permits", () => {
   const hour = 3_600_000;
@@ -18,4 +18,12 @@ test("commands that reach the storage of a backup get a long timeout", () => {
 test("join by invite and replay of an archive get a long timeout", () => {
   expect(timeoutOf("cluster.join")).toBeGreaterThan(60_000);
   expect(timeoutOf("archive.replay")).toBeGreaterThan(60_000);
+});
+
+test("a read is repeated after a network error, and a change is not", async () => {
+  const failOnce = () =>
+    vi.fn(() => Promise.resolve("reply")).mockRejectedValueOnce(new TypeError("Failed to fetch"));
+
+  await expect(sendWithRetries("stack.plan", failOnce())).resolves.toBe("reply");
+  await expect(sendWithRetries("stack.apply", failOnce())).rejects.toThrow(TypeError);
 });

@@ -2,7 +2,7 @@
 
 import { type Backend, CommandFault, isRecord, type LinkState, SILENCE_MS } from "./backend";
 import { createNodeCheck, type Responder } from "./proof";
-import type { CommandName, Commands, Frame } from "./protocol";
+import { type CommandName, type Commands, type Frame, isChange } from "./protocol";
 
 type Reader = {
   topic: string;
@@ -96,6 +96,24 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "workflow.get",
   "registry.login",
 ];
+
+/** Number of attempts for a command that only reads. */
+const READ_ATTEMPTS = 3;
+
+/**
+ * Sends a command, and repeats it after a network error if it only reads. Chromium aborts new
+ * connections, even on loopback, when an address of the computer changes, as when a container starts.
+ */
+export async function sendWithRetries<T>(name: CommandName, send: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await send();
+    } catch (error) {
+      // `fetch` reports a network error as a `TypeError`.
+      if (!(error instanceof TypeError) || isChange(name) || attempt === READ_ATTEMPTS) throw error;
+    }
+  }
+}
 
 /** Returns the timeout of a command, in milliseconds. */
 export const timeoutOf = (name: CommandName): number =>
@@ -224,7 +242,7 @@ export function webBackend(initialToken: string, deviceCheck?: () => Promise<Res
       let response: Response;
       let text: string;
       try {
-        response = await post(name, args);
+        response = await sendWithRetries(name, () => post(name, args));
         text = await response.text();
       } catch (error) {
         if (error instanceof DOMException && error.name === "TimeoutError") {
@@ -233,7 +251,8 @@ export function webBackend(initialToken: string, deviceCheck?: () => Promise<Res
             "The request timed out. Check whether it worked before you try again.",
           );
         }
-        throw new CommandFault("unreachable", "No response from Covey. Retrying…");
+        const advice = isChange(name) ? " Check whether it worked before you try again." : "";
+        throw new CommandFault("unreachable", `No response from Covey.${advice}`);
       }
       let body: unknown;
       try {

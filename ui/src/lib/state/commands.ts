@@ -12,7 +12,13 @@ import {
   type Role,
 } from "$lib/ipc/bindings";
 import { backend } from "$lib/ipc/client";
-import type { Args, CommandName, Commands, SpecDraft } from "$lib/ipc/protocol";
+import {
+  type Args,
+  type CommandName,
+  type Commands,
+  isChange,
+  type SpecDraft,
+} from "$lib/ipc/protocol";
 import { faultSentence } from "$lib/format/fault";
 import { moveWarning } from "$lib/format/volumes";
 import { ROLES } from "$lib/format/node";
@@ -45,9 +51,6 @@ const OBSERVING =
 
 /** Commands whose reply may take minutes. */
 const SLOW_COMMANDS: readonly CommandName[] = ["agent.rollback", "data.restore", "data.send"];
-
-const isChange = (name: CommandName): boolean =>
-  COMMANDS.find((entry) => entry.name === name)?.tier !== "read";
 
 /** Returns the name of the node with this id prefix. An error may carry only the first digits. */
 const nodeNameByPrefix = (id: string): string =>
