@@ -125,6 +125,13 @@ fn start(app: &App, arguments: &Arguments) {
         }
     };
 
+    // A signal also quits an app whose node has stopped already.
+    #[cfg(unix)]
+    {
+        let handle = app.clone();
+        app.manage(core.stop_at_signals(move || on_end(&handle, End::Requested)));
+    }
+
     app.manage(arguments.clone());
     tray::create(app);
     app.manage(watch::follow(app, &core));

@@ -23,6 +23,9 @@ pub(crate) fn run(profile: &str) -> ExitCode {
         }
     };
 
+    #[cfg(unix)]
+    let _listeners = core.stop_at_signals(|| ());
+
     print_line(&format!("panel: {}", core.panel()));
     core.wait();
 

@@ -17,6 +17,8 @@ use covey_node::{
     StartOptions, driver,
     endpoints::pipe::{self, End, FailureKind, Report, StartFailure},
 };
+#[cfg(unix)]
+use covey_os::task::TaskSet;
 
 use crate::client::Client;
 
@@ -110,6 +112,32 @@ impl Core {
     pub(crate) fn stop(&self) {
         self.client.close();
         self.wait();
+    }
+
+    /// Asks the node to stop at SIGINT, SIGTERM or SIGHUP, and calls `on_signal`. The returned tasks
+    /// must live as long as the app.
+    ///
+    /// The app has to outlive its node, because a service manager kills what an app leaves behind.
+    #[cfg(unix)]
+    pub(crate) fn stop_at_signals(&self, on_signal: impl Fn() + Clone + Send + 'static) -> TaskSet {
+        use tokio::signal::unix::{SignalKind, signal};
+
+        let runtime = tauri::async_runtime::handle();
+        let _context = runtime.inner().enter();
+        let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
+        let tasks = TaskSet::default();
+
+        // A signal without a listener ends the app at once, and the node stops after it.
+        for mut listener in kinds.into_iter().flat_map(signal) {
+            let (client, on_signal) = (self.client.clone(), on_signal.clone());
+            tasks.spawn(async move {
+                listener.recv().await;
+                client.close();
+                on_signal();
+            });
+        }
+
+        tasks
     }
 
     /// Blocks until the process of the node has ended.

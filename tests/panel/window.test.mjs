@@ -208,6 +208,13 @@ describe("without a display", () => {
     await until("the node has ended", () => desktop.isGone());
   });
 
+  test("a signal ends the app only after its node", async () => {
+    await desktop.openHeadless();
+
+    assert.equal(await desktop.terminateHeadless(), 0);
+    assert.ok(desktop.isGone());
+  });
+
   test("--headless runs the node and prints the address of its panel", async () => {
     const panel = await desktop.openHeadless();
 

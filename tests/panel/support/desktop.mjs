@@ -135,6 +135,15 @@ export class Desktop {
     return until("the address", () => /^panel: (\S+)\n/m.exec(text)?.[1]);
   }
 
+  /** Sends SIGTERM to the app without a window, and returns its exit code. */
+  async terminateHeadless() {
+    const { app } = this.pids();
+    const child = this.#children.find(({ pid }) => pid === app);
+    child.kill();
+    const [code] = await once(child, "exit");
+    return code;
+  }
+
   /** Starts a tray for applications' icons. */
   async showTray() {
     const tray = spawn(PYTHON, [resolveSibling("tray_host.py")], {
