@@ -30,6 +30,41 @@ fn standby_continues_within_fifteen_seconds_for_every_seed() {
 }
 
 #[test]
+fn only_an_automatic_takeover_is_said_to_keep_every_write() {
+    for is_automatic in [true, false] {
+        let (mut service, holder, standby) = Service::in_sync(0);
+        if !is_automatic {
+            service.world.full_disks.insert(standby);
+            service.write_for(15);
+        }
+
+        service.world.power_off(holder);
+        service.world.full_disks.clear();
+        service.write_for(120);
+        if !is_automatic {
+            service.execute(standby, Command::AcceptDataLoss { name: service.name.clone() });
+        }
+        assert!(service.answers_within(180));
+
+        let problems = service.world.node(standby).unwrap().problems();
+        let says = |text: &str| problems.iter().any(|problem| problem.detail.contains(text));
+        assert_eq!(says("with every confirmed HTTP write"), is_automatic, "{problems:?}");
+        assert_eq!(says("from the last snapshot"), !is_automatic, "{problems:?}");
+    }
+}
+
+#[test]
+fn busy_service_in_sync_is_never_at_risk() {
+    let (mut service, holder, _) = Service::in_sync(0);
+
+    let was_at_risk = service.write_until(Duration::from_secs(30), |service| {
+        service.has_problem(holder, ProblemKind::DataUnprotected)
+    });
+
+    assert!(!was_at_risk);
+}
+
+#[test]
 fn commits_neither_restart_the_agent_nor_fill_the_history() {
     let (mut service, holder, standby) = Service::in_sync(0);
     let instances = service.world.instances(&service.name);
@@ -147,6 +182,52 @@ fn holder_waits_for_the_target_of_its_move_for_every_seed() {
         assert!(!service.answers_within(120));
         service.recover()
     });
+}
+
+#[test]
+fn holder_waits_for_a_third_member_that_may_have_started_for_every_seed() {
+    each_seed("synchronous::holder_waits_for_a_third", 0..8, |seed| {
+        let (mut service, holder, standby) = Service::in_sync(seed * 4 + 1);
+        let (third, name) = (3 - holder - standby, service.name.clone());
+
+        // Only the third member can start the program, and the others fail before they know.
+        let world = &mut service.world;
+        world
+            .lacking
+            .extend([(holder, name.clone()), (standby, name.clone())]);
+        world.command(holder, Command::RestartAgent { name: name.clone() });
+        assert!((0..300_000).any(|_| {
+            world.run_for(Duration::from_millis(1));
+            world.catalog(third, &name).folder.is_some()
+        }));
+        world.power_off(holder);
+        world.power_off(standby);
+        world.lacking.clear();
+        assert!(service.answers_within(30));
+
+        service.world.power_off(third);
+        service.bring_back(holder);
+        service.bring_back(standby);
+        assert!(!service.answers_within(120));
+        assert!(service.has_problem(holder, ProblemKind::DataWaiting));
+
+        // The wait outlasts the departure of either.
+        service.shut_down(if seed < 4 { holder } else { standby });
+        assert!(!service.answers_within(120));
+        service.recover()
+    });
+}
+
+#[test]
+fn holder_and_standby_need_no_third_member_after_a_power_cut() {
+    let (mut service, holder, standby) = Service::in_sync(1);
+    (0..3).for_each(|machine| service.world.power_off(machine));
+
+    service.bring_back(holder);
+    service.bring_back(standby);
+
+    assert!(service.answers_within(120));
+    service.recover().unwrap();
 }
 
 #[test]

@@ -8,7 +8,7 @@
 //! nearby pages, and all others keep their ids. This is a probabilistic B-tree, as in Noms and
 //! Dolt.
 
-use std::{collections::BTreeSet, io, mem};
+use std::{collections::BTreeSet, io, mem, sync::Arc};
 
 use covey_types::{ContentId, Name, content::ObjectId};
 
@@ -48,7 +48,7 @@ pub(crate) struct TreeBuilder<'a> {
     store: &'a ContentStore,
     class: Class,
     /// Leaves that are complete.
-    leaves: Vec<RecordedLeaf>,
+    leaves: Vec<Arc<RecordedLeaf>>,
     /// Entries of the *open* leaf, the one that is being filled.
     entries: Vec<Entry>,
     /// File metadata for each of `entries`, by which the next scan recognises an unchanged file.
@@ -70,7 +70,7 @@ impl<'a> TreeBuilder<'a> {
 
     /// Adds an unchanged leaf of an earlier tree. Call this only while `is_between_leaves` is
     /// `true`.
-    pub(crate) fn push_leaf(&mut self, leaf: RecordedLeaf) {
+    pub(crate) fn push_leaf(&mut self, leaf: Arc<RecordedLeaf>) {
         self.leaves.push(leaf);
     }
 
@@ -97,7 +97,7 @@ impl<'a> TreeBuilder<'a> {
         mut self,
         agent: Option<Name>,
         folder: Option<Attributes>,
-    ) -> Result<(StoredFolder, Vec<RecordedLeaf>), ContentError> {
+    ) -> Result<(StoredFolder, Vec<Arc<RecordedLeaf>>), ContentError> {
         self.close_leaf()?;
 
         // Levels of branches are added until the root can list the topmost level directly.
@@ -163,7 +163,7 @@ impl<'a> TreeBuilder<'a> {
 
         let stamps = mem::take(&mut self.stamps);
         self.leaves
-            .push(RecordedLeaf { child, totals, is_closed, stamps, entries });
+            .push(Arc::new(RecordedLeaf { child, totals, is_closed, stamps, entries }));
         self.size = 0;
 
         Ok(())

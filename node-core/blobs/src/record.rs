@@ -24,7 +24,8 @@ pub(crate) struct FolderRecord {
     /// `true` if an update made the record, and `false` if a scan did. An update syncs all files.
     /// That matters because a write through `mmap` is only sure to change a synced file's stamp.
     pub(crate) is_written: bool,
-    pub(crate) leaves: Vec<RecordedLeaf>,
+    /// Successive records share their unchanged leaves.
+    pub(crate) leaves: Vec<Arc<RecordedLeaf>>,
 }
 
 /// Leaf with the stamps of its files.
@@ -47,7 +48,7 @@ pub(crate) struct RecordedLeaf {
 impl FolderRecord {
     /// Returns the recorded leaf that describes the next files in `disk_entries`, provided that
     /// none of its files was changed or deleted, and no file was added between them.
-    pub(crate) fn unchanged_leaf(&self, disk_entries: &[DiskEntry]) -> Option<&RecordedLeaf> {
+    pub(crate) fn unchanged_leaf(&self, disk_entries: &[DiskEntry]) -> Option<&Arc<RecordedLeaf>> {
         let first_file = disk_entries.first()?;
         let leaf = self.leaf_of(&first_file.path)?;
 
@@ -75,7 +76,7 @@ impl FolderRecord {
     }
 
     /// Returns the leaf whose range of paths includes `path`.
-    pub(crate) fn leaf_of(&self, path: &TreePath) -> Option<&RecordedLeaf> {
+    pub(crate) fn leaf_of(&self, path: &TreePath) -> Option<&Arc<RecordedLeaf>> {
         let after = self.leaves.partition_point(|leaf| leaf.child.first <= *path);
         self.leaves.get(after.checked_sub(1)?)
     }

@@ -99,6 +99,7 @@ impl ContentStore {
                 stamps: Vec::new(),
                 entries: None,
             })
+            .map(Arc::new)
             .collect();
         Ok(FolderRecord { leaves, ..FolderRecord::default() })
     }
@@ -114,7 +115,7 @@ impl ContentStore {
             .collect();
         cached_leaves.sort_by_key(|leaf| Reverse(leaf.totals.size));
         for leaf in cached_leaves.into_iter().skip(MAX_CACHED_LEAVES) {
-            leaf.entries = None;
+            Arc::make_mut(leaf).entries = None;
         }
 
         let record = Arc::new(record);

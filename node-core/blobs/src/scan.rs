@@ -335,7 +335,7 @@ impl Scan {
             {
                 rest = rest.get(leaf.stamps.len()..).unwrap_or_default();
                 done_bytes += leaf.totals.size;
-                tree.push_leaf(leaf.clone());
+                tree.push_leaf(Arc::clone(leaf));
                 continue;
             }
 

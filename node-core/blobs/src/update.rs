@@ -12,6 +12,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io, mem,
     path::{Path, PathBuf},
+    sync::Arc,
     thread,
     time::Duration,
 };
@@ -53,7 +54,7 @@ struct Update<'a> {
     /// which goes into its stamp. For all other entries it is `None`.
     unsynced: BTreeMap<TreePath, Option<TreePath>>,
     /// Leaves that were visited so far, which become the record of this update.
-    leaves: Vec<RecordedLeaf>,
+    leaves: Vec<Arc<RecordedLeaf>>,
     /// Positions of the visited entries in `leaves`.
     positions: BTreeMap<TreePath, EntryPosition>,
 }
@@ -221,7 +222,7 @@ impl ContentStore {
 
 impl Update<'_> {
     /// Skips a leaf whose files are unchanged on the disk, and records only its folders.
-    fn skip_leaf(&mut self, leaf: &RecordedLeaf) -> Result<(), ContentError> {
+    fn skip_leaf(&mut self, leaf: &Arc<RecordedLeaf>) -> Result<(), ContentError> {
         let files = self.disk_entries.split_off(..leaf.stamps.len()).unwrap_or_default();
         for (index, DiskEntry { path, stat, .. }) in files.iter().enumerate() {
             let is_folder = stat.kind == StatKind::Folder;
@@ -235,7 +236,7 @@ impl Update<'_> {
             }
         }
 
-        self.leaves.push(leaf.clone());
+        self.leaves.push(Arc::clone(leaf));
         Ok(())
     }
 
@@ -280,8 +281,13 @@ impl Update<'_> {
 
         let totals = Totals::from_entries(&entries);
         let is_closed = builder::is_closed(&entries);
-        self.leaves
-            .push(RecordedLeaf { child, totals, is_closed, stamps, entries: None });
+        self.leaves.push(Arc::new(RecordedLeaf {
+            child,
+            totals,
+            is_closed,
+            stamps,
+            entries: None,
+        }));
         Ok(())
     }
 
@@ -422,7 +428,7 @@ impl Update<'_> {
 
     /// Sets the final modes and times of the changed folders, and syncs all changes. Returns the
     /// leaves with their new stamps.
-    fn finish(mut self) -> Result<Vec<RecordedLeaf>, ContentError> {
+    fn finish(mut self) -> Result<Vec<Arc<RecordedLeaf>>, ContentError> {
         if self.unsynced.is_empty() {
             return Ok(self.leaves);
         }
@@ -444,7 +450,7 @@ impl Update<'_> {
             let file = DiskEntry::new(path, location.stat()?, same_as);
             if let Some(position) = self.positions.get(&file.path)
                 && let Some(leaf) = self.leaves.get_mut(position.leaf)
-                && let Some(stamp) = leaf.stamps.get_mut(position.entry)
+                && let Some(stamp) = Arc::make_mut(leaf).stamps.get_mut(position.entry)
             {
                 // Some file systems store times in whole seconds. There, a write right after ours
                 // could leave the stamp unchanged, so we record none for a recently changed file.

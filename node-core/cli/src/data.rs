@@ -140,15 +140,17 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
         ..EventQuery::default()
     };
     if let Some(event) = client.request(&query).await?.events.first()
-        && let EventKind::DataRestored { node, age_ms, .. } = &event.payload
+        && let EventKind::DataRestored { node, age_ms, is_synchronous, .. } = &event.payload
     {
-        out.line(&format!(
-            "At {}, {name} continued with a snapshot from {} that was {} old.",
-            text::format_time(event.stamp.wall),
-            names.of(*node),
+        let source = names.of(*node);
+        let data = if *is_synchronous {
+            format!("every confirmed HTTP write from {source}")
+        } else {
             // `ago` formats the difference of two times, which is `age_ms` here.
-            text::ago(Wall(*age_ms), Wall(0)),
-        ));
+            format!("a snapshot from {source} that was {} old", text::ago(Wall(*age_ms), Wall(0)))
+        };
+        let time = text::format_time(event.stamp.wall);
+        out.line(&format!("At {time}, {name} continued with {data}."));
     }
 
     Ok(())

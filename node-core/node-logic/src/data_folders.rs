@@ -38,7 +38,7 @@
 //! - **D8 Takeover under a lease.** With synchronous replication, a member declares the holder lost
 //!   only under a lease, during which the holder acknowledges no write that this member lacks.
 //! - **D9 No start behind a successor.** With synchronous replication, a holder that has restarted
-//!   or slept does not continue by itself while its standby may have taken over.
+//!   or slept does not continue by itself while another member may have taken over.
 //!
 //! `tests/simulation/year.rs`, `tests/simulation/lineage.rs` and `tests/simulation/originals.rs`
 //! check them, and `tests/simulation/synchronous.rs` checks the last two.

@@ -13,6 +13,7 @@ use std::{
     time::Duration,
 };
 
+use covey_os::timer::Alarm;
 use openraft::{
     AsyncRuntime, Node, OptionalSend, Raft, RaftTypeConfig, ServerState, TokioRuntime,
     metrics::RaftServerMetrics,
@@ -97,7 +98,7 @@ impl AsyncRuntime for Runtime {
             if let Some(role) = role {
                 role.await;
             }
-            TokioRuntime::sleep_until(deadline).await;
+            Alarm::default().sleep_until(deadline).await;
         })
     }
 

@@ -277,7 +277,14 @@ pub enum EventKind {
     ScheduleMissed { schedule: Name, planned: Wall, count: u32 },
     /// The reporting node restored an agent's data folder from a snapshot that `node` took while
     /// the program was still running. The changes of the last `age_ms` milliseconds are missing.
-    DataRestored { name: Name, node: NodeId, age_ms: u64 },
+    /// With `is_synchronous`, no acknowledged HTTP write is among them.
+    DataRestored {
+        name: Name,
+        node: NodeId,
+        age_ms: u64,
+        #[serde(default)]
+        is_synchronous: bool,
+    },
     /// An agent continues without the changes that it had made on the reporting node. They are kept
     /// in `snapshot` until a person decides what to do with them.
     DataConflicted { name: Name, snapshot: SnapshotId },

@@ -42,7 +42,7 @@ impl Scan {
                 || replaced.range::<TreePath, _>(first..).next().is_some_and(is_in_leaf)
                 || is_within(replaced, first);
             if !has_change && tree.is_between_leaves() {
-                tree.push_leaf(leaf.clone());
+                tree.push_leaf(Arc::clone(leaf));
                 continue;
             }
 

@@ -63,7 +63,7 @@ impl StampFile {
     pub(super) fn remember(
         &self,
         store: &ContentStore,
-        leaves: Vec<RecordedLeaf>,
+        leaves: Vec<Arc<RecordedLeaf>>,
         stamped_bytes: u64,
     ) -> Arc<FolderRecord> {
         let written = fs::metadata(&self.path).and_then(|file| file.modified());
@@ -79,7 +79,7 @@ impl StampFile {
         store.remember(FolderRecord { folder: self.folder, is_written: false, leaves })
     }
 
-    fn write(&self, leaves: &[RecordedLeaf]) -> io::Result<()> {
+    fn write(&self, leaves: &[Arc<RecordedLeaf>]) -> io::Result<()> {
         let body = wire::to_bytes(&leaves).map_err(io::Error::other)?;
         let checksum = blake3::hash(&body);
         volume::replace(&self.path, &[checksum.as_bytes(), body.as_slice()].concat())

@@ -53,7 +53,13 @@ pub(super) async fn set(client: &Client, out: &Out, args: &SetAgentArgs) -> CliR
     away::confirm(client, out, &name).await?;
 
     let spec = client.request(&GetAgentSpec { name }).await?;
+    let was_synchronous = spec.is_synchronous();
     let spec = fields::apply_changes(spec, args).map_err(CliError::Failed)?;
+    if spec.is_synchronous() != was_synchronous {
+        let agents = instances(client, &spec.name).await?;
+        sync_replication::confirm_switch(out, &spec, &agents)?;
+    }
+
     let changes = client.request(&UpdateAgent { spec }).await?;
 
     report(client, out, &args.target, &changes, "updated").await?;

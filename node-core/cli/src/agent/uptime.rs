@@ -106,6 +106,7 @@ fn outage_text(outage: &Outage) -> String {
     let data = match outage.data {
         None => String::new(),
         Some(OutageData::Complete) => " It continued with its latest files.".to_owned(),
+        Some(OutageData::Replicated) => " It continued with every confirmed HTTP write.".to_owned(),
         Some(OutageData::Missing { after }) => {
             format!(
                 " It continued from the snapshot of {}, without later changes, if any.",

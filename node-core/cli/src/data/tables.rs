@@ -85,6 +85,7 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
             SnapshotStanding::Earlier => "",
             SnapshotStanding::Conflict => "conflict",
             SnapshotStanding::LastSeconds => "conflict (last seconds)",
+            SnapshotStanding::Unreplicated => "unreplicated changes",
             SnapshotStanding::Removed => "removed agent",
             SnapshotStanding::Superseded => "other history",
         };

@@ -13,8 +13,10 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use covey_types::{
-    ContentId,
-    agent::{Catalog, DataFolder, DataOperation, DataOutcome, DataReport, Holder, Version},
+    ContentId, NodeId,
+    agent::{
+        Catalog, DataFolder, DataOperation, DataOutcome, DataReport, Holder, HolderState, Version,
+    },
     time::Instant,
 };
 
@@ -74,6 +76,10 @@ pub(super) struct LocalData {
     pub(super) verdict: Option<Holder>,
     /// Statement that this node guarantees; see [`DataRecord::is_guarantor`].
     pub(super) guarantee: Option<Holder>,
+    /// Holder and term whose successor this node cannot have missed in a restart or a sleep.
+    pub(super) watched_term: Option<(NodeId, u64)>,
+    /// See [`DataRecord::leased_verdict`].
+    pub(super) leased_verdict: Option<Holder>,
 }
 
 impl LocalData {
@@ -119,6 +125,19 @@ impl LocalData {
         self.catalog.folder.as_ref().is_some_and(|folder| folder.is_open())
     }
 
+    /// Returns `true` if this node would know of a member that has started after `holder`.
+    pub(super) fn has_watched(&self, holder: &Holder) -> bool {
+        self.watched_term == Some((holder.node, holder.term))
+    }
+
+    /// See [`DataRecord::is_guarantor`].
+    fn is_guarantor(&self) -> bool {
+        let Some(holder) = &self.holder else { return false };
+        let is_closed = matches!(holder.state, HolderState::Closed(_));
+
+        self.guarantee == self.holder || (is_closed && self.has_watched(holder))
+    }
+
     /// Handles the end of a sleep, which does not count as waiting, and may have hidden a takeover.
     pub(super) fn on_resumed(&mut self) {
         self.waiting_since = None;
@@ -127,6 +146,7 @@ impl LocalData {
         self.lease = None;
         self.verdict = None;
         self.guarantee = None;
+        self.watched_term = None;
         self.replicator.on_resumed(self.is_folder_open());
     }
 
@@ -275,7 +295,8 @@ impl LocalData {
                 is_unheard: self.replicator.absence.is_some(),
                 status: self.replicator.status(),
             }),
-            is_guarantor: self.guarantee.is_some() && self.guarantee == self.holder,
+            is_guarantor: self.is_guarantor(),
+            leased_verdict: self.leased_verdict.clone().filter(|_| self.holder.is_some()),
         };
 
         if record == DataRecord::default() {
@@ -335,10 +356,7 @@ impl LocalData {
 
 #[cfg(test)]
 mod tests {
-    use covey_types::{
-        NodeId,
-        agent::{DataSetId, DataStart},
-    };
+    use covey_types::agent::{DataSetId, DataStart};
 
     use super::*;
 

@@ -246,7 +246,12 @@ impl DataService {
             && !view.membership.is_present(holder.node)
         {
             let age_ms = view.now.wall.0.saturating_sub(snapshot.taken.0);
-            out.event(EventKind::DataRestored { name: name.clone(), node: snapshot.node, age_ms });
+            out.event(EventKind::DataRestored {
+                name: name.clone(),
+                node: snapshot.node,
+                age_ms,
+                is_synchronous: lineage.leased_verdicts().any(|verdict| verdict == holder),
+            });
         }
 
         let state = Some(AgentState::from(&start));
@@ -574,6 +579,14 @@ impl Evaluation<'_> {
             local.holder = Some(latest.clone());
         }
 
+        // A refutation, an accepted loss or a second successor makes the verdict obsolete.
+        if let Some(holder) = &local.holder {
+            local.leased_verdict.take_if(|verdict| {
+                let is_successor = holder.set == verdict.set && holder.term == verdict.term + 1;
+                *verdict != *holder && !is_successor
+            });
+        }
+
         if lineage.awaited_member().is_some() {
             local.waiting_since.get_or_insert(now);
         } else {
@@ -646,6 +659,9 @@ impl Evaluation<'_> {
         {
             local.holder = Some(with_state(holder, state));
             local.verdict.clone_from(&local.holder);
+            local.leased_verdict = local.holder.clone().filter(|verdict| {
+                self.lineage.is_synchronous() && matches!(verdict.state, HolderState::Lost(_))
+            });
         }
     }
 

@@ -4,7 +4,7 @@
 //! *holder*, which used the folder last. In case of doubt, a folder does not count as copied.
 
 use crate::{
-    data_folders::{DataRisk, DataStatus},
+    data_folders::{DataRisk, DataStatus, ReplicationStatus},
     supervision::{DataGate, Lineage},
 };
 
@@ -53,9 +53,17 @@ impl Protection {
             return Some(Self::Lagging);
         }
 
+        // A commit reaches the standby at once, but the two publish it up to a second apart.
+        let is_in_sync = matches!(
+            status.replication,
+            Some(ReplicationStatus::InSync { standby })
+                if lineage.present().any(|(node, _)| node == standby)
+        );
+        let head = if is_in_sync && head.is_commit { None } else { Some(head) };
+
         // Conflicts need a second copy as much as the newest snapshot does. `sources` lists only
         // the online members with a copy, while `members_with` includes the offline ones.
-        let mut versions = [head].into_iter().chain(lineage.conflicts()).map(|tip| &tip.version);
+        let mut versions = head.into_iter().chain(lineage.conflicts()).map(|tip| &tip.version);
         match versions.find(|version| lineage.sources(version).len() < 2) {
             None => Some(Self::Copied),
             Some(version) if version.is_empty() => None,

@@ -55,6 +55,9 @@ pub struct DataConflict {
     pub nodes: Vec<NodeId>,
     /// `true` if the changes cover only the last seconds before a computer crashed.
     pub is_minor: bool,
+    /// `true` for a minor conflict of a holder with synchronous replication. It has no acknowledged
+    /// write of its own, unless a person accepted the loss.
+    pub is_unreplicated: bool,
     /// `true` if a person has set the changes aside by a rollback.
     pub is_undone: bool,
 }
@@ -127,12 +130,13 @@ fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
     });
     let is_crash = snapshot.cause == SnapshotCause::Crashed && is_one_change;
     let is_minor = (is_crash || is_unacknowledged) && snapshot.trial.is_none();
+    let is_unreplicated = is_minor && is_unacknowledged;
     let is_undone = lineage
         .head()
         .is_some_and(|head| head.precedence.undone.contains(&snapshot.change));
 
     let StoredSnapshot { snapshot, nodes } = stored_snapshot(snapshot, lineage);
-    DataConflict { snapshot, nodes, is_minor, is_undone }
+    DataConflict { snapshot, nodes, is_minor, is_unreplicated, is_undone }
 }
 
 /// Returns the confirmation of the holder's folder, if the holder is online and the folder open.
@@ -173,7 +177,8 @@ fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
         return Some(DataRisk::Damaged { node });
     }
 
-    if let Some((node, _)) = lineage.present().find(|(node, _)| is_only_on(lineage, *node)) {
+    let lacks_copy = |node| is_only_on(lineage, node) && !only_seems_ahead(lineage, node);
+    if let Some((node, _)) = lineage.present().find(|(node, _)| lacks_copy(*node)) {
         let refusal = lineage
             .present()
             .find_map(|(member, record)| Some((member, record.refusal.clone()?)));
@@ -186,6 +191,21 @@ fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
         }
         _ => None,
     }
+}
+
+/// Returns `true` if another member runs the agent with synchronous replication, and `node` stores
+/// no serious conflict alone. A standby may publish a commit before the holder does, and a former
+/// holder returns with its last seconds; neither has newer data than the holder.
+fn only_seems_ahead(lineage: &Lineage<'_>, node: NodeId) -> bool {
+    let runs_elsewhere = lineage.is_synchronous()
+        && replication(lineage) != ReplicationStatus::Unknown
+        && lineage.home() != Some(node);
+
+    runs_elsewhere
+        && lineage
+            .conflicts()
+            .map(|snapshot| conflict(snapshot, lineage))
+            .all(|conflict| conflict.is_minor || conflict.nodes != [node])
 }
 
 /// Returns `true` if `node` may have data of the agent that no other member has, apart from the

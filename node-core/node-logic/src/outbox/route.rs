@@ -20,11 +20,13 @@ pub struct Route {
     pub token: Option<u64>,
 }
 
-/// Ways around members that have fallen silent, but are not down yet.
+/// Ways around members that have fallen silent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Detours {
     /// Members whose heartbeats are overdue, but that have not been declared down.
     pub overdue: BTreeSet<NodeId>,
+    /// Members that have been declared down, so that no request waits for their responses.
+    pub down: BTreeSet<NodeId>,
     /// Routes to the spares of services, on members that are not overdue.
     pub spares: BTreeMap<Name, Route>,
 }

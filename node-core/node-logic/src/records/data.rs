@@ -52,14 +52,19 @@ pub struct DataRecord {
     /// Set while the node has a standby for synchronous replication.
     #[serde(default)]
     pub replication: Option<ReplicationRecord>,
-    /// `true` if the node has itself declared `holder` lost or released, and has been awake since.
-    /// It would thus know of a successor. Used only with synchronous replication.
+    /// `true` if the node has itself declared `holder` lost or released, or has seen it close its
+    /// folder, and has been awake since. It would thus know of a successor. Used only with
+    /// synchronous replication.
     #[serde(default)]
     pub is_guarantor: bool,
     /// Seconds between the snapshots of the open folder, while a large file makes them rarer than
     /// the agent asks for.
     #[serde(default)]
     pub interval_s: Option<u64>,
+    /// Statement by which the node declared the holder, or its predecessor, lost under a takeover
+    /// lease. Used only to tell people that no acknowledged write is missing.
+    #[serde(default)]
+    pub leased_verdict: Option<Holder>,
 }
 
 impl DataRecord {

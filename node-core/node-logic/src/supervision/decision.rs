@@ -131,6 +131,11 @@ impl DecisionInputs<'_> {
         if target != self.me || !self.may_run(desired) {
             return Decision::Wait;
         }
+        if desired.spec.is_synchronous()
+            && Lineage::of(&desired.name, self.view).awaits_standby(self.me)
+        {
+            return Decision::Wait;
+        }
         if self.lacks_lease(desired) {
             return Decision::Claim(desired.instance_spec());
         }

@@ -9,6 +9,9 @@ use covey_os::{
 };
 use tokio::{sync::mpsc, time::Instant};
 
+/// Shortest sleep of [`next_second`], in milliseconds.
+pub(crate) const MIN_WAIT_MS: u64 = 200;
+
 /// Periodic timer that ends with the node. Its ticks are aligned with those of the event loop, so
 /// that the computer wakes up less often. A late tick delays the following ones.
 #[derive(Debug)]
@@ -38,8 +41,6 @@ impl Ticks {
 /// If that is less than 0.2 s away, sleeps for a second longer, because CPU usage can't be measured
 /// over a shorter span.
 pub(crate) async fn next_second(alarm: &mut Alarm, offset_ms: u64) {
-    const MIN_WAIT_MS: u64 = 200;
-
     // Milliseconds past the full second at which the minimum wait would end.
     let earliest_ms = (clock::wall().0 + MIN_WAIT_MS) % 1_000;
     let extra_wait_ms = (offset_ms + 1_000 - earliest_ms) % 1_000;

@@ -23,7 +23,7 @@ pub struct Routes {
     agents: Sharded<RwLock<NameMap<Route>>>,
     /// Services that have a route to at least one replica.
     services: Sharded<RwLock<NameMap<ReplicaRoutes>>>,
-    /// Overdue members, and the routes to spares.
+    /// Silent members, and the routes to spares.
     detours: RwLock<Detours>,
 }
 
@@ -54,6 +54,11 @@ impl Routes {
         self.detours.read().overdue.contains(&node)
     }
 
+    /// Returns `true` if a member has been declared down.
+    pub(crate) fn is_down(&self, node: NodeId) -> bool {
+        self.detours.read().down.contains(&node)
+    }
+
     /// Returns `true` if `service` has an instance, a spare or a replica on a member that is not
     /// overdue.
     pub(crate) fn is_responsive(&self, service: &Name) -> bool {
@@ -66,7 +71,7 @@ impl Routes {
         }
     }
 
-    /// Replaces the overdue members and the spares.
+    /// Replaces the silent members and the spares.
     pub(crate) fn set_detours(&self, detours: Detours) {
         *self.detours.write() = detours;
     }

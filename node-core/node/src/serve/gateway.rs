@@ -47,6 +47,7 @@ mod audience;
 mod browser;
 mod chat;
 mod clients;
+mod coalesce;
 mod connections;
 mod containers;
 mod cors;

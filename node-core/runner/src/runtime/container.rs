@@ -36,12 +36,12 @@ use std::{
     time::Duration,
 };
 
-use covey_os::task::Task;
+use covey_os::{task::Task, timer};
 use covey_types::{
     Epoch, Name,
     agent::{AgentLimits, ExitReason, LogStream},
 };
-use tokio::time::{self, Instant, timeout};
+use tokio::time::{self, Instant};
 
 use self::engine::{ContainerState, Engine, EngineError};
 pub(crate) use self::image::{ImageSource, locate_image};
@@ -53,6 +53,10 @@ const KILL_SIGNAL: i32 = 9;
 /// Interval at which the engine is asked whether a container has exited. The end of the output
 /// normally shows that, but Podman 4 keeps the output open if a container exits right away.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// Time for which a container is checked at every [`CHECK_INTERVAL`] after its start.
+const EARLY_EXIT_TIME: Duration = Duration::from_secs(30);
+/// Interval of the later checks, which are only a safety net.
+const LATE_CHECK_INTERVAL: Duration = Duration::from_mins(1);
 /// Time between two requests to an engine that does not respond, or whose output broke off.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest time that an engine is expected to be down for a restart, such as during an update.
@@ -137,9 +141,25 @@ impl InstanceContainer {
     /// Waits until the container has ended. The end of the `output` task shows that; the engine is
     /// also polled in case the output stays open.
     async fn wait_for_exit(&self, output: &mut Task) {
-        while timeout(CHECK_INTERVAL, &mut *output).await.is_err() {
-            if self.has_ended().await {
-                return;
+        let start = Instant::now();
+        let mut checked_at = start;
+
+        loop {
+            tokio::select! {
+                biased;
+                _ = &mut *output => return,
+                _ = timer::pause(CHECK_INTERVAL) => {}
+            }
+
+            // After an outage, only a check records that the engine is back.
+            let is_due = checked_at < start + EARLY_EXIT_TIME
+                || checked_at.elapsed() >= LATE_CHECK_INTERVAL
+                || self.was_engine_down.load(Ordering::Acquire);
+            if is_due {
+                if self.has_ended().await {
+                    return;
+                }
+                checked_at = Instant::now();
             }
         }
     }

@@ -1,7 +1,8 @@
-//! Synchronous replication between two hosts, which share a store in place of fetches.
+//! Synchronous replication between two hosts.
 
 use std::{fs, sync::Arc};
 
+use covey_blobs::{ContentStore, Delta};
 use covey_runner::{Host, HostConfig, HostEvent};
 use covey_types::{
     Epoch, NodeId,
@@ -18,13 +19,10 @@ const STANDBY: NodeId = NodeId([2; 32]);
 
 #[tokio::test]
 async fn acknowledged_commit_survives_a_restart_of_the_standby() {
-    let (holder, standby) = pair_in_sync().await;
+    let (holder, standby, _) = pair_in_sync().await;
     for file in ["one", "two"] {
-        fs::write(holder.folder.path().join("data/db/files").join(file), file).unwrap();
-        timeout(WAIT_TIMEOUT, holder.host.commit(&name("db"), Epoch(1)))
-            .await
-            .unwrap()
-            .unwrap();
+        write(&holder, file, file.as_bytes());
+        commit(holder.host.clone()).await;
     }
 
     let (restarted, _events) = Host::start(config(standby.agents_folder()));
@@ -37,7 +35,7 @@ async fn acknowledged_commit_survives_a_restart_of_the_standby() {
 
 #[tokio::test]
 async fn standby_refuses_a_lost_holder() {
-    let (mut holder, standby) = pair_in_sync().await;
+    let (mut holder, standby, _) = pair_in_sync().await;
     let folder = holder.host.catalog(&name("db")).folder.clone().unwrap();
     let lost = Holder { state: HolderState::Lost(folder.version), ..folder.holder };
     standby
@@ -58,19 +56,55 @@ async fn standby_refuses_a_lost_holder() {
     assert!(matches!(outcome, DataOutcome::CommitStalled { .. }), "{outcome:?}");
 }
 
-/// Returns the holder of a running agent, and its standby.
-async fn pair_in_sync() -> (World, World) {
-    let folder = tempfile::tempdir().unwrap();
-    let standby_config = HostConfig { node: STANDBY, ..config(folder.path().join("agents")) };
-    let content = standby_config.content.clone();
-    let (host, events) = Host::start(standby_config);
-    let standby = World { host, events, folder };
+#[tokio::test]
+async fn standby_fetches_a_change_that_exceeds_a_delta() {
+    let (holder, standby, store) = pair_in_sync().await;
+    let numbers: Vec<_> = (0..=Delta::MAX_SIZE / 8).map(u64::to_le_bytes).collect();
+    write(&holder, "large", numbers.as_flattened());
+
+    commit(holder.host.clone()).await;
+
+    assert!(stored_size(&standby, &store) > Delta::MAX_SIZE);
+}
+
+#[tokio::test]
+async fn full_standby_acknowledges_nothing_until_it_has_room() {
+    let (mut holder, standby, store) = pair_in_sync().await;
+    store.set_quota(1).unwrap();
+    write(&holder, "row", b"row");
+
+    let response = tokio::spawn(commit(holder.host.clone()));
+    loop {
+        let event = holder.event().await;
+        assert!(!response.is_finished());
+        if let HostEvent::Data { report, .. } = event
+            && matches!(report.outcome, DataOutcome::CommitStalled { .. })
+        {
+            break;
+        }
+    }
+
+    store.set_quota(1 << 30).unwrap();
+    response.await.unwrap();
+    assert_eq!(stored_size(&standby, &store), 3);
+}
+
+/// Returns the holder of a running agent, its standby, and the store of the standby.
+async fn pair_in_sync() -> (World, World, ContentStore) {
+    let holder_folder = tempfile::tempdir().unwrap();
+    let holder_config = config(holder_folder.path().join("agents"));
 
     let folder = tempfile::tempdir().unwrap();
-    let agent_api = Arc::new(Echo { standby: Some(standby.host.clone()) });
-    let config = HostConfig { content, agent_api, ..config(folder.path().join("agents")) };
-    let (host, events) = Host::start(config);
-    let mut holder = World { host, events, folder };
+    let standby_config = config(folder.path().join("agents"));
+    let store = standby_config.content.clone();
+    let stores = Some((holder_config.content.clone(), store.clone()));
+    let agent_api = Arc::new(Echo { standby: None, stores });
+    let (host, events) = Host::start(HostConfig { node: STANDBY, agent_api, ..standby_config });
+    let standby = World { host, events, folder };
+
+    let agent_api = Arc::new(Echo { standby: Some(standby.host.clone()), stores: None });
+    let (host, events) = Host::start(HostConfig { agent_api, ..holder_config });
+    let mut holder = World { host, events, folder: holder_folder };
 
     let mut spec = program("db", &["sleep", "1000"], &[]);
     let Runtime::Program(program) = &mut spec.runtime else {
@@ -89,9 +123,27 @@ async fn pair_in_sync() -> (World, World) {
         if let HostEvent::Data { report, .. } = holder.event().await
             && matches!(report.outcome, DataOutcome::InSync { .. })
         {
-            return (holder, standby);
+            return (holder, standby, store);
         }
     }
+}
+
+fn write(holder: &World, file: &str, bytes: &[u8]) {
+    fs::write(holder.folder.path().join("data/db/files").join(file), bytes).unwrap();
+}
+
+async fn commit(host: Host) {
+    timeout(WAIT_TIMEOUT, host.commit(&name("db"), Epoch(1)))
+        .await
+        .unwrap()
+        .unwrap();
+}
+
+/// Returns the size in bytes of the standby's newest snapshot, which must be complete.
+fn stored_size(standby: &World, store: &ContentStore) -> u64 {
+    let files = standby.host.catalog(&name("db")).tips().next().unwrap().files;
+    assert!(store.missing(files.content).unwrap().is_empty());
+    files.size
 }
 
 fn replicate(holder: &World, attempt: u64) {

@@ -9,8 +9,8 @@ use std::{
 use bytes::Bytes;
 use covey_blobs::ContentStore;
 use covey_runner::{
-    AgentIdentity, AgentSecrets, CommitTunnel, GuardProgram, Host, HostConfig, HostEvent,
-    HostQuestion, LocalCall, LocalCallError, NodeApi, NodeApiError, NodeApiResult,
+    AgentIdentity, AgentSecrets, CommitTunnel, FetchError, GuardProgram, Host, HostConfig,
+    HostEvent, HostQuestion, LocalCall, LocalCallError, NodeApi, NodeApiError, NodeApiResult,
 };
 use covey_types::{
     ContentId, Epoch, Name, NodeId, Wall,
@@ -127,7 +127,7 @@ pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
         work_dir,
         guard: GuardProgram::at(env!("CARGO_BIN_EXE_covey-guard").into()),
         node: NodeId([7; 32]),
-        agent_api: Arc::new(Echo { standby: None }),
+        agent_api: Arc::new(Echo::default()),
         wall: || {
             let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
             Wall(u64::try_from(since.as_millis()).unwrap())
@@ -136,10 +136,12 @@ pub(crate) fn config(work_dir: PathBuf) -> HostConfig {
 }
 
 /// Echoes the requests of agents, declines unknown methods, and rejects all questions.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Echo {
     /// Host that receives commits.
     pub(crate) standby: Option<Host>,
+    /// Source and target of fetches. Without them, every snapshot is taken to be here.
+    pub(crate) stores: Option<(ContentStore, ContentStore)>,
 }
 
 impl NodeApi for Echo {
@@ -193,13 +195,12 @@ impl NodeApi for Echo {
         Box::pin(async { None })
     }
 
-    /// Pretends that every snapshot is available.
-    fn fetch(
-        &self,
-        _: ContentId,
-        _: Vec<NodeId>,
-    ) -> BoxFuture<'_, Result<(), covey_runner::FetchError>> {
-        Box::pin(async { Ok(()) })
+    fn fetch(&self, tree: ContentId, _: Vec<NodeId>) -> BoxFuture<'_, Result<(), FetchError>> {
+        let result = match &self.stores {
+            Some((source, target)) => copy_tree(source, target, tree),
+            None => Ok(()),
+        };
+        Box::pin(async move { result })
     }
 
     fn open_commit_tunnel(
@@ -224,6 +225,26 @@ impl NodeApi for Echo {
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("agent.py"), include_str!("agent.py")).unwrap();
         Box::pin(async { Ok(()) })
+    }
+}
+
+fn copy_tree(
+    source: &ContentStore,
+    target: &ContentStore,
+    tree: ContentId,
+) -> Result<(), FetchError> {
+    loop {
+        let missing = target.missing(tree).unwrap();
+        if missing.is_empty() {
+            return Ok(());
+        }
+
+        for id in missing {
+            let bytes = source.object(&id).unwrap().unwrap();
+            target
+                .put_object(&id, &bytes)
+                .map_err(|error| FetchError::Full(error.to_string()))?;
+        }
     }
 }
 

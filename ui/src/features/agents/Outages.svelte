@@ -34,7 +34,7 @@
         <p class="quiet">
           {outage.action}.
           {#if outage.data}
-            <span class={{ bad: !["complete", "missing"].includes(outage.data.kind) }}
+            <span class={{ bad: !["complete", "replicated", "missing"].includes(outage.data.kind) }}
               >{describeData(outage.data, now)}</span
             >
           {/if}

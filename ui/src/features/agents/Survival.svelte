@@ -15,7 +15,7 @@
   import { now } from "$lib/state/clock.svelte";
   import { explainAgent, whatIfLost } from "$lib/state/commands";
   import { failoverTest, testFailover } from "$lib/state/failover.svelte";
-  import { nodeHref } from "$lib/state/route.svelte";
+  import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
   import { remedyOf } from "./survival";
 
@@ -111,6 +111,9 @@
           >{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed HTTP write{:else if agent.data},
           with its data from the latest snapshot ({ago(agent.data.taken, now())}){/if}
       </p>
+      {#if agent.data && !agent.replication && agent.kind === "web"}
+        <p><a href={agentHref(name, { tab: "data" })}>Synchronous replication is off</a></p>
+      {/if}
       {#if target.to !== null && agent.phase === "running"}
         {@const to = target.to}
         {@const targetName = nodeName(to)}

@@ -31,27 +31,37 @@
   const MAX_SHOWN_CHANGES = 5;
 
   const { id, since, taken } = $derived(snapshot);
-  const isMinor = $derived(snapshot.standing === "last_seconds");
+  const isUnreplicated = $derived(snapshot.standing === "unreplicated");
+  const isMinor = $derived(isUnreplicated || snapshot.standing === "last_seconds");
   const computer = $derived(nodeName(snapshot.node));
   const when = $derived(snapshotTime(taken, now));
   const span = $derived.by(() => {
+    if (isUnreplicated) return "that were not replicated";
+
     // A snapshot taken after a crash has the time at which the computer returned, so that time is
     // not shown.
     if (isMinor) return since === null ? "before it crashed" : `after ${formatTime(since, now)}`;
     const end = formatTime(taken, now);
     return since === null ? `until ${end}` : `between ${formatTime(since, now)} and ${end}`;
   });
+  const title = $derived.by(() => {
+    if (isUnreplicated) return `Unreplicated changes on ${computer}`;
+    return isMinor ? `Last seconds of ${computer}` : `Conflict: changes set aside on ${computer}`;
+  });
 </script>
 
-<Section
-  title={isMinor ? `Last seconds of ${computer}` : `Conflict: changes set aside on ${computer}`}
-  card
->
+<Section {title} card>
   <p class="line">
     <StatusMark tone={isMinor ? "idle" : "warn"} label={isMinor ? "Notice" : "Undecided"} bare />
     <span>
-      {name} continues without the changes made on {computer}
-      {span}. They are kept in this snapshot until you decide.
+      {#if isUnreplicated}
+        An automatic failover keeps every confirmed HTTP write. You need this snapshot only for
+        other changes, such as those of a background job, or if you accepted a loss. It lacks
+        everything that {name} has saved since the failover.
+      {:else}
+        {name} continues without the changes made on {computer}
+        {span}. They are kept in this snapshot until you decide.
+      {/if}
     </span>
   </p>
   {#if newest !== undefined && reason === null}
@@ -61,10 +71,11 @@
     <Button small {reason} onclick={onopen}>Open…</Button>
     <Confirm
       action="Use these files"
-      sentence="Stops {name}, and lets it continue with the files that {computer} had at {when}. The current files stay in the history."
+      sentence="Stops {name}, and lets it continue with the files that {computer} had at {when}. That undoes every change made elsewhere in the meantime, even confirmed writes. The current files stay in the history."
       {reason}
       line={commandLineOf("data.restore", name, shortSnapshot(id))}
-      onconfirm={() => restore(name, id, when)}>Use this one…</Confirm
+      onconfirm={() => restore(name, id, when)}
+      >{isUnreplicated ? "Go back to this one…" : "Use this one…"}</Confirm
     >
     <Confirm
       action="Discard for good"

@@ -160,5 +160,6 @@
     grid-template-columns: max-content minmax(0, 1fr);
     align-items: baseline;
     gap: var(--space-2);
+    margin-bottom: var(--space-2);
   }
 </style>

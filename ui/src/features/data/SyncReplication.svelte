@@ -18,10 +18,15 @@
   const turnsOn = $derived(replication === undefined);
   const target = $derived(turnsOn ? "on" : "off");
   const refusal = $derived(turnsOn && coverage?.refusal ? "Not available for this agent." : null);
+  const when = $derived.by(() => {
+    if (!agent.should_run) return `Applies when ${spec.name} starts again.`;
+    if (agent.node !== null) return `Restarts ${spec.name}.`;
+
+    return turnsOn
+      ? `${spec.name} is not running. If its computer is offline, it will wait for that computer instead of failing over.`
+      : `${spec.name} is not running. It may start without confirmed writes that only an offline computer has.`;
+  });
   const sentence = $derived.by(() => {
-    const when = agent.should_run
-      ? `Restarts ${spec.name}.`
-      : `Applies when ${spec.name} starts again.`;
     if (!turnsOn) return `${when} A failover can then lose its last changes.`;
 
     const wait = `After a power cut, ${spec.name} may wait until both computers are on.`;

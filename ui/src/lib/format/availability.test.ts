@@ -16,6 +16,10 @@ test("unknown time has no percentage, and is named", () => {
   expect(describeTotals(totals)).toEqual(["1 h 55 min unknown"]);
 });
 
+test("a synchronous failover vouches for HTTP writes only", () => {
+  expect(describeData({ kind: "replicated" }, 0)).toMatch(/every confirmed HTTP write\.$/);
+});
+
 test("a start from a snapshot claims no loss", () => {
   expect(describeData({ kind: "missing", after: 0 }, 0)).toMatch(/^It continued .* if any\.$/);
 });

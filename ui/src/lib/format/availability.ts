@@ -48,6 +48,8 @@ export function describeData(data: OutageData, now: number): string {
   switch (data.kind) {
     case "complete":
       return "It continued with its latest files.";
+    case "replicated":
+      return "It continued with every confirmed HTTP write.";
     case "missing":
       return `It continued from the snapshot of ${formatTime(data.after, now)}, without later changes, if any.`;
     case "kept_aside":

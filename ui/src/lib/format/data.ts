@@ -10,6 +10,7 @@ export const SNAPSHOT_STATUSES = {
   earlier: "",
   conflict: "Conflict",
   last_seconds: "Last seconds",
+  unreplicated: "Unreplicated changes",
   removed: "Removed agent",
   superseded: "Other history",
 } as const satisfies Record<SnapshotStanding, string>;
@@ -45,4 +46,4 @@ export const describeSize = ({ files, size }: SnapshotView): string =>
 export const shortSnapshot = (id: string): string => id.slice(0, 8);
 
 export const isConflict = ({ standing }: SnapshotView): boolean =>
-  standing === "conflict" || standing === "last_seconds";
+  standing === "conflict" || standing === "last_seconds" || standing === "unreplicated";

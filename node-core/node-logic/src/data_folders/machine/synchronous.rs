@@ -95,8 +95,10 @@ impl Evaluation<'_> {
         if !self.lineage.is_synchronous() && local.replicator.is_idle() {
             local.lease = None;
             local.guarantee = None;
+            local.watched_term = None;
             return;
         }
+        self.watch_holder(local);
 
         let standby = local.replicator.standby;
         let own_term = local
@@ -125,6 +127,32 @@ impl Evaluation<'_> {
         self.update_guarantee(local);
     }
 
+    /// Notes the holder's term at a moment when no third member can have continued from its
+    /// closed folder.
+    fn watch_holder(&self, local: &mut LocalData) {
+        let Some(holder) = &local.holder else { return };
+
+        let is_open = holder.state == HolderState::Open;
+        let is_latest = if holder.node == self.me {
+            is_open || local.catalog.synchronous_standby.is_none()
+        } else {
+            is_open && self.is_informed && self.view.membership.is_present(holder.node)
+        };
+        let is_pair = self.view.roster.iter().nth(2).is_none();
+
+        if is_latest || is_pair || self.stays_here() {
+            local.watched_term = Some((holder.node, holder.term));
+        }
+    }
+
+    /// Returns `true` if no other member runs the agent while this node is offline.
+    fn stays_here(&self) -> bool {
+        let Some(desired) = &self.desired else { return false };
+
+        desired.spec.is_pinned()
+            || (desired.intent.pin == Some(self.me) && desired.travels(self.view))
+    }
+
     fn replicate_as_holder(
         &self,
         desired: &DesiredState<'_>,
@@ -140,8 +168,12 @@ impl Evaluation<'_> {
             return;
         }
 
-        self.review_absence(desired, replicator);
-        replicator.advance(now, self.choose_standby(desired), catalog.synchronous_standby, out);
+        // Without a standby in its catalog, this node would forget that it may have a successor.
+        let kept = replicator.standby.filter(|_| self.lineage.may_have_successor());
+        let wanted = self.choose_standby(desired).or(kept);
+
+        self.review_absence(replicator);
+        replicator.advance(now, wanted, catalog.synchronous_standby, out);
         if let Some(folder) = &catalog.folder {
             replicator.follow_branch(&folder.version, out);
         }
@@ -171,13 +203,11 @@ impl Evaluation<'_> {
     }
 
     /// Ends the wait for the standby after a restart or a sleep, if its answer is not needed.
-    fn review_absence(&self, desired: &DesiredState<'_>, replicator: &mut Replicator) {
+    fn review_absence(&self, replicator: &mut Replicator) {
         let Some((absence, standby)) = replicator.absence.zip(replicator.standby) else {
             return;
         };
 
-        let stays_here = desired.spec.is_pinned()
-            || (desired.intent.pin == Some(self.me) && desired.travels(self.view));
         // Only a person makes another member than the standby declare this node lost.
         let is_loss_accepted = self.lineage.guarantors().any(|node| node != standby)
             && self
@@ -186,7 +216,7 @@ impl Evaluation<'_> {
                 .is_some_and(|it| matches!(it.state, HolderState::Lost(_)));
         let is_member = self.view.roster.role(standby).is_some();
 
-        if stays_here || is_loss_accepted || !is_member || !self.lineage.is_synchronous() {
+        if self.stays_here() || is_loss_accepted || !is_member || !self.lineage.is_synchronous() {
             replicator.end_wait();
         } else if absence == Absence::Restart && self.phase() == Some(AgentPhase::Running) {
             // The stack has outlived the restart, and its watchdog stops it before any takeover.
@@ -269,7 +299,7 @@ impl Evaluation<'_> {
             return true;
         }
         let HolderState::Lost(version) = state else {
-            return self.is_named_standby();
+            return self.is_named_standby() && local.has_watched(holder);
         };
 
         // A last commit may have arrived while the verdict was written.

@@ -457,9 +457,17 @@ fn conflict_problem(
 ) -> Option<ProblemView> {
     let worst = conflicts.iter().max_by_key(|conflict| {
         let is_serious = !conflict.is_minor && !conflict.is_undone;
-        (is_serious, conflict.snapshot.taken)
+        (is_serious, !conflict.is_unreplicated, conflict.snapshot.taken)
     })?;
     let node = name_of(worst.snapshot.node, nodes);
+
+    if worst.is_unreplicated && !worst.is_undone {
+        let text = format!("Unreplicated changes to {name} on {node} are set aside");
+        let detail = "An automatic failover keeps every confirmed HTTP write. You need that \
+            version only for other changes, or if you accepted a loss.";
+        let problem = agent_problem(ProblemKind::DataConflict, name, text).quiet();
+        return Some(problem.detail(detail).remedy(Remedy::view_conflicts(name)));
+    }
 
     let problem = if worst.is_undone {
         let text = format!("You undid an update of {name}; its newer data is set aside");

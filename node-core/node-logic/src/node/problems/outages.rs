@@ -18,7 +18,7 @@ use crate::{
     node::{Node, NodeView, headline::list_or_count},
     problems::{ProblemKind, ProblemView},
     records::PeerState,
-    supervision::{DecisionInputs, DesiredState, HoldReason, desired_state, holder_loss},
+    supervision::{DecisionInputs, DesiredState, HoldReason, Lineage, desired_state, holder_loss},
 };
 
 /// Agents of a lost member, by their fate.
@@ -29,6 +29,8 @@ struct Fates<'a> {
     moved: Vec<&'a str>,
     /// Moved agents whose data was restored from a snapshot.
     restored: Vec<&'a str>,
+    /// Moved agents whose standby had every acknowledged write. They are not in `restored`.
+    replicated: Vec<&'a str>,
     /// Nodes to which the agents have moved.
     targets: BTreeSet<NodeId>,
     /// Agents that will be taken over when a waiting period ends.
@@ -174,7 +176,10 @@ impl Node {
             fates.all.push(name.clone());
             if let Some((node, _)) = host {
                 fates.moved.push(name.as_str());
-                if desired.spec.data.is_some() {
+                let lineage = Lineage::of(name, self.local_view());
+                if lineage.leased_verdicts().any(|verdict| verdict.node == lost) {
+                    fates.replicated.push(name.as_str());
+                } else if desired.spec.data.is_some() {
                     fates.restored.push(name.as_str());
                 }
                 fates.targets.insert(node);
@@ -236,6 +241,11 @@ impl Fates<'_> {
                 .collect();
             let targets = list_or_count(&target_names, "computers");
             sentences.push(format!("{names} moved to {targets}."));
+        }
+
+        if !self.replicated.is_empty() {
+            let names = list_or_count(&self.replicated, "agents");
+            sentences.push(format!("{names} continued with every confirmed HTTP write."));
         }
 
         if !self.restored.is_empty() {

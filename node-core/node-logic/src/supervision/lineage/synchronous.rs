@@ -3,7 +3,10 @@
 //! Any node that has run the agent may have acknowledged writes alone. So the agent does not start
 //! while an offline member may have run it without the knowledge of the others.
 
-use covey_types::{agent::HolderState, ids::NodeId};
+use covey_types::{
+    agent::{Holder, HolderState},
+    ids::NodeId,
+};
 
 use super::{DataGate, Lineage};
 use crate::records::ReplicationRecord;
@@ -26,6 +29,12 @@ impl<'a> Lineage<'a> {
             .map(|(node, _)| node)
     }
 
+    /// Returns the statements of online members by which a takeover kept all acknowledged writes.
+    pub(crate) fn leased_verdicts(&self) -> impl Iterator<Item = &'a Holder> {
+        self.present()
+            .filter_map(|(_, record)| record.leased_verdict.as_ref())
+    }
+
     /// Returns the offline member for which the agent waits: to start, or to acknowledge writes.
     pub(crate) fn awaited_member(&self) -> Option<NodeId> {
         if let DataGate::Awaits(node) = self.gate() {
@@ -33,6 +42,29 @@ impl<'a> Lineage<'a> {
         }
         self.unheard_standby()
             .filter(|node| !self.view.membership.is_present(*node))
+    }
+
+    /// Returns `true` if the latest statement lets any member start, and has no guarantor. It was
+    /// then read from a disk, and may be days old.
+    pub(crate) fn may_have_successor(&self) -> bool {
+        let Some(holder) = self.holder else { return false };
+        let is_free = match holder.state {
+            HolderState::Open => false,
+            HolderState::Closed(_) => self.replication().is_some(),
+            HolderState::Released(_) | HolderState::Lost(_) => true,
+        };
+
+        self.is_synchronous && is_free && self.guarantors().next().is_none()
+    }
+
+    /// Returns `true` if `node` must not continue from the closed folder of another member yet.
+    /// Until that holder has named a standby, it would restart without asking anybody.
+    pub(crate) fn awaits_standby(&self, node: NodeId) -> bool {
+        let Some(holder) = self.holder else { return false };
+        let is_closed_elsewhere = matches!(holder.state, HolderState::Closed(_))
+            && self.home().is_some_and(|home| home != node);
+
+        is_closed_elsewhere && self.head.is_some() && self.replication().is_none()
     }
 
     /// Returns the gate while a member may have continued the agent unnoticed.
@@ -46,9 +78,7 @@ impl<'a> Lineage<'a> {
             None => {}
         }
 
-        // These statements let any member start. One that was read from a disk may be days old.
-        let is_free = matches!(holder.state, HolderState::Released(_) | HolderState::Lost(_));
-        if !is_free || self.guarantors().next().is_some() {
+        if !self.may_have_successor() {
             return None;
         }
 

@@ -367,7 +367,8 @@ impl Spares {
             }
         }
 
-        let detours = Detours { overdue, spares };
+        let down = view.membership.down_members().collect();
+        let detours = Detours { overdue, down, spares };
         if detours != self.detours {
             self.detours.clone_from(&detours);
             out.effect(Effect::Detours(detours));

@@ -48,6 +48,8 @@ pub(super) enum NoteKind {
     StateLost,
     /// An update failed, and the previous version took effect again.
     RolledBack,
+    /// The host `node` was lost, and the agent continued with every acknowledged HTTP write.
+    Replicated { node: NodeId },
 }
 
 /// Records of one agent.

@@ -47,6 +47,8 @@ pub struct Outage {
 pub enum OutageData {
     /// The agent continued with its latest files.
     Complete,
+    /// The agent continued with every acknowledged HTTP write; other changes may be missing.
+    Replicated,
     /// The agent continued from a snapshot: any changes after that time are missing.
     Missing { after: Wall },
     /// Like `Missing`, but the former host has returned, and has set the changes aside.
@@ -87,7 +89,10 @@ pub(super) fn list(
     notes.sort_by_key(|note| match note.kind {
         NoteKind::RolledBack => 0,
         NoteKind::StateLost => 1,
-        NoteKind::Restored { .. } | NoteKind::KeptAside { .. } | NoteKind::Removed => 2,
+        NoteKind::Restored { .. }
+        | NoteKind::Replicated { .. }
+        | NoteKind::KeptAside { .. }
+        | NoteKind::Removed => 2,
     });
     for note in notes {
         narrator.apply_note(&mut outages, note);
@@ -174,6 +179,12 @@ impl Narrator<'_> {
             {
                 outage.data = Some(OutageData::StateLost);
             }
+            // A loss earlier in the same outage stays visible.
+            (NoteKind::Replicated { .. }, Some(outage))
+                if outage.data == Some(OutageData::Complete) =>
+            {
+                outage.data = Some(OutageData::Replicated);
+            }
             (NoteKind::Restored { node, taken }, Some(outage)) => {
                 outage.data = Some(self.data_after_restore(note, node, taken));
             }
@@ -220,6 +231,7 @@ impl Narrator<'_> {
                 }
                 // The same host was lost a second time, so later notes are about that second loss.
                 NoteKind::Restored { node, taken } if node == host && taken > restore.at => break,
+                NoteKind::Replicated { node } if node == host => break,
                 _ => {}
             }
         }

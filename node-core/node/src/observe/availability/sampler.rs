@@ -202,7 +202,10 @@ fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
     let at = event.stamp.wall;
     let (name, kind) = match event.payload.base_kind() {
         EventKind::AgentRemoved { name } => (name, NoteKind::Removed),
-        EventKind::DataRestored { name, node, age_ms } => {
+        EventKind::DataRestored { name, node, is_synchronous: true, .. } => {
+            (name, NoteKind::Replicated { node: *node })
+        }
+        EventKind::DataRestored { name, node, age_ms, .. } => {
             (name, NoteKind::Restored { node: *node, taken: Wall(at.0.saturating_sub(*age_ms)) })
         }
         EventKind::DataConflicted { name, .. } => {

@@ -192,7 +192,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
 
         // Data folders of agents.
-        EventKind::DataRestored { name, node, age_ms } => {
+        EventKind::DataRestored { name, node, is_synchronous: true, .. } => {
+            let data = " with every confirmed HTTP write from ";
+            sentence![agent(name), " continues on ", origin, data, node]
+        }
+        EventKind::DataRestored { name, node, age_ms, .. } => {
             let data = format!(" with its data as of {} earlier", duration(*age_ms));
             sentence![agent(name), " continues on ", origin, data, ", from a snapshot of ", node]
         }

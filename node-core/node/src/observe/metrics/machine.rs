@@ -45,7 +45,7 @@ use super::{
 use crate::{
     base::{
         Base,
-        ticks::{Ticks, next_second},
+        ticks::{MIN_WAIT_MS, Ticks, next_second},
     },
     observe::traffic::TrafficTable,
     rpc::NodeRpc,
@@ -315,9 +315,19 @@ async fn collect(
         let values = Arc::clone(&values.borrow());
         let monitor = monitor.clone();
         let collector = Arc::clone(&collector);
-        propagate_panic(spawn_blocking(move || collect_once(&monitor, &collector, &values)).await);
+        let collection = spawn_blocking(move || {
+            collect_once(&monitor, &collector, &values);
+            std::time::Instant::now()
+        });
 
+        // Awaiting the collection only after the sleep saves this thread a wake-up.
         next_second(&mut alarm, SAMPLE_OFFSET_MS).await;
+        let ended_at = propagate_panic(collection.await);
+
+        // CPU usage can't be measured right after a collection that ended late.
+        if ended_at.is_none_or(|at| at.elapsed() < Duration::from_millis(MIN_WAIT_MS)) {
+            next_second(&mut alarm, SAMPLE_OFFSET_MS).await;
+        }
     }
 }
 

@@ -102,7 +102,9 @@ impl KnownData {
         let id = snapshot.id();
 
         if let Some(conflict) = status.conflicts.iter().find(|stored| stored.snapshot.id() == id) {
-            return Some(if conflict.is_minor {
+            return Some(if conflict.is_unreplicated {
+                SnapshotStanding::Unreplicated
+            } else if conflict.is_minor {
                 SnapshotStanding::LastSeconds
             } else {
                 SnapshotStanding::Conflict
@@ -366,7 +368,9 @@ fn snapshot_views(
         };
 
         let mut view = snapshot_view(stored, standing);
+        // The commit at the fork is rarely kept, and the time of an earlier one would be wrong.
         if view.standing.is_undecided()
+            && view.standing != SnapshotStanding::Unreplicated
             && let Some(newest) = &local_data.status.newest
         {
             view.since = diverged_at(&newest.snapshot, &stored.snapshot, snapshots);

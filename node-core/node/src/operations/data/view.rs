@@ -63,16 +63,18 @@ pub enum SnapshotStanding {
     Conflict,
     /// Minor conflict: only what a computer wrote in the last seconds before it crashed.
     LastSeconds,
+    /// Minor conflict: what synchronous replication had not copied when a computer was lost.
+    Unreplicated,
     /// Data of a removed agent of the same name.
     Removed,
-    /// Ancestor of a `Conflict`, `LastSeconds` or `Removed` snapshot.
+    /// Ancestor of a `Conflict`, `LastSeconds`, `Unreplicated` or `Removed` snapshot.
     Superseded,
 }
 
 impl SnapshotStanding {
     /// Returns `true` for a snapshot that stays until a person discards it.
     pub(crate) fn is_undecided(self) -> bool {
-        matches!(self, Self::Conflict | Self::LastSeconds | Self::Removed)
+        matches!(self, Self::Conflict | Self::LastSeconds | Self::Unreplicated | Self::Removed)
     }
 }
 

@@ -20,7 +20,7 @@ use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
 };
 
-use super::entrance::TrustedProxies;
+use super::{coalesce::poll_write_coalesced, entrance::TrustedProxies};
 
 /// Limits of one endpoint.
 #[derive(Clone, Copy, Debug)]
@@ -167,7 +167,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for HttpClient<S> {
         context: &mut Context<'_>,
         parts: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, parts)
+        poll_write_coalesced(&mut self.stream, context, parts)
     }
 
     fn is_write_vectored(&self) -> bool {

@@ -56,6 +56,8 @@ enum AttemptFailure {
     Unsent(hyper::Error),
     /// The agent may have received the request.
     Broken(hyper::Error),
+    /// The gateway no longer waits for the instance, which may have received the request.
+    Abandoned,
 }
 
 impl HttpExchange<'_> {
@@ -93,12 +95,14 @@ impl HttpExchange<'_> {
 
             // A node that loses its power or its cable does not close the connection, so the
             // request also watches the route.
+            let watches_route = may_repeat || connection.is_remote;
             let HttpConnection { sender, instance, route_check, keep_alive, .. } = &mut connection;
-            let detour = wait_for_detour_or_loss(self.routes, self.agent, instance, route_check);
+            let give_up =
+                wait_for_detour_or_loss(self.routes, self.agent, instance, may_repeat, route_check);
             let result = tokio::select! {
                 biased;
                 result = attempt(sender, keep_alive, request, may_repeat, in_flight) => result,
-                () = detour, if may_repeat => continue,
+                () = give_up, if watches_route => Err(AttemptFailure::Abandoned),
             };
 
             let (error, may_retry) = match result {
@@ -112,6 +116,11 @@ impl HttpExchange<'_> {
                 }
                 Err(AttemptFailure::Unsent(error)) => (error, attempts < MAX_ATTEMPTS),
                 Err(AttemptFailure::Broken(error)) => (error, may_repeat),
+                Err(AttemptFailure::Abandoned) if may_repeat => continue,
+                Err(AttemptFailure::Abandoned) => {
+                    count.finish_in(&connection.meter, StatusCode::BAD_GATEWAY.as_u16());
+                    return Err(GatewayError::NodeLost);
+                }
             };
 
             // An upload that its client aborts says nothing about the server.

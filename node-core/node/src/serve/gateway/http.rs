@@ -296,11 +296,17 @@ pub(super) enum GatewayError {
     Connect(#[from] ConnectError),
     /// The connection broke before the response began, or the response was not valid HTTP.
     #[error(
-        "the connection to the agent broke before its answer: {0}. If this happens every time, the \
-         program may speak HTTPS or another protocol: switch it to plain HTTP, or give it a TCP \
-         port (`--tcp` instead of `--port`)"
+        "the connection to the agent broke before its answer: {0}. The request may or may not \
+         have taken effect. If this happens every time, the program may speak HTTPS or another \
+         protocol: switch it to plain HTTP, or give it a TCP port (`--tcp` instead of `--port`)"
     )]
     Broken(#[from] hyper::Error),
+    /// The agent's node was declared down under a request that cannot be repeated.
+    #[error(
+        "the agent's computer went offline before it answered. The request may or may not have \
+         taken effect: check that before you send it again"
+    )]
+    NodeLost,
 }
 
 impl GatewayError {
@@ -314,7 +320,7 @@ impl GatewayError {
             Self::Connect(ConnectError::Agent(_) | ConnectError::Reserved { .. }) => {
                 StatusCode::SERVICE_UNAVAILABLE
             }
-            Self::Broken(_) => StatusCode::BAD_GATEWAY,
+            Self::Broken(_) | Self::NodeLost => StatusCode::BAD_GATEWAY,
         };
 
         (status, format!("Covey: {self}.\n")).into_response()

@@ -25,19 +25,37 @@ pub(super) async fn wait_for_detour(routes: &Routes, service: &Name, node: NodeI
     }
 }
 
-/// Waits like [`wait_for_detour`], or until the route to an instance of `service` is gone.
-/// The first check is made when `timer` expires.
+/// Waits until a request should give up on an instance of `service`. The first check is made when
+/// `timer` expires.
+///
+/// A request that may be repeated leaves for a detour, or when the route is gone. Any other stays
+/// until the member is down, because a stopping instance has no route but still responds.
 pub(super) async fn wait_for_detour_or_loss(
     routes: &Routes,
     service: &Name,
     instance: &Instance,
+    may_repeat: bool,
     timer: &mut Pin<Box<Sleep>>,
 ) {
+    let next_pause = || {
+        if may_repeat {
+            pause_before_leaving(routes, service, instance)
+        } else {
+            (!is_lost(routes, instance)).then_some(ROUTE_CHECK_INTERVAL)
+        }
+    };
+
     timer.as_mut().await;
-    while let Some(pause) = pause_before_leaving(routes, service, instance) {
+    while let Some(pause) = next_pause() {
         timer.as_mut().reset(Instant::now() + pause);
         timer.as_mut().await;
     }
+}
+
+/// Returns `true` if the member of `instance` is down. The route is checked too, because that of a
+/// returning member may be published first.
+fn is_lost(routes: &Routes, instance: &Instance) -> bool {
+    routes.is_down(instance.route.node) && !routes.leads_to(&instance.name, instance.route)
 }
 
 /// Like [`pause_before_detour`], but also returns `None` if the route to `instance` is gone.
@@ -77,7 +95,8 @@ mod tests {
         let is_left = |route| is_left(&routes, &photos, &Instance { name: photos.clone(), route });
         let set_detours = |overdue: &[NodeId], spares: &[Route]| {
             let spares = spares.iter().map(|route| (photos.clone(), *route)).collect();
-            routes.set_detours(Detours { overdue: overdue.iter().copied().collect(), spares });
+            let overdue = overdue.iter().copied().collect();
+            routes.set_detours(Detours { overdue, spares, ..Detours::default() });
         };
 
         set_detours(&[first.node], &[]);

@@ -31,6 +31,8 @@ use tokio::{
     time::{Instant, timeout},
 };
 
+use super::coalesce::poll_write_coalesced;
+
 /// Maximum wait for the `100 Continue` of an agent, which may never send one. curl waits as long.
 const CONTINUE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time for which the rest of a refused body is discarded: `lingering_timeout` of nginx.
@@ -209,7 +211,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
         context: &mut Context<'_>,
         parts: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let result = ready!(Pin::new(&mut self.stream).poll_write_vectored(context, parts));
+        let result = ready!(poll_write_coalesced(&mut self.stream, context, parts));
         let length = parts.iter().map(|part| part.len()).sum();
         Poll::Ready(self.ignore_error_while_lingering(result, length))
     }

@@ -43,7 +43,11 @@ pub(super) struct Reception {
 
 /// Barrier of one instance; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Barrier(watch::Sender<Progress>);
+pub(crate) struct Barrier {
+    progress: watch::Sender<Progress>,
+    /// Wakes the responses. If they watched `progress`, each new one would wake all others.
+    verdicts: watch::Sender<()>,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Progress {
@@ -51,6 +55,8 @@ pub(super) struct Progress {
     pub(super) phase: Phase,
     /// Last ticket that was drawn.
     pub(super) requested: u64,
+    /// Last ticket whose round has begun.
+    begun: u64,
     /// Last ticket whose flush has ended.
     pub(super) flushed: u64,
     /// Last ticket whose flush has failed, and the reason.
@@ -101,7 +107,8 @@ impl CommitTable {
         let agent = agents.entry(name.clone()).or_default();
 
         let progress = Progress { policy: agent.policy, ..Progress::default() };
-        let barrier = Barrier(watch::Sender::new(progress));
+        let barrier =
+            Barrier { progress: watch::Sender::new(progress), verdicts: watch::Sender::new(()) };
         agent.instance = Some((epoch, barrier.clone()));
         barrier
     }
@@ -131,12 +138,12 @@ impl Barrier {
     /// have taken over.
     pub(crate) async fn pass(&self, is_holder: impl FnOnce() -> bool) -> Result<(), CommitError> {
         let mut ticket = 0;
-        self.update(|progress| {
+        self.progress.send_modify(|progress| {
             progress.requested += 1;
             ticket = progress.requested;
         });
 
-        self.wait(move |progress| progress.verdict(ticket)).await?;
+        self.verdict(ticket).await?;
         let is_replicated = self.read(|progress| progress.replicated >= ticket);
         if is_replicated || is_holder() {
             Ok(())
@@ -145,12 +152,20 @@ impl Barrier {
         }
     }
 
+    /// Returns the last ticket that a round covers if it begins now, and lets its flush begin.
+    pub(super) fn begin_round(&self) -> (u64, Phase) {
+        self.progress
+            .send_modify(|progress| progress.begun = progress.requested);
+        self.read(|progress| (progress.begun, progress.phase))
+    }
+
     pub(super) fn read<T>(&self, read: impl FnOnce(&Progress) -> T) -> T {
-        read(&self.0.borrow())
+        read(&self.progress.borrow())
     }
 
     pub(super) fn update(&self, change: impl FnOnce(&mut Progress)) {
-        self.0.send_modify(change);
+        self.progress.send_modify(change);
+        self.verdicts.send_replace(());
     }
 
     pub(super) fn enter(&self, phase: Phase) {
@@ -159,15 +174,19 @@ impl Barrier {
 
     /// Waits until `condition` holds.
     pub(super) async fn until(&self, condition: impl Fn(&Progress) -> bool) {
-        self.wait(move |progress| condition(progress).then_some(())).await;
+        let mut changes = self.progress.subscribe();
+        while !self.read(&condition) {
+            // Cannot fail: `self` is a sender.
+            let _ = changes.changed().await;
+        }
     }
 
-    /// Waits until `select` returns a value.
-    async fn wait<T>(&self, select: impl Fn(&Progress) -> Option<T>) -> T {
-        let mut changes = self.0.subscribe();
+    /// Waits for the result of a ticket.
+    async fn verdict(&self, ticket: u64) -> Result<(), CommitError> {
+        let mut changes = self.verdicts.subscribe();
         loop {
-            if let Some(value) = self.read(&select) {
-                return value;
+            if let Some(verdict) = self.read(|progress| progress.verdict(ticket)) {
+                return verdict;
             }
             // Cannot fail: `self` is a sender.
             let _ = changes.changed().await;
@@ -176,6 +195,13 @@ impl Barrier {
 }
 
 impl Progress {
+    /// Returns `true` if a flush should begin. Responses that need a round share one beside it.
+    pub(super) fn is_flush_due(&self) -> bool {
+        let needs_round = matches!(self.policy, Some(CommitPolicy::Replicate { .. }));
+        let due = if needs_round { self.begun } else { self.requested };
+        due > self.flushed
+    }
+
     /// Returns the result for a ticket; `None` while it has to wait.
     fn verdict(&self, ticket: u64) -> Option<Result<(), CommitError>> {
         if self.phase == Phase::Closed {

@@ -10,7 +10,7 @@ use covey_types::{
     agent::{CommitPolicy, DataOutcome, Version},
 };
 use futures::future::BoxFuture;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::barrier::{Barrier, Phase};
 
@@ -24,6 +24,8 @@ const MIN_RETRY_PAUSE: Duration = Duration::from_millis(20);
 const MAX_RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Time for which rounds must keep failing to count as a stall; enough to replace a connection.
 const FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Longest wait for the clients of a round to write again, however long that round took.
+const MAX_GROUP_DELAY: Duration = Duration::from_millis(50);
 
 /// Steps of a round.
 pub(super) trait Replication: Send {
@@ -43,14 +45,14 @@ pub(super) trait Replication: Send {
     fn report(&mut self, outcome: DataOutcome) -> BoxFuture<'_, ()>;
 }
 
-/// Flushes the folder whenever a response waits, until the barrier is closed.
+/// Flushes the folder for the responses that wait, until the barrier is closed.
 pub(super) async fn flush_on_demand<F>(barrier: &Barrier, flush: impl Fn() -> F)
 where
     F: Future<Output = io::Result<()>>,
 {
     loop {
         barrier
-            .until(|now| now.requested > now.flushed || now.phase == Phase::Closed)
+            .until(|now| now.is_flush_due() || now.phase == Phase::Closed)
             .await;
         let (ticket, phase) = barrier.read(|now| (now.requested, now.phase));
         if phase == Phase::Closed {
@@ -126,7 +128,18 @@ impl Rounds<'_> {
         loop {
             let demand = self.barrier.until(|now| now.requested > now.replicated);
             self.unless_superseded(demand).await?;
+
+            let start = Instant::now();
+            let earlier = self.barrier.read(|now| now.replicated);
             self.round(steps).await?;
+
+            // The released clients are likely to write again at once. Without a wait, they would
+            // just miss the next round, and two groups would take turns. A single client loses no
+            // time, because its own response ends the wait.
+            let expected = self.barrier.read(|now| now.requested + (now.replicated - earlier));
+            let group = self.barrier.until(move |now| now.requested >= expected);
+            let delay = MAX_GROUP_DELAY.min(start.elapsed());
+            let _ = self.unless_superseded(timeout(delay, group)).await?;
         }
     }
 
@@ -137,7 +150,7 @@ impl Rounds<'_> {
         let mut is_reported = false;
 
         loop {
-            let (ticket, phase) = self.barrier.read(|now| (now.requested, now.phase));
+            let (ticket, phase) = self.barrier.begin_round();
             let recorded = steps.record().await;
             let result = match recorded {
                 Ok(commit) => self.unless_superseded(steps.push(self.standby, commit)).await?,

@@ -7,9 +7,9 @@ use covey_types::{
     Epoch, Name, NodeId,
     agent::{CommitPolicy, DataOutcome, DataSetId, Version},
 };
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::{
     barrier::{Barrier, CommitError, CommitTable},
@@ -48,6 +48,31 @@ async fn responses_share_a_round_that_begins_after_them() {
     let facts = world.facts.lock();
     assert_eq!(facts.pushes, 2);
     assert!(matches!(facts.reports[..], [DataOutcome::InSync { attempt: 2, .. }]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn busy_clients_come_to_share_each_round_and_its_flush() {
+    let world = World::new(Facts { push_s: 1, ..Facts::default() });
+    world.set(REPLICATE);
+    seconds(2).await;
+
+    join_all((1..=8).map(|pause_ms| world.write_ten_times(pause_ms))).await;
+
+    // The first push has no client, and the second one only the fastest.
+    let facts = world.facts.lock();
+    assert_eq!((facts.pushes, facts.flushes), (12, 11));
+}
+
+#[tokio::test(start_paused = true)]
+async fn single_client_waits_for_no_group() {
+    let world = World::new(Facts { push_s: 1, ..Facts::default() });
+    world.set(REPLICATE);
+    seconds(2).await;
+    let start = Instant::now();
+
+    world.write_ten_times(1).await;
+
+    assert!(start.elapsed() < Duration::from_millis(10_050));
 }
 
 #[tokio::test(start_paused = true)]
@@ -123,6 +148,7 @@ struct Facts {
     flush_fails: bool,
     /// Number of pushes that have ended.
     pushes: u32,
+    flushes: u32,
     reports: Vec<DataOutcome>,
 }
 
@@ -146,6 +172,13 @@ impl World {
         self.table.set_policy(&name(), policy);
     }
 
+    async fn write_ten_times(&self, pause_ms: u64) {
+        for _ in 0..10 {
+            sleep(Duration::from_millis(pause_ms)).await;
+            assert_eq!(self.respond().await.unwrap(), Ok(()));
+        }
+    }
+
     fn respond(&self) -> Task<Result<(), CommitError>> {
         let barrier = self.barrier.clone();
         Task::spawn(async move { barrier.pass(|| true).await })
@@ -154,7 +187,11 @@ impl World {
 
 async fn run_loops(barrier: Barrier, facts: Arc<Mutex<Facts>>) {
     let mut steps = Arc::clone(&facts);
-    let flush = || std::future::ready(fail_if(facts.lock().flush_fails));
+    let flush = || {
+        let mut facts = facts.lock();
+        facts.flushes += 1;
+        std::future::ready(fail_if(facts.flush_fails))
+    };
     tokio::join!(
         rounds::follow_policy(&barrier, &mut steps),
         rounds::flush_on_demand(&barrier, flush)

@@ -130,6 +130,14 @@ pub(crate) async fn find_path_writer(paths: &[PathBuf]) -> Result<Option<String>
         .map_err(|error| error.to_string())
 }
 
+/// Returns `true` for a project that Compose can start too, or that mounts files of the computer.
+pub(super) fn can_have_other_writer(spec: &AgentSpec) -> bool {
+    let Runtime::Project(project) = &spec.runtime else {
+        return false;
+    };
+    project.compose_name.is_some() || !spec.host_locations().is_empty()
+}
+
 /// Describes the first container that writes to one of `paths`. Blocks, because it resolves links.
 fn describe_path_writer(containers: &[ListedContainer], paths: &[String]) -> Option<String> {
     for container in containers {
@@ -153,7 +161,7 @@ impl Engine {
         let Runtime::Project(project) = &spec.runtime else {
             return Ok(None);
         };
-        if project.compose_name.is_none() && spec.host_locations().is_empty() {
+        if !can_have_other_writer(spec) {
             return Ok(None);
         }
 

@@ -331,7 +331,7 @@ fn processes() -> io::Result<Vec<ProcessEntry>> {
 /// Reads a process; `None` if it has ended, or if `id` belongs to one of its further threads.
 #[cfg(target_os = "linux")]
 fn read_process(id: i32) -> Option<ProcessEntry> {
-    let stat = std::fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
+    let stat = read_stat(format!("/proc/{id}/stat")).ok()?;
     let ProcessStat { parent, group, .. } = state_in_stat(&stat)?;
 
     // Field 38 is the signal that the parent gets at the end, and a thread has none.
@@ -378,7 +378,7 @@ fn is_stopped(process: i32) -> bool {
         return true;
     };
     for thread in threads.flatten() {
-        if let Ok(text) = std::fs::read_to_string(thread.path().join("stat"))
+        if let Ok(text) = read_stat(thread.path().join("stat"))
             && let Some(stat) = state_in_stat(&text)
             && !HALTED_STATES.contains(stat.state)
             && (stat.state != "D" || !awaits_vfork(&thread.path()))
@@ -399,6 +399,18 @@ fn awaits_vfork(thread: &std::path::Path) -> bool {
 
     std::fs::read_to_string(thread.join("wchan"))
         .is_ok_and(|function| FUNCTIONS.iter().any(|name| function.starts_with(name)))
+}
+
+/// Reads a `stat` file of `/proc`. It reports no size, so `read_to_string` would take seven system
+/// calls in place of one, for each thread of a paused program.
+#[cfg(target_os = "linux")]
+fn read_stat(path: impl AsRef<std::path::Path>) -> io::Result<String> {
+    let mut bytes = vec![0; 2_048];
+    let length = io::Read::read(&mut std::fs::File::open(path)?, &mut bytes)?;
+    bytes.truncate(length);
+
+    // The kernel may cut the name of a thread in the middle of a character.
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Parses the text of `/proc/PID/stat`.

@@ -1,7 +1,7 @@
 //! Cost of synchronous replication for a web application with SQLite in WAL mode.
 //!
 //! Two computers run the application twice, with and without the switch, each among 50,000 resting
-//! files in the same folder. The clients are on a third host, and keep their connections open.
+//! files in the same folder. The clients are on two other hosts, and keep their connections open.
 //!
 //! Figures:
 //!
@@ -38,9 +38,11 @@ use crate::{
 /// Names and ports of the two applications.
 const PLAIN: (&str, u16) = ("plain", 8_080);
 const SYNCHRONOUS: (&str, u16) = ("synchronous", 8_081);
-/// Host of the applications until the first power loss, and that of the clients.
+/// Host of the applications until the first power loss.
 const FIRST_HOST: u8 = 1;
-const CLIENT_HOST: u8 = 3;
+/// Hosts of the clients. A gateway accepts 64 connections from one device, and may still count
+/// those of the previous run.
+const CLIENT_HOSTS: [u8; 2] = [3, 4];
 const MANY_CLIENTS: usize = 64;
 /// Duration of a run: the default interval of snapshots, so that each run pays for one.
 const RUN_TIME: Duration = Duration::from_secs(5);
@@ -53,7 +55,7 @@ struct Samples {
 }
 
 pub(crate) async fn measure(report: &mut Report) -> Result<(), BenchError> {
-    let Some(lan) = require_root().and_then(|()| Lan::with_router(CLIENT_HOST)) else {
+    let Some(lan) = require_root().and_then(|()| Lan::with_router(CLIENT_HOSTS[1])) else {
         report.absent("sync_*", "they require root and network namespaces");
         return Ok(());
     };
@@ -137,8 +139,8 @@ fn measure_posts(cluster: &Cluster) -> io::Result<[Samples; 2]> {
 /// Lets `count` clients write for [`RUN_TIME`]. Returns the milliseconds of each request.
 fn run_clients(lan: &Lan, port: u16, count: usize) -> io::Result<Vec<f64>> {
     let end = Instant::now() + RUN_TIME;
-    let client = || {
-        let mut stream = connect(lan, FIRST_HOST, port)?;
+    let client = |from: u8| {
+        let mut stream = connect(lan, from, FIRST_HOST, port)?;
         let mut latencies = Vec::new();
         while Instant::now() < end {
             latencies.push(ms(post(&mut stream)?));
@@ -147,7 +149,8 @@ fn run_clients(lan: &Lan, port: u16, count: usize) -> io::Result<Vec<f64>> {
     };
 
     thread::scope(|scope| {
-        let clients: Vec<_> = (0..count).map(|_| scope.spawn(client)).collect();
+        let hosts = CLIENT_HOSTS.into_iter().cycle().take(count);
+        let clients: Vec<_> = hosts.map(|from| scope.spawn(move || client(from))).collect();
         let mut latencies = Vec::new();
         for client in clients {
             latencies.extend(client.join().unwrap_or_else(|panic| resume_unwind(panic))?);
@@ -167,7 +170,8 @@ fn lose_holder(cluster: &mut Cluster) -> Duration {
     let Ok([holder, standby]) = cluster.nodes.get_disjoint_mut([index, 1 - index]) else {
         unreachable!("the cluster has two nodes")
     };
-    let write = || post(&mut connect(&cluster.lan, standby.host(), SYNCHRONOUS.1)?);
+    let write =
+        || post(&mut connect(&cluster.lan, CLIENT_HOSTS[0], standby.host(), SYNCHRONOUS.1)?);
     await_ok("the holder accepts a row", write);
 
     let start = Instant::now();
@@ -186,8 +190,8 @@ fn await_sync(cluster: &Cluster) {
     }
 }
 
-fn connect(lan: &Lan, host: u8, port: u16) -> io::Result<TcpStream> {
-    let stream = lan.inside(CLIENT_HOST, || TcpStream::connect((Lan::address(host), port)))?;
+fn connect(lan: &Lan, from: u8, to: u8, port: u16) -> io::Result<TcpStream> {
+    let stream = lan.inside(from, || TcpStream::connect((Lan::address(to), port)))?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     Ok(stream)
 }

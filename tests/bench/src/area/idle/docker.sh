@@ -8,6 +8,11 @@ done
 mkdir "$0/docker"
 mount -t tmpfs tmpfs "$0/docker"
 
+# containerd 1.6 checks for garbage the more often, the faster its database is. In memory, that
+# alone would take more than 1 % of a CPU.
+mkdir "$0/containerd" "$0/docker/containerd"
+mount --bind "$0/containerd" "$0/docker/containerd"
+
 export DOCKER_HOST="unix://$0/docker.sock"
 dockerd --data-root "$0/docker" --host "$DOCKER_HOST" \
     --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent /covey-bench &

@@ -155,6 +155,16 @@ fn changes_are_missing_until_their_host_sets_them_aside_also_without_a_seen_outa
 }
 
 #[test]
+fn synchronous_failover_reports_no_loss_even_after_the_host_returns() {
+    let mut history = failover();
+
+    history.note(&shop(), Note { at: at(38), kind: NoteKind::Replicated { node: ATTIC } });
+    history.note(&shop(), Note { at: at(55), kind: NoteKind::KeptAside { node: ATTIC } });
+
+    assert_eq!(report_at(&history, 60).outages[0].data, Some(OutageData::Replicated));
+}
+
+#[test]
 fn accepted_loss_is_total_unless_a_snapshot_is_restored() {
     let mut history = failover();
     history.note(&shop(), Note { at: at(36), kind: NoteKind::StateLost });

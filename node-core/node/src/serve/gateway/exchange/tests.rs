@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use axum::http::Method;
-use covey_node_logic::outbox::Route;
+use covey_node_logic::outbox::{Detours, Route};
 use covey_types::{Epoch, NodeId};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -125,6 +125,32 @@ async fn get_leaves_an_instance_without_a_route() {
     proxy.send(Method::GET, "/delayed").await.unwrap();
 
     assert_eq!(proxy.opened(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn post_fails_without_a_second_attempt_only_when_its_member_is_lost() {
+    for (has_route, is_down, is_lost) in
+        [(false, true, true), (false, false, false), (true, true, false)]
+    {
+        let proxy = TestProxy::after_burst(USUAL).await;
+        let (mut tunnel, in_flight) = proxy.take_idle().unwrap();
+        tunnel.is_remote = true;
+        tunnel.opened = Instant::now();
+        let Instance { name, route } = proxy.instance.clone();
+        let down = is_down.then_some(route.node).into_iter().collect();
+        let loss = async {
+            sleep(Duration::from_millis(10)).await;
+            proxy.routes.set(name, has_route.then_some(route));
+            proxy.routes.set_detours(Detours { down, ..Detours::default() });
+        };
+
+        let post = proxy.send_over(Some((tunnel, in_flight)), Method::POST, "/delayed");
+        let (result, ()) = tokio::join!(post, loss);
+
+        assert_eq!(matches!(result, Err(GatewayError::NodeLost)), is_lost);
+        assert_eq!(result.is_err(), is_lost);
+        assert_eq!(proxy.requests.lock().len(), BURST_LEN + 1);
+    }
 }
 
 #[tokio::test(start_paused = true)]

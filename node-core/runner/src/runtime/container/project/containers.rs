@@ -9,6 +9,7 @@ mod pause;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    future::pending,
     sync::Arc,
     time::Duration,
 };
@@ -31,7 +32,7 @@ use crate::runtime::{
         InstanceContainer,
         engine::Engine,
         instance_prefix,
-        writers::{OtherWriter, WriterScope},
+        writers::{OtherWriter, WriterScope, can_have_other_writer},
     },
     instance::Instance,
     resources::{RunContext, RuntimeResources},
@@ -293,6 +294,10 @@ impl ProjectContainers {
     /// by `docker compose up`. Covey's copy then gives way, and cannot restart until the duplicate
     /// has ended. It is killed, because a graceful stop would flush outdated buffers to the files.
     pub(super) async fn watch_writers(self: Arc<Self>, spec: AgentSpec) {
+        if !can_have_other_writer(&spec) {
+            pending::<()>().await;
+        }
+
         loop {
             // The next search begins once this one is done and the engine has had another event.
             tokio::join!(self.engine.next_container_event(), self.yield_to_duplicates(&spec));
