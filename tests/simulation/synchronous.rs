@@ -231,6 +231,21 @@ fn holder_and_standby_need_no_third_member_after_a_power_cut() {
 }
 
 #[test]
+fn pinned_service_needs_no_third_member_after_a_reboot() {
+    let mut service = Service::pinned(1);
+    for machine in [0, 1] {
+        service.shut_down(machine);
+        service.write_for(10);
+    }
+
+    service.bring_back(1);
+    service.bring_back(0);
+
+    assert!(service.answers_within(120));
+    service.recover().unwrap();
+}
+
+#[test]
 fn first_writes_of_a_successor_prevail_without_a_snapshot_for_every_seed() {
     each_seed("synchronous::first_writes_of_a_successor", 0..16, |seed| {
         let (mut service, holder, standby) = Service::in_sync(seed * 2);

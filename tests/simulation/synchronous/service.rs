@@ -6,7 +6,10 @@ use covey_node_logic::{Command, Input, data_folders::ReplicationStatus, problems
 use covey_simulator::{World, invariant::Violation};
 use covey_types::{
     Name,
-    agent::{AgentSpec, DataFolder, PartitionClass, Port, Project, ProjectService, PublishedPort},
+    agent::{
+        AgentSpec, DataFolder, PartitionClass, PlacementStrategy, Port, Project, ProjectService,
+        PublishedPort,
+    },
 };
 
 use crate::harness::{machine_of, name, setup, start_agent};
@@ -30,6 +33,22 @@ impl Service {
 
         let mut service = Self { world, name };
         service.write_for(15);
+        service
+    }
+
+    /// Starts a service that runs only on the first of three computers. The third is off.
+    pub(super) fn pinned(seed: u64) -> Self {
+        let mut world = World::cluster(setup(seed, 3));
+        world.found_group();
+        let mut spec = Box::new(spec(seed, true));
+        spec.placement.strategy = PlacementStrategy::Pinned;
+        let pin = Some(world.id(0));
+
+        let mut service = Self { world, name: spec.name.clone() };
+        service.execute(0, Command::StartAgent { spec, pin, replace: false });
+        service.write_for(15);
+        service.world.power_off(2);
+        service.write_for(60);
         service
     }
 

@@ -282,7 +282,14 @@ impl Evaluation<'_> {
         let is_recorded = local.verdict == local.holder && local.catalog.holder == local.holder;
         let is_stopped = matches!(holder.state, HolderState::Released(_))
             && self.desired.as_ref().is_some_and(|desired| !desired.intent.run);
-        if is_recorded || is_stopped {
+
+        // No other member can have started an agent that runs only on this node.
+        let is_only_host = holder.node == self.me
+            && matches!(holder.state, HolderState::Released(_) | HolderState::Lost(_))
+            && self.desired.as_ref().is_some_and(|it| it.intent.pin == Some(self.me))
+            && self.desired.as_ref().is_some_and(|it| it.spec.is_pinned());
+
+        if is_recorded || is_stopped || is_only_host {
             local.guarantee = Some(holder.clone());
         }
     }
