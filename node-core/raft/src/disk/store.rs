@@ -43,6 +43,8 @@ const MAX_JOURNAL_BYTES: u64 = 64 * 1024 * 1024;
 /// Attempts to open a store that this process is still closing, and the pause between them.
 const OPEN_ATTEMPTS: usize = 50;
 const OPEN_RETRY_PAUSE: Duration = Duration::from_millis(20);
+/// File that is in the folder of a store only while the store is being created.
+const CREATION_MARKER: &str = "unfinished";
 
 /// Size in bytes above which the metadata of a commit, in practice a snapshot, counts as large.
 const LARGE_COMMIT_BYTES: usize = 256 * 1024;
@@ -137,7 +139,7 @@ impl RaftStore {
         formats: &RangeInclusive<u32>,
     ) -> Result<OpenedStore, ConsensusError> {
         // The journal is checked first, because opening the store discards its unreadable part.
-        if journal::is_damaged(path).map_err(io_error(path))? {
+        if !is_unfinished(path) && journal::is_damaged(path).map_err(io_error(path))? {
             return Err(ConsensusError::Torn { path: path.to_owned() });
         }
 
@@ -149,7 +151,7 @@ impl RaftStore {
 
         // `id`, `sum` and `commits` are placeholders until `load` sets them.
         let mut store = Self {
-            tables: RaftTables::open(path).map_err(disk_error(path))?,
+            tables: RaftTables::open_or_create(path).map_err(disk_error(path))?,
             id: 0,
             sum: StoreChecksum::default(),
             commits: 0,
@@ -360,7 +362,38 @@ impl RaftStore {
     }
 }
 
+/// Returns `true` if the creation of the store has not ended. Such a store has no content, because
+/// its header is written before the first commit.
+fn is_unfinished(path: &Path) -> bool {
+    path.join(CREATION_MARKER).exists() && !header_path(path).exists()
+}
+
 impl RaftTables {
+    /// Starts over if a crash has interrupted the creation, which fjall can't resume.
+    fn open_or_create(path: &Path) -> fjall::Result<Self> {
+        let marker = path.join(CREATION_MARKER);
+        let is_interrupted = is_unfinished(path);
+        let create = || -> fjall::Result<Self> {
+            fs::create_dir_all(path)?;
+            fs::write(&marker, "")?;
+            Self::open(path)
+        };
+
+        let opened = if path.exists() { Self::open(path) } else { create() };
+        let tables = match opened {
+            Err(error) if is_interrupted && !matches!(error, fjall::Error::Locked) => {
+                fs::remove_dir_all(path)?;
+                create()?
+            }
+            opened => opened?,
+        };
+
+        if marker.exists() {
+            fs::remove_file(&marker)?;
+        }
+        Ok(tables)
+    }
+
     fn open(path: &Path) -> fjall::Result<Self> {
         let database = Database::builder(path)
             .worker_threads(1)
@@ -513,6 +546,23 @@ fn decode<T: DeserializeOwned>(
 mod tests {
     use super::*;
     use crate::types::Vote;
+
+    #[tokio::test]
+    async fn only_an_interrupted_creation_starts_over() {
+        for files in [&["lock", "0.jnl"][..], &["lock", "0.jnl", "version"]] {
+            let folder = tempfile::tempdir().unwrap();
+            let path = folder.path().join("group");
+            fs::create_dir(&path).unwrap();
+            for name in files {
+                fs::write(path.join(name), "").unwrap();
+            }
+            assert!(open(&path).await.is_err());
+
+            fs::write(path.join(CREATION_MARKER), "").unwrap();
+            let _store = open(&path).await.unwrap();
+            assert!(!path.join(CREATION_MARKER).exists());
+        }
+    }
 
     #[tokio::test]
     async fn store_of_an_earlier_format_is_migrated_and_backed_up() {
