@@ -345,7 +345,7 @@ pub(super) fn writer_options(path: &Path) -> SqliteConnectOptions {
     // `auto_vacuum` is set only for a new file. Setting it again would write to a file that may be
     // damaged.
     let has_content = path.metadata().is_ok_and(|file| file.len() > 0);
-    if !has_content {
+    if !has_content || is_unfinished(path) {
         options = options.auto_vacuum(SqliteAutoVacuum::Incremental);
     }
 
@@ -356,8 +356,16 @@ pub(super) fn writer_options(path: &Path) -> SqliteConnectOptions {
         .pragma("journal_size_limit", MAX_LOG_BYTES)
 }
 
-/// Checks an existing database without writing to it. Fails if it has an unsupported format, or if
-/// the recovery file shows that it has lost data. Damaged rows are left for `load` to report.
+/// Returns `true` if a crash has interrupted the creation of the database. SQLite uses a rollback
+/// journal only until the new file is in write-ahead mode.
+fn is_unfinished(path: &Path) -> bool {
+    let mut journal = path.as_os_str().to_owned();
+    journal.push("-journal");
+    Path::new(&journal).exists()
+}
+
+/// Checks an existing database without changing its data. Fails if it has an unsupported format, or
+/// if the recovery file shows that it has lost data. Damaged rows are left for `load` to report.
 pub(super) async fn check_existing(
     path: &Path,
     recovery_file: &RecoveryFileWriter,
@@ -366,9 +374,11 @@ pub(super) async fn check_existing(
         return Ok(());
     }
 
+    // SQLite can't read an unfinished database before it has rolled it back.
+    let needs_rollback = is_unfinished(path) && !recovery_file.expects_database();
     let sql_error = |source| StoreError::from_sql(path, source);
     let mut connection = base_options(path)
-        .read_only(true)
+        .read_only(!needs_rollback)
         .connect()
         .await
         .map_err(sql_error)?;

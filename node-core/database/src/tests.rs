@@ -81,6 +81,37 @@ async fn acknowledged_records_outlive_a_crash() {
 }
 
 #[tokio::test]
+async fn only_an_interrupted_creation_is_rolled_back() {
+    let folder = Folder::new();
+    let path = folder.database();
+    let journal_path = path.with_extension("db-journal");
+
+    // Leaves the journal of the first transaction, as a crash during its commit would.
+    let options = super::open::base_options(&path).create_if_missing(true);
+    let mut connection = options.connect().await.unwrap();
+    let begin = "PRAGMA synchronous = OFF; BEGIN; CREATE TABLE unfinished (value)";
+    sql::raw_sql(begin).execute(&mut connection).await.unwrap();
+    let journal = std::fs::read(&journal_path).unwrap();
+    sql::raw_sql("COMMIT").execute(&mut connection).await.unwrap();
+    sql::Connection::close(connection).await.unwrap();
+    std::fs::write(&journal_path, &journal).unwrap();
+
+    let (store, _) = open(&path).await;
+    let auto_vacuum = sql::query_scalar("PRAGMA auto_vacuum");
+    let mut connection = options.connect().await.unwrap();
+    let mode: i64 = auto_vacuum.fetch_one(&mut connection).await.unwrap();
+    assert_eq!(mode, 2, "the mode is incremental");
+    sql::Connection::close(connection).await.unwrap();
+    store.store.next_incarnation(Wall(1)).await.unwrap();
+    store.close().await;
+
+    // The same journal would empty a database that has been used.
+    std::fs::write(&journal_path, &journal).unwrap();
+    assert!(Store::open(&path, A, mpsc::channel(1).0).await.is_err());
+    assert!(path.metadata().unwrap().len() > 0);
+}
+
+#[tokio::test]
 async fn closing_removes_the_write_ahead_log_although_handles_remain() {
     let folder = Folder::new();
     let (store, _) = open(&folder.database()).await;

@@ -376,6 +376,7 @@ impl RaftTables {
         let create = || -> fjall::Result<Self> {
             fs::create_dir_all(path)?;
             fs::write(&marker, "")?;
+            covey_os::folder::sync(path)?;
             Self::open(path)
         };
 
@@ -390,6 +391,8 @@ impl RaftTables {
 
         if marker.exists() {
             fs::remove_file(&marker)?;
+            // After a power loss, the marker must not come back beside real data.
+            covey_os::folder::sync(path)?;
         }
         Ok(tables)
     }
@@ -562,6 +565,20 @@ mod tests {
             let _store = open(&path).await.unwrap();
             assert!(!path.join(CREATION_MARKER).exists());
         }
+    }
+
+    #[tokio::test]
+    async fn store_with_a_header_is_kept_despite_a_creation_marker() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("group");
+        fs::create_dir(&path).unwrap();
+        fs::write(path.join(CREATION_MARKER), "").unwrap();
+        fs::write(path.join("version"), "damaged").unwrap();
+        fs::write(header_path(&path), [1; 16]).unwrap();
+
+        assert!(open(&path).await.is_err());
+
+        assert_eq!(fs::read(path.join("version")).unwrap(), b"damaged");
     }
 
     #[tokio::test]
