@@ -11,6 +11,8 @@
 
 use std::time::Duration;
 
+use tokio::time::sleep;
+
 use super::agent::DataAgent;
 use crate::{
     error::BenchError,
@@ -38,6 +40,9 @@ for _ in range(3600):
     time.sleep(1)
 '"#;
 const DATABASE_BYTES: u64 = 1 << 30;
+/// Time for which the node's store stays empty. The node begins its weekly verification 15 s after
+/// its start, and would read an earlier snapshot at 4 MiB/s throughout the measurement.
+const VERIFICATION_WAIT: Duration = Duration::from_secs(20);
 /// Time after the first snapshot in which a new file may be read again.
 const WARM_UP: Duration = Duration::from_secs(12);
 /// Least duration of a measurement, which ends with a snapshot.
@@ -60,6 +65,8 @@ async fn measure_program(
     let site = Site::new()?;
     let mut node = Node::new(&site, "one", Discovery::Disabled, NodeNetwork::Here)?;
     node.start().await?;
+    sleep(VERIFICATION_WAIT).await;
+
     let pid = node.pid()?;
     let nodes = [node];
     let script = SCRIPT
