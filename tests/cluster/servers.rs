@@ -338,7 +338,12 @@ fn servers_run_unchanged_restart_and_move() {
     let other_node =
         |before: &AgentView| &cluster.nodes[1 - cluster.index_of(before.node.unwrap())];
     for (agent, before) in agents.iter().zip(&instances) {
-        first.cli_ok(&["agent", "move", agent, other_node(before).name()]);
+        let mut line = vec!["agent", "move", agent, other_node(before).name()];
+        if *agent == "db" {
+            // Covey doesn't copy the folder of the database, but both nodes see it here.
+            line.push("--force");
+        }
+        first.cli_ok(&line);
     }
     for (agent, before) in agents.iter().zip(&instances) {
         await_instance(&cluster, agent, |instance| instance.runs_on(other_node(before)));

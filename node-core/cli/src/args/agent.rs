@@ -462,7 +462,7 @@ pub(crate) struct MoveArgs {
     /// Let Covey choose the computer
     #[arg(long, conflicts_with_all = ["node", "force", "wait"])]
     pub(crate) anywhere: bool,
-    /// Try even if the agent's snapshots are failing, or it is waiting for its data
+    /// Try even if files stay behind, snapshots are failing, or the agent is waiting for its data
     #[arg(long)]
     pub(crate) force: bool,
     /// How long to wait until the agent runs there (0s: don't wait)
