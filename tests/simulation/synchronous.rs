@@ -1,6 +1,7 @@
 //! Synchronous replication: no acknowledged write is missing from a service that continued by
 //! itself (D8 and D9).
 
+mod commands;
 mod generated;
 mod service;
 
@@ -51,6 +52,38 @@ fn only_an_automatic_takeover_is_said_to_keep_every_write() {
         assert_eq!(says("with every confirmed HTTP write"), is_automatic, "{problems:?}");
         assert_eq!(says("from the last snapshot"), !is_automatic, "{problems:?}");
     }
+}
+
+#[test]
+fn holder_that_returns_alone_does_not_claim_the_only_copy() {
+    let (mut service, holder, standby) = Service::in_sync(0);
+    service.world.power_off(holder);
+    service.world.power_off(standby);
+    service.bring_back(holder);
+
+    let claims_only_copy = service.write_until(Duration::from_secs(90), |service| {
+        service.has_problem(holder, ProblemKind::DataUnprotected)
+    });
+
+    assert!(!claims_only_copy);
+    assert!(service.has_problem(holder, ProblemKind::DataWaiting));
+    let node = service.world.node(holder).unwrap();
+    let summary = node.status().summary;
+    assert!(summary.ends_with("may be on a computer that isn't reachable."), "{summary}");
+    let card = node.agent(&service.name).unwrap().replication.unwrap();
+    assert!(card.text.starts_with("Waiting for"), "{card:?}");
+}
+
+#[test]
+fn computer_that_is_on_never_counts_zero_computers() {
+    let (mut service, ..) = Service::in_sync(0);
+
+    service.world.power_off(0);
+    service.write_for(90);
+
+    let problems = service.world.node(1).unwrap().problems();
+    let problem = problems.iter().find(|problem| problem.kind == ProblemKind::NoQuorum);
+    assert!(problem.unwrap().text.ends_with("one that is missing"), "{problems:?}");
 }
 
 #[test]

@@ -22,15 +22,22 @@ enum Event {
     SilentSleep,
     Restart,
     MoveHere,
+    StopAndStart,
     Return,
 }
 
 #[test]
 fn no_acknowledged_write_is_lost_for_every_seed() {
-    each_seed("synchronous::generated::no_acknowledged", 0..400, |seed| {
+    each_seed("synchronous::generated::no_acknowledged", 0..500, |seed| {
         let mut service = Service::start(seed, true);
 
-        let history = play(&mut service);
+        // The last hundred histories have a person who stops and starts the service.
+        let restart = if seed < 400 {
+            Event::Restart
+        } else {
+            Event::StopAndStart
+        };
+        let history = play(&mut service, restart);
 
         service
             .recover()
@@ -42,15 +49,15 @@ fn no_acknowledged_write_is_lost_for_every_seed() {
 fn same_histories_lose_writes_without_the_switch() {
     assert!((0..40).any(|seed| {
         let mut service = Service::start(seed, false);
-        play(&mut service);
+        play(&mut service, Event::Restart);
         service.recover().is_err() && !service.missing_writes().is_empty()
     }));
 }
 
 /// Plays the history of the world's seed, and returns its description.
-fn play(service: &mut Service) -> String {
-    use Event::{MoveHere, NodeCrash, PowerLoss, Restart, Shutdown, SilentSleep, Sleep};
-    let events = [PowerLoss, PowerLoss, NodeCrash, Shutdown, Sleep, SilentSleep, Restart, MoveHere];
+fn play(service: &mut Service, restart: Event) -> String {
+    use Event::{MoveHere, NodeCrash, PowerLoss, Shutdown, SilentSleep, Sleep};
+    let events = [PowerLoss, PowerLoss, NodeCrash, Shutdown, Sleep, SilentSleep, restart, MoveHere];
 
     let mut rng = SimRng::new(service.world.seed(), 99);
     let mut lines = Vec::new();
@@ -88,6 +95,7 @@ fn apply(service: &mut Service, machine: usize, event: Event) {
         Event::Return => return service.bring_back(machine),
         Event::Shutdown => return service.shut_down(machine),
         Event::Restart => Command::RestartAgent { name },
+        Event::StopAndStart => return service.stop_and_start(machine),
         Event::MoveHere => Command::MoveAgent { name, to: Some(world.id(machine)) },
     };
     world.command(machine, command);

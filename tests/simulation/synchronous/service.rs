@@ -89,6 +89,16 @@ impl Service {
         self.execute(machine, Command::UpdateAgent { spec: Box::new(spec) });
     }
 
+    /// Lets a person at `machine` stop the service, and start it a little later.
+    pub(super) fn stop_and_start(&mut self, machine: usize) {
+        let name = self.name.clone();
+        self.world.command(machine, Command::StopAgent { name: name.clone() });
+        self.write_for(10);
+
+        self.world.command(machine, Command::ResumeAgent { name });
+        self.write_for(2);
+    }
+
     /// Announces the sleep of a computer, and suspends it.
     pub(super) fn close_lid(&mut self, machine: usize) {
         self.world.send_input(machine, Input::Suspending);
@@ -175,7 +185,7 @@ impl Service {
 }
 
 /// Returns a program for the first two of every four seeds, and a stack for the others.
-fn spec(seed: u64, synchronous: bool) -> AgentSpec {
+pub(super) fn spec(seed: u64, synchronous: bool) -> AgentSpec {
     let data = Some(DataFolder { synchronous, ..DataFolder::default() });
     if seed % 4 < 2 {
         let program = crate::data::spec(&name("notes"), PartitionClass::default());

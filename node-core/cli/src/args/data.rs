@@ -101,8 +101,8 @@ pub(crate) enum DataVerb {
         #[command(subcommand)]
         verb: LeftoverVerb,
     },
-    /// Stop waiting for a lost computer, and start the agent from the best snapshot. Later changes
-    /// will be missing
+    /// Stop waiting for a lost computer, and start the agent from the best snapshot. Later changes,
+    /// if any, will be missing
     AcceptLoss {
         /// Name of the agent
         #[arg(value_name = "AGENT")]

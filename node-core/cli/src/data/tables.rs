@@ -164,7 +164,7 @@ fn wait_remark(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> Strin
     // The offer is the snapshot from which the agent could start without the holder.
     let loss = match &wait.offer {
         Some(offer) => format!(
-            "on {} without its changes after {}",
+            "on {} without any changes after {}",
             names.of(offer.node),
             text::format_time(offer.taken)
         ),
@@ -190,19 +190,19 @@ fn conflict_remark(name: &Name, snapshot: &SnapshotView, names: &NodeNameTable) 
 }
 
 /// Describes the outcome of `covey data accept-loss`: where the agent starts, and which changes it
-/// lacks.
+/// may lack.
 pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> String {
     let holder = names.of(wait.holder);
     let start = match &wait.offer {
         Some(offer) => format!(
-            "starting {name} on {} from the snapshot of {}, without the later changes on {holder}",
+            "starting {name} on {} from the snapshot of {}; later changes, if any, are on {holder}",
             names.of(offer.node),
             text::format_time(offer.taken),
         ),
         None => format!("starting {name} without any files"),
     };
 
-    format!("{start}\nif {holder} returns, its files are kept as a conflict")
+    format!("{start}\nif {holder} returns with other data, that is kept as a conflict")
 }
 
 /// Formats the files of a folder.

@@ -72,7 +72,7 @@ pub(super) struct LocalData {
     pub(super) replicator: Replicator,
     /// Takeover lease, if this node is the standby of synchronous replication.
     pub(super) lease: Option<TakeoverLease>,
-    /// Latest statement about an offline holder that this node has made since its start or sleep.
+    /// Latest statement about the holder that this node made or checked since its start or sleep.
     pub(super) verdict: Option<Holder>,
     /// Statement that this node guarantees; see [`DataRecord::is_guarantor`].
     pub(super) guarantee: Option<Holder>,

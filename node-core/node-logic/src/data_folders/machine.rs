@@ -635,9 +635,20 @@ impl Evaluation<'_> {
         // its own. It is therefore safe to let any node continue from the final snapshot.
         if !desired.intent.run
             && let HolderState::Closed(last) = &holder.state
+            && self.may_release_stopped(local, holder)
         {
             local.holder = Some(with_state(holder, HolderState::Released(last.clone())));
+            local.verdict.clone_from(&local.holder);
             return;
+        }
+
+        // An agent may stay stopped for months, so its guarantors must be able to take turns.
+        if !desired.intent.run
+            && matches!(holder.state, HolderState::Released(_))
+            && local.verdict != local.holder
+            && self.rules_out_successor(local)
+        {
+            local.verdict.clone_from(&local.holder);
         }
 
         // The remaining case is an agent that waits for an absent holder.

@@ -13,6 +13,8 @@ use crate::{
 pub(crate) enum Protection {
     /// A copy of the newest snapshot, or of a conflict, is damaged.
     Damaged,
+    /// With synchronous replication, an offline member may have the same data, or newer data.
+    Awaited,
     /// No online member has a snapshot.
     NoSnapshot,
     /// Only one computer has some of the changes, and more of them than a takeover may lose.
@@ -30,6 +32,9 @@ impl Protection {
     pub(crate) fn of(lineage: &Lineage<'_>) -> Option<Self> {
         if lineage.damaged_member().is_some() {
             return Some(Self::Damaged);
+        }
+        if lineage.awaits_writes() {
+            return Some(Self::Awaited);
         }
 
         let status = DataStatus::from_lineage(lineage);

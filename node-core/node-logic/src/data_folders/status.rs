@@ -216,6 +216,10 @@ pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
     };
 
     let Some((_, record)) = lineage.present().find(|(member, _)| *member == node) else {
+        if lineage.is_synchronous() && lineage.awaited_member() == Some(node) {
+            return true;
+        }
+
         // Without a current record of the node, only its state as the holder is known.
         let Some(holder) = lineage.holder().filter(|holder| holder.node == node) else {
             return false;

@@ -332,7 +332,12 @@ impl Node {
             Command::Rename { name } => self.rename(now, &name)?,
             Command::SetLabels { labels } => self.set_labels(now, labels)?,
             Command::SetPrograms { programs } => self.set_programs(now, programs),
-            Command::SetPortable { portable } => self.set_portable(portable),
+            Command::SetPortable { portable } => {
+                if portable != Some(false) && !self.is_portable() {
+                    Supervision::check_may_travel(self.me, self.data.names(), self.local_view())?;
+                }
+                self.set_portable(portable);
+            }
             Command::SetHome { home } => self.set_home(home)?,
             Command::HandOver { before, limit } => {
                 return Ok(self.begin_hand_over(ticket, before, limit));

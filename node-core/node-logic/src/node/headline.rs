@@ -108,6 +108,7 @@ fn missing_copy_sentences(folders: &[(&str, Protection)], computer_count: usize)
     let mut sentences = Vec::new();
     for (protection, subject, predicate) in [
         (Protection::Damaged, "A snapshot", "is damaged"),
+        (Protection::Awaited, "The newest data", "may be on a computer that isn't reachable"),
         (Protection::OneComputer, "The newest data", "is on one computer only"),
         (Protection::NoSnapshot, "The data", "has no snapshot yet"),
         (Protection::CopyAbsent, "The second copy", "is on a computer that isn't reachable"),

@@ -133,8 +133,12 @@ impl Node {
             return None;
         }
 
-        let text =
-            format!("Too few computers are reachable: the cluster needs {need} and has {have}");
+        // Only voters count, and "has 0" would contradict the computers that are on.
+        let text = if has_single_voter {
+            "Too few computers are reachable: the cluster depends on one that is missing".to_owned()
+        } else {
+            format!("Too few computers are reachable: the cluster needs {need} and has {have}")
+        };
         let problem =
             ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
                 "Jobs, schedules, sessions and settings wait until the lost computers are back.",

@@ -7,7 +7,11 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{node::Node, records::ReplicationStatus, supervision::name_of};
+use crate::{
+    node::Node,
+    records::ReplicationStatus,
+    supervision::{Lineage, name_of},
+};
 
 /// Synchronous replication of an agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -47,9 +51,17 @@ impl Node {
         }
 
         let status = self.data_status(name).and_then(|status| status.replication);
-        let (state, text) = describe(status.unwrap_or_default(), |node| {
-            name_of(&self.gossip, node).map_or_else(|| node.short(), str::to_owned)
-        });
+        let awaited = Lineage::of(name, self.local_view()).awaited_member();
+        let computer =
+            |node: NodeId| name_of(&self.gossip, node).map_or_else(|| node.short(), str::to_owned);
+
+        let (state, text) = match (status.unwrap_or_default(), awaited) {
+            (ReplicationStatus::Unknown, Some(node)) => (
+                SyncReplicationState::Inactive,
+                format!("Waiting for {}, which may have newer writes.", computer(node)),
+            ),
+            (status, _) => describe(status, computer),
+        };
         Some(SyncReplicationView { state, text, uncovered: spec.sync_coverage().uncovered })
     }
 }

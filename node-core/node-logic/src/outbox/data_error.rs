@@ -30,4 +30,12 @@ pub enum DataError {
     /// The node with the newest data is unreachable: start that computer, or accept the loss.
     #[error("the newest data of {name} may be on {node}, which is not reachable")]
     HolderAbsent { name: Name, node: String },
+    /// The change would end a wait of synchronous replication: start that computer, or accept the
+    /// loss.
+    #[error(
+        "this change could lose confirmed writes to {name} that only {node} has: first switch \
+         {node} on, or give them up with `covey data accept-loss {name}` while {name} is waiting \
+         to start"
+    )]
+    AwaitsWrites { name: Name, node: String },
 }

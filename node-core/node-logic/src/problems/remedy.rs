@@ -288,11 +288,11 @@ impl Remedy {
     ) -> Self {
         let on_target = target.map(|target| format!(" on {target}")).unwrap_or_default();
         let (label, lost_data) = match snapshot_taken {
-            Some(_) => (format!("Start{on_target}"), "the changes after the snapshot"),
+            Some(_) => (format!("Start{on_target}"), "later changes, if there are any"),
             None => (format!("Start{on_target} with an empty folder"), "its data"),
         };
         let warning = Some(format!(
-            "{agent} starts without {lost_data}. If {holder} returns, its version is kept as a conflict."
+            "{agent} starts without {lost_data}. If {holder} returns with other data, that is kept as a conflict."
         ));
 
         let action = RemedyAction::AcceptLoss { name: agent.clone() };

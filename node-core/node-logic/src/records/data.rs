@@ -52,9 +52,9 @@ pub struct DataRecord {
     /// Set while the node has a standby for synchronous replication.
     #[serde(default)]
     pub replication: Option<ReplicationRecord>,
-    /// `true` if the node has itself declared `holder` lost or released, or has seen it close its
-    /// folder, and has been awake since. It would thus know of a successor. Used only with
-    /// synchronous replication.
+    /// `true` if the node has made or checked the statement that `holder` is lost or released, or
+    /// has seen it close its folder, and has been awake since. It would thus know of a successor.
+    /// Used only with synchronous replication.
     #[serde(default)]
     pub is_guarantor: bool,
     /// Seconds between the snapshots of the open folder, while a large file makes them rarer than

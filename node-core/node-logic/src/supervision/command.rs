@@ -11,6 +11,7 @@
 mod image_volumes;
 mod local_files;
 mod replacement;
+mod synchronous;
 
 use std::sync::Arc;
 
@@ -147,6 +148,7 @@ impl Supervision {
         if let Some(previous) = previous {
             spec.runtime.inherit_image_state(&previous.spec.runtime);
             replacement::check_continuity(&spec, &previous, restores_data, view)?;
+            synchronous::check_keeps_waiting(&spec, pin, previous.spec.instances(), view)?;
             replacement::skip_abandoned_images(&mut spec, gossip);
             return self.replace_agent(spec, intent, &previous, view, out);
         }
@@ -280,6 +282,10 @@ impl Supervision {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         let target = resolve_target(&name, view.gossip)?;
+
+        let is_moved = |instance: &Name| name == target.spec.name || name == *instance;
+        let instances = target.spec.instances().filter(is_moved);
+        synchronous::check_keeps_waiting(&target.spec, to, instances, view)?;
 
         // In a hand-off, the current host passes the running agent on by itself. If that is not
         // possible, we have to force a restart on the new node.

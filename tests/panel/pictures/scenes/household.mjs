@@ -6,6 +6,7 @@ import { waitUntil } from "../../support/seed.mjs";
 import {
   findDialog,
   findSection,
+  photograph,
   press,
   see,
   show,
@@ -159,6 +160,17 @@ export const pictures = {
     await page.getByLabel("Open the snapshot").nth(3).click();
     await see(findDialog(page), "taxes.md");
     return findDialog(page);
+  },
+
+  async "sync-replication"(page) {
+    await attic.run("covey agent set notes data.synchronous=true");
+    await show(page, "#/agents/notes?tab=data", { ...WINDOW, height: 472 });
+    await see(page, "with every confirmed HTTP write");
+    await see(page, "Not covered");
+    await photograph(page, "sync-replication");
+
+    // The later pictures show the default.
+    await attic.run("covey agent set notes data.synchronous=false");
   },
 
   async schedule(page) {

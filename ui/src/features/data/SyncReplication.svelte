@@ -24,10 +24,10 @@
 
     return turnsOn
       ? `${spec.name} is not running. If its computer is offline, it will wait for that computer instead of failing over.`
-      : `${spec.name} is not running. It may start without confirmed writes that only an offline computer has.`;
+      : `${spec.name} is not running. If it waits for an offline computer, switch that on or accept the loss first.`;
   });
   const sentence = $derived.by(() => {
-    if (!turnsOn) return `${when} A failover can then lose its last changes.`;
+    if (!turnsOn) return `${when} With this off, a failover can lose its last changes.`;
 
     const wait = `After a power cut, ${spec.name} may wait until both computers are on.`;
     return spec.runtime.kind === "project"
@@ -57,10 +57,11 @@
       <p class="state">
         <StatusMark {...SYNC_STATES[replication.state]} bare /><span>{replication.text}</span>
       </p>
+      {#if replication.state === "in_sync"}<p class="quiet">{SYNC_HINT}</p>{/if}
     {:else}
       <p>Off. A failover can lose the changes since the last snapshot.</p>
+      <p class="quiet">When on: {SYNC_HINT}</p>
     {/if}
-    <p class="quiet">{SYNC_HINT}</p>
     <SyncLimits {spec} bind:coverage />
   </div>
 </Section>

@@ -40,7 +40,7 @@
   {:else}
     <Confirm
       action="Start without {holder}"
-      sentence="{name} continues without {loss}. If {holder} returns, its files are kept as a conflict."
+      sentence="{name} continues without {loss}. If {holder} returns with other data, that is kept as a conflict."
       keep="Keep waiting"
       {reason}
       line={commandLineOf("data.accept_loss", name)}

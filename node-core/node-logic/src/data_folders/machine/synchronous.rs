@@ -169,7 +169,14 @@ impl Evaluation<'_> {
         }
 
         // Without a standby in its catalog, this node would forget that it may have a successor.
-        let kept = replicator.standby.filter(|_| self.lineage.may_have_successor());
+        let state = catalog.holder.as_ref().map(|holder| &holder.state);
+        let awaits_release = self.lineage.is_synchronous()
+            && !desired.intent.run
+            && matches!(state, Some(HolderState::Open | HolderState::Closed(_)));
+        let kept = replicator.standby.filter(|standby| {
+            self.lineage.may_have_successor()
+                || (awaits_release && self.view.membership.is_present(*standby))
+        });
         let wanted = self.choose_standby(desired).or(kept);
 
         self.review_absence(replicator);
@@ -280,8 +287,6 @@ impl Evaluation<'_> {
         let Some(holder) = &local.holder else { return };
 
         let is_recorded = local.verdict == local.holder && local.catalog.holder == local.holder;
-        let is_stopped = matches!(holder.state, HolderState::Released(_))
-            && self.desired.as_ref().is_some_and(|desired| !desired.intent.run);
 
         // No other member can have started an agent that runs only on this node.
         let is_only_host = holder.node == self.me
@@ -289,9 +294,32 @@ impl Evaluation<'_> {
             && self.desired.as_ref().is_some_and(|it| it.intent.pin == Some(self.me))
             && self.desired.as_ref().is_some_and(|it| it.spec.is_pinned());
 
-        if is_recorded || is_stopped || is_only_host {
+        if is_recorded || is_only_host {
             local.guarantee = Some(holder.clone());
         }
+    }
+
+    /// Returns `true` if no member can have acknowledged writes after the known holder.
+    pub(super) fn rules_out_successor(&self, local: &LocalData) -> bool {
+        // After a sleep, this node's own published record may still call it a guarantor.
+        self.lineage.synchronous_gate().is_none()
+            && self.lineage.record(self.me) == local.record().as_ref()
+    }
+
+    /// Returns `false` if synchronous replication forbids this node to release the closed folder of
+    /// a stopped agent. A stop says nothing about what an offline member did before it.
+    pub(super) fn may_release_stopped(&self, local: &LocalData, holder: &Holder) -> bool {
+        if !self.lineage.is_synchronous() {
+            return true;
+        }
+
+        let is_entitled = if holder.node == self.me {
+            // A holder that is alone keeps its folder, so that it needs nobody after a restart.
+            self.lineage.present().any(|(node, _)| node != self.me)
+        } else {
+            self.is_named_standby() && self.view.membership.is_present(holder.node)
+        };
+        is_entitled && self.rules_out_successor(local)
     }
 
     /// Returns `false` if synchronous replication forbids this node to give `holder` that `state`.

@@ -63,6 +63,9 @@ impl Node {
         match &status.risk {
             // A missing second copy is not reported beside a problem that implies it.
             Some(DataRisk::NoSecondCopy { .. }) if wait.is_some() || is_unreplicated => {}
+            // The awaited member may have the same data, or newer data.
+            Some(DataRisk::NoSecondCopy { .. })
+                if Lineage::of(name, self.local_view()).awaits_writes() => {}
             // `covey-node` already reports all damaged snapshots on this node, even older ones.
             Some(DataRisk::Damaged { node }) if *node == self.me => {}
             Some(risk) => {

@@ -44,6 +44,11 @@ impl<'a> Lineage<'a> {
             .filter(|node| !self.view.membership.is_present(*node))
     }
 
+    /// Returns `true` if the agent waits for an offline member that may have acknowledged writes.
+    pub(crate) fn awaits_writes(&self) -> bool {
+        self.is_synchronous && self.awaited_member().is_some()
+    }
+
     /// Returns `true` if the latest statement lets any member start, and has no guarantor. It was
     /// then read from a disk, and may be days old.
     pub(crate) fn may_have_successor(&self) -> bool {
@@ -68,7 +73,7 @@ impl<'a> Lineage<'a> {
     }
 
     /// Returns the gate while a member may have continued the agent unnoticed.
-    pub(super) fn synchronous_gate(&self) -> Option<DataGate> {
+    pub(crate) fn synchronous_gate(&self) -> Option<DataGate> {
         let holder = self.holder.filter(|_| self.is_synchronous)?;
         let is_absent = |node: &NodeId| !self.view.membership.is_present(*node);
 
