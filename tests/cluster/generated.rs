@@ -37,13 +37,14 @@ fn files_survive_restart_update_move_and_power_loss() {
     check(&History { home: two_computers(), steps }, 0);
 }
 
-/// Starts histories for `COVEY_HISTORY_MINUTES`, an hour by default.
+/// Starts histories for `COVEY_HISTORY_MINUTES`. The default of 15 leaves the last ones time to end
+/// before the timeout of the check.
 #[test]
 fn random_histories_break_no_rule() {
     let Some(_) = require_root().and_then(|()| Lan::new(1)) else {
         return;
     };
-    let minutes = env::var("COVEY_HISTORY_MINUTES").map_or(60, |text| text.parse().unwrap());
+    let minutes = env::var("COVEY_HISTORY_MINUTES").map_or(15, |text| text.parse().unwrap());
     let end = Instant::now() + Duration::from_mins(minutes);
     let seeds = env::var("COVEY_SEED").unwrap_or_else(|_| format!("0..{}", u64::MAX));
     let seeds = Mutex::new(seeds.split(',').flat_map(parse_seeds).filter(|seed| is_short(*seed)));
