@@ -15,7 +15,24 @@ fn main() -> io::Result<()> {
         if contains("TARGET", "x86_64") && glibc_reads_packed_relocations() {
             println!("cargo::rustc-link-arg-bins=-Wl,-z,pack-relative-relocs");
         }
+
+        // A call on ARM64 reaches 128 MiB, and a debug build has more code. GNU ld doesn't extend
+        // the calls of functions that glibc selects at run time, such as `memcpy`.
+        if contains("TARGET", "aarch64") && contains("PROFILE", "debug") {
+            link_with_lld()?;
+        }
     }
+    Ok(())
+}
+
+/// Selects the LLD that comes with Rust.
+fn link_with_lld() -> io::Result<()> {
+    let rustc = env::var("RUSTC").map_err(io::Error::other)?;
+    let output = Command::new(rustc).args(["--print", "target-libdir"]).output()?;
+    let host_libraries = String::from_utf8_lossy(&output.stdout);
+
+    println!("cargo::rustc-link-arg-bins=-B{}/../bin/gcc-ld", host_libraries.trim());
+    println!("cargo::rustc-link-arg-bins=-fuse-ld=lld");
     Ok(())
 }
 
