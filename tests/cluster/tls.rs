@@ -132,7 +132,7 @@ impl TlsFixture {
         for line in [
             "port 465 from ann@example.org to ben@example.org",
             "port 587 from covey@example.org to ben@example.org",
-            "Subject: Covey: test: Test from a",
+            "Subject: Test from a",
         ] {
             assert!(mails.contains(line), "{mails}");
         }

@@ -155,7 +155,7 @@ test("page is pinned with its filter, and a column of its table is hidden", asyn
   });
 });
 
-test("navigation of a phone leads to ten pages, with whole labels", async () => {
+test("navigation of a phone leads to all pages, with whole labels", async () => {
   await replay("three", { size: "phone" }, async ({ page, go }) => {
     const links = page
       .getByRole("navigation", { name: "Pages" })
@@ -164,7 +164,7 @@ test("navigation of a phone leads to ten pages, with whole labels", async () => 
       await go(hash);
       await expect(links).toHaveCount(4);
       await page.getByRole("button", { name: "More", exact: true }).click();
-      await expect(links).toHaveCount(10);
+      await expect(links).toHaveCount(11);
       const findClippedLabels = () =>
         page.evaluate(() =>
           [...document.querySelectorAll("nav li:has(.label)")].flatMap(

@@ -148,7 +148,7 @@ async fn panic_of_a_task_without_a_restart_stops_the_node() {
 async fn panic_in_a_lower_crate_stops_the_node() {
     let (_site, sample) = lone_node().await;
     let count = sample.node.parts.critical_tasks().len();
-    let stops = (0..count).map(async |index| {
+    let stops = (0..count).map(|index| async move {
         let (_site, control) = lone_node().await;
 
         let tasks = &control.node.parts.critical_tasks()[index];
