@@ -30,6 +30,12 @@ const WINE_EXCEPTIONS: &[(&str, &str)] = &[
 const QEMU_EXCEPTIONS: &[(&str, &str)] = &[
     ("program_is_looked_up_as_at_a_start", "/bin/sh is a program for x86-64"),
     ("system_executes_programs_and_scripts", "/bin/sh is a program for x86-64"),
+    ("disk_that_is_mounted_during_the_write", "qemu 7.2 reports 0 as the id of every mount"),
+    ("return_touches_only_changed_files", "qemu runs in a user namespace with a single user"),
+    ("disk_within_a_place_is_an_unprotected", "a user namespace cannot mount ext4"),
+    ("replaced_disk_needs_a_grant", "a user namespace cannot mount ext4"),
+    ("missing_or_different_disk_is_no_empty", "a user namespace cannot mount ext4"),
+    ("power_cut_at_any_step_of_a_return", "a user namespace cannot mount ext4"),
 ];
 
 /// Emulators, and the programs for them.
