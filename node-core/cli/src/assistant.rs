@@ -9,7 +9,7 @@ use covey_node::{
         AddAssistantKey, EventQuery, EventView, ListAgents, ListAssistantKeys, NewAssistantKey,
         ReplaceAssistantKey, RevokeAssistantKey,
     },
-    serve::mcp::{McpAccess, McpAdviser, McpScope},
+    mcp::{McpAccess, McpAdviser, McpScope},
 };
 use covey_types::{Name, event::EventKind};
 

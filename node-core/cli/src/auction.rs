@@ -13,11 +13,11 @@ mod tables;
 
 use covey_cluster_logic::market::auction::{AuctionView, OfferTaken, commitment};
 use covey_node::{
+    auctions::BidOpening,
     control::{
         AcceptPrice, BidInAuction, CancelAuction, CloseAuction, CommitBid, CreateAuction,
         GetAuction, GetStatement, GetStatus, ListAuctionKinds, ListAuctions, RevealBid,
     },
-    decide::market::BidOpening,
 };
 use covey_os::entropy;
 use covey_types::{Credits, account::Account, ids::hex};

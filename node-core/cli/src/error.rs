@@ -7,7 +7,7 @@ use covey_node::{
     control::{ApiError, ErrorCode},
     driver::{Holder, StartError, StoreQuarantineError},
     endpoints::http::HttpEndpointError,
-    work::maps::JobSetupError,
+    maps::JobSetupError,
 };
 
 /// Outcome of a command line.

@@ -15,7 +15,7 @@ use covey_node::{
         AddCertificate, CreateAuthority, DeviceLink, DeviceView, GetHttps, HttpsView, ListDevices,
         OwnCertificateView, PairDevice, RemoveAuthority, RevokeDevice,
     },
-    serve::https::DeviceRole,
+    https::DeviceRole,
 };
 use covey_os::clock;
 use covey_types::{Name, secret::SecretValue};

@@ -18,9 +18,10 @@ use covey_node::{
     control::{
         CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListLeftovers, RunJobs, WaitForTasks,
     },
-    work::maps::{Downloads, FetchPattern},
+    maps::{Downloads, FetchPattern},
 };
 use covey_types::job::{JobExit, JobSpec};
+use socket::JobSocket;
 use tokio::time::sleep;
 
 use super::{
@@ -33,7 +34,6 @@ use super::{
     task,
     text::{self, NodeNameTable},
 };
-use socket::JobSocket;
 
 pub(super) use map::run as map;
 

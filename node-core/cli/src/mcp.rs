@@ -9,7 +9,7 @@ use std::{io, pin::pin, thread, time::Duration};
 use covey_node::{
     control::{ListTools, ToolView},
     endpoints::mcp::{McpMessage, answer},
-    serve::mcp::McpError,
+    mcp::McpError,
 };
 use covey_types::Name;
 use futures::{SinkExt as _, StreamExt as _};

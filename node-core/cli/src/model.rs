@@ -10,7 +10,7 @@ use covey_cluster_logic::market::reservation::{
 };
 use covey_node::{
     control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow},
-    serve::models::{NameConflict, ServerPriority},
+    models::{NameConflict, ServerPriority},
 };
 
 use super::{

@@ -18,7 +18,7 @@
 //! # Out of scope
 //!
 //! - Timers: one member, selected by [`Questions::STEWARD_KEY`], proposes the expiry of overdue
-//!   questions. That code is in `covey_node::decide::questions`.
+//!   questions. That code is in `covey_node::questions`.
 //! - JSON Schema: the node of the answering person validates the fields of a form.
 
 mod command;

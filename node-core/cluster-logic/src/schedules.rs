@@ -15,11 +15,11 @@
 //! - **P3 Bounded.** Schedules, their size and their recorded runs have bounds.
 //!
 //! Checked by `schedules/tests.rs`, and with seeded stewards and clocks by
-//! `covey_node::work::schedules`.
+//! `covey_node::schedules`.
 //!
 //! # Out of scope
 //!
-//! Cron lines, time zones and clocks are handled in `covey_node::work::schedules`.
+//! Cron lines, time zones and clocks are handled in `covey_node::schedules`.
 
 mod command;
 mod machine;

@@ -43,7 +43,7 @@
 //!
 //! # Out of scope
 //!
-//! Questions are delivered to agents and models by `covey_node::decide::sessions`.
+//! Questions are delivered to agents and models by `covey_node::sessions`.
 
 mod command;
 mod engine;

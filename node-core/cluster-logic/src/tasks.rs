@@ -26,7 +26,7 @@
 //!
 //! # Not here
 //!
-//! Calls to agents: `covey_node::work::tasks`. Rules for agents that must not repeat work after
+//! Calls to agents: `covey_node::tasks`. Rules for agents that must not repeat work after
 //! a crash: `docs/how-to/queue-tasks.md`. Idempotency keys of submissions: `cluster_state`.
 
 mod apply;

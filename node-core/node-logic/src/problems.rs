@@ -26,7 +26,7 @@
 //!
 //! # Not here
 //!
-//! Thresholds: `metrics`. HTTP and email: `covey_node::serve::notifications`.
+//! Thresholds: `metrics`. HTTP and email: `covey_node::notifications`.
 
 mod data_at_risk;
 mod key;

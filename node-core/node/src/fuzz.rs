@@ -18,6 +18,18 @@ use crate::{
     base::invite::InviteLink,
     blob_transfer::ContentRequest,
     control::StartWorkflow,
+    data_folders::mounts::MountsQuery,
+    exec::ExecRequest,
+    gateway,
+    images::{ImageCopyRequest, ImageQuery},
+    jobs::output::JobOutputRequest,
+    maps::MapCommand,
+    mcp,
+    model_copies::{
+        self, CancelCopyQuery, CopiesQuery, FileRequest, ListingResponse, ModelFilesRequest,
+        StartCopyQuery,
+    },
+    models::{ModelQuery, ModelReport, replace_model},
     observe::{
         inspect::{
             LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery, StateQuery,
@@ -30,27 +42,12 @@ use crate::{
         remote::FolderRequest,
         service::{StartWorkQuery, WorkProgressQuery},
     },
+    preflight::PreflightQuery,
+    retirement::SnapshotCopy,
     rpc::{self, PeerQuery, handoff::ResponsesQuery},
-    serve::{
-        gateway, mcp,
-        model_copies::{
-            self, CancelCopyQuery, CopiesQuery, FileRequest, ListingResponse, ModelFilesRequest,
-            StartCopyQuery,
-        },
-        models::{ModelQuery, ModelReport, replace_model},
-        scrape::ScrapeQuery,
-    },
+    schedules::Calendar,
+    scrape::ScrapeQuery,
     settings::file::StoredSettings,
-    work::{
-        exec::ExecRequest,
-        images::{ImageCopyRequest, ImageQuery},
-        jobs::output::JobOutputRequest,
-        maps::MapCommand,
-        mounts::MountsQuery,
-        preflight::PreflightQuery,
-        retirement::SnapshotCopy,
-        schedules::Calendar,
-    },
 };
 
 /// Parsers of this crate.

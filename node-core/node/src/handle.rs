@@ -34,16 +34,16 @@ use tokio::{
 };
 
 use crate::{
+    auctions::Market,
     base::{
         requests::{AskError, COMMAND_TIMEOUT, DriverRequest},
         views::Views,
     },
-    decide::market::Market,
     driver::{NodeParts, StopCause},
+    messages::Messages,
     observe::doctor::{self, DoctorReport},
     rpc::{AgentCallError, CallReply, RpcCall},
     settings::NodeSettings,
-    work::messages::Messages,
 };
 
 pub use covey_net::DialAddressError;

@@ -8,30 +8,55 @@
 //! [`NodeHandle`] is the API of a running node. [`control`] exposes it as typed commands, which
 //! [`endpoints`] serves over HTTP.
 //!
-//! The modules form layers, and each imports only earlier ones: [`base`], `call_limits`, [`rpc`],
-//! `blob_transfer`, [`settings`], [`former_cluster`], [`observe`], [`serve`], [`work`], [`decide`],
-//! [`driver`], [`handle`], `operations`, [`control`], [`endpoints`], `start`.
+//! Each service of the cluster has a module that is named for its subject. The modules form layers,
+//! which `ARCHITECTURE.md` lists.
 
+mod address;
+pub mod auctions;
 pub mod base;
 mod blob_transfer;
 mod call_limits;
+mod client_keys;
+mod clock_sync;
 pub mod control;
-pub mod decide;
+mod data_folders;
+mod domain;
 pub mod driver;
 pub mod endpoints;
+mod exec;
 pub mod former_cluster;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
+mod gateway;
 pub mod handle;
+pub mod https;
+mod images;
+mod jobs;
+pub mod maps;
+pub mod mcp;
+pub mod messages;
+mod model_copies;
+pub mod models;
+mod notifications;
 pub mod observe;
 mod operations;
+mod power;
+mod preflight;
+mod questions;
+mod reservations;
+mod retirement;
 pub mod rpc;
-pub mod serve;
+mod schedules;
+mod scrape;
+mod sessions;
 pub mod settings;
+mod stack_services;
+mod stacks;
 mod start;
+mod tasks;
 #[cfg(test)]
 mod tests;
-pub mod work;
+pub mod wake_on_lan;
 
 pub use base::{options::StartOptions, views::Views};
 pub use handle::NodeHandle;

@@ -17,39 +17,38 @@ use covey_types::NodeId;
 use tokio::sync::{mpsc, watch};
 
 use crate::{
-    NodeHandle, StartOptions,
+    NodeHandle, StartOptions, address,
+    auctions::{self, SealedBidStore},
     base::{
         Base, options::join_key, requests::RequestQueue, supervisor::Supervisor, tunnel::Tunnels,
     },
     blob_transfer::{self, Content},
     call_limits::{self, Guard, Rules},
+    clock_sync,
     control::AgentApi,
-    decide::{
-        clock_sync,
-        market::{self, SealedBidStore},
-        questions, sessions,
-    },
+    data_folders::{commits, leftovers, mounts, snapshot_catalogs, snapshots},
+    domain,
     driver::{
         self, DATABASE, Driver, DriverInputs, IDENTITY, NameLeaseClock, NodeParts, StartError,
         ViewPublisher,
         adapters::{self, FabricSink, FabricTransport},
         identity,
     },
+    exec,
     former_cluster::Archives,
+    gateway, https, images, jobs, maps, mcp,
+    messages::Messages,
+    model_copies, models, notifications,
     observe::{
         availability, change_events, doctor::DoctorConfig, inspect, log_copies, metrics, traces,
     },
     operations::backup,
+    power, preflight, questions, retirement,
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
-    serve::{
-        address, domain, gateway, https, mcp, model_copies, models, notifications, scrape,
-        wake_on_lan::WakeOnLan,
-    },
+    schedules, scrape, sessions,
     settings::{self, NodeSettings, SettingsFile},
-    work::{
-        commits, exec, images, jobs, leftovers, maps, messages::Messages, mounts, power, preflight,
-        retirement, schedules, snapshot_catalogs, snapshots, stack_services, stacks, tasks,
-    },
+    stack_services, stacks, tasks,
+    wake_on_lan::WakeOnLan,
 };
 
 /// Capacity of each input queue of the event loop: a burst of one second.
@@ -265,8 +264,8 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     }
 
     // Features through which members reach decisions.
-    market::start(&base, sealed_bids.clone());
-    market::reservations::start(&base, gateway.clone());
+    auctions::start(&base, sealed_bids.clone());
+    auctions::reservations::start(&base, gateway.clone());
     questions::start(&base);
     clock_sync::start(&base);
     sessions::start(&base, rpc.clone(), gateway.clone(), models.clone(), content.clone());

@@ -49,16 +49,14 @@ pub use covey_node::{
     endpoints::http::StoredTree,
     former_cluster::{Archive, ArchiveRow, JoinPlan},
     handle::Replayed,
+    https::DeviceRole,
+    mcp::{McpAccess, McpScope},
+    models::ServerPriority,
     observe::{
         doctor::{CheckKind, CheckView, DoctorReport, Verdict},
         traces::TraceSpan,
     },
-    serve::{
-        https::DeviceRole,
-        mcp::{McpAccess, McpScope},
-        models::ServerPriority,
-        wake_on_lan::WakeError,
-    },
+    wake_on_lan::WakeError,
 };
 pub use covey_node_logic::{
     name_registry::{NameQuery, NameTerm},

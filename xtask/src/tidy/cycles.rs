@@ -12,7 +12,7 @@ use super::imports::{imports, is_test, paths_in_code, without_tests};
 /// Source folder of `covey-node`.
 const NODE: &str = "node-core/node/src/";
 /// Modules of `covey-node`; each imports only earlier ones.
-const LAYERS: [&str; 17] = [
+const LAYERS: &[&str] = &[
     "base",
     "call_limits",
     "rpc",
@@ -20,9 +20,35 @@ const LAYERS: [&str; 17] = [
     "settings",
     "former_cluster",
     "observe",
-    "serve",
-    "work",
-    "decide",
+    "address",
+    "client_keys",
+    "reservations",
+    "wake_on_lan",
+    "models",
+    "model_copies",
+    "gateway",
+    "https",
+    "domain",
+    "mcp",
+    "notifications",
+    "scrape",
+    "messages",
+    "tasks",
+    "jobs",
+    "maps",
+    "schedules",
+    "data_folders",
+    "images",
+    "stacks",
+    "stack_services",
+    "exec",
+    "preflight",
+    "power",
+    "retirement",
+    "sessions",
+    "questions",
+    "auctions",
+    "clock_sync",
     "driver",
     "handle",
     "operations",
@@ -36,7 +62,7 @@ const RUNNER: &str = "node-core/runner/src/";
 /// Top-level modules that consist of several independent modules, by crate. Each is checked for
 /// cycles among its modules.
 const GROUPS: [(&str, &[&str]); 2] = [
-    (NODE, &["base", "observe", "serve", "work", "decide", "operations", "endpoints"]),
+    (NODE, &["base", "observe", "data_folders", "operations", "endpoints"]),
     (RUNNER, &["runtime"]),
 ];
 /// Root files of crates.
@@ -308,18 +334,15 @@ mod tests {
         let files = [
             ("lib.rs", "pub use handle::NodeHandle;\n"),
             ("handle.rs", ""),
-            (
-                "serve/mcp.rs",
-                "use crate::{\n    base::{Base, ticks},\n    work::{jobs::Jobs},\n};\n",
-            ),
-            ("decide/market.rs", "use crate::NodeHandle;\n"),
+            ("gateway.rs", "use crate::{\n    base::{Base, ticks},\n    jobs::{Jobs},\n};\n"),
+            ("auctions.rs", "use crate::NodeHandle;\n"),
         ];
 
         assert_eq!(
             findings_in(NODE, &files),
             [
-                "node-core/node/src/decide/market.rs:1: decide imports the higher layer handle",
-                "node-core/node/src/serve/mcp.rs:3: serve imports the higher layer work",
+                "node-core/node/src/auctions.rs:1: auctions imports the higher layer handle",
+                "node-core/node/src/gateway.rs:3: gateway imports the higher layer jobs",
             ]
         );
     }
@@ -346,15 +369,15 @@ mod tests {
         let files = [
             ("lib.rs", ""),
             ("backup.rs", "use crate::base::Base;\n"),
-            ("serve/gateway.rs", "use super::models::Models;\n"),
-            ("serve/models/refresh.rs", "use crate::serve::gateway::Gateway;\n"),
+            ("observe/doctor.rs", "use super::metrics::Monitor;\n"),
+            ("observe/metrics/store.rs", "use crate::observe::doctor::Facts;\n"),
         ];
 
         assert_eq!(
             findings_in(NODE, &files),
             [
                 "node-core/node/src/backup.rs: backup is no layer: move it into one",
-                "node-core/node/src/serve/: import cycle gateway -> models -> gateway",
+                "node-core/node/src/observe/: import cycle doctor -> metrics -> doctor",
             ]
         );
     }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Subcommand, ValueEnum};
-use covey_node::serve::https::DeviceRole;
+use covey_node::https::DeviceRole;
 use covey_types::Name;
 
 #[derive(Debug, Subcommand)]

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, io};
 
 use covey_cluster_logic::tasks::JobView;
-use covey_node::work::maps::{Downloads, FetchPattern};
+use covey_node::maps::{Downloads, FetchPattern};
 use tokio::task::spawn_blocking;
 
 use crate::{CliError, CliResult, client::Client};

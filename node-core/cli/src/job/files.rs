@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use covey_node::work::maps::{check_paths, pack};
+use covey_node::maps::{check_paths, pack};
 use covey_types::{ContentId, job::JobSpec};
 use tar::Header;
 use tokio::{task::spawn_blocking, time::timeout};

@@ -19,7 +19,7 @@ use std::{
 
 use covey_node::{
     control::{ErrorCode, JobReply, JobRequest, RunMap},
-    work::maps::{MapCommand, MapJob, UploadRetries, split_input},
+    maps::{MapCommand, MapJob, UploadRetries, split_input},
 };
 use covey_types::job::JobSpec;
 use futures::{Stream, StreamExt as _, stream};

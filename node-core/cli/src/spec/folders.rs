@@ -10,7 +10,7 @@ use std::{
 use covey_blobs::append_files;
 use covey_node::{
     control::{PackAgentFiles, PackedFiles},
-    work::maps::{check_paths, pack},
+    maps::{check_paths, pack},
 };
 use covey_types::agent::{AgentSpec, Program, Runtime};
 

@@ -33,8 +33,8 @@ use crate::{
         AgentStateText, MethodProfile, MethodsQuery, ServiceView, ServicesQuery, StateQuery,
     },
     operations::retire::precondition,
+    preflight::PreflightQuery,
     rpc::{AgentCallError, MAX_LOG_LINES, PeerQuery},
-    work::preflight::PreflightQuery,
 };
 
 /// Starts an agent.

@@ -28,10 +28,11 @@ use futures::future::BoxFuture;
 use super::{ApiError, ErrorCode, caller::Caller, commands};
 use crate::{
     NodeHandle,
+    address::Addresses,
     blob_transfer::{Content, ContentFetchError},
     call_limits::Guard,
-    serve::{address::Addresses, gateway::CommitFilters},
-    work::commits::CommitTunnels,
+    data_folders::commits::CommitTunnels,
+    gateway::CommitFilters,
 };
 
 /// Serves agents the commands of the control interface, under the same names.

@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListAssistantKeys};
-use crate::serve::{
+use crate::{
     client_keys::KeyFileError,
     mcp::{McpKey, McpKeys, McpScope},
 };

@@ -14,11 +14,11 @@ use covey_types::{Name, trace::TraceContext};
 use super::{ApiResult, ErrorCode};
 use crate::{
     NodeHandle, Views,
-    decide::market::{Market, TradingParty},
+    auctions::{Market, TradingParty},
     handle::{ScopedPrimitives, SessionClient, TaskClient},
+    messages::Messages,
     observe::metrics::Monitor,
     settings::NodeSettings,
-    work::messages::Messages,
 };
 
 /// Sender of a request: the user of this node, or an agent or job that runs here.

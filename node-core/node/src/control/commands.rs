@@ -60,12 +60,12 @@ use super::{
 use crate::{
     former_cluster::{Archive, ArchiveRow, JoinPlan},
     handle::{Replayed, SettingsChanged},
+    maps::{MapItemView, MapView},
     observe::{
         doctor::DoctorReport,
         inspect::{AgentStateText, MethodProfile, ServiceView},
     },
     settings::SettingsView,
-    work::maps::{MapItemView, MapView},
 };
 
 commands! {

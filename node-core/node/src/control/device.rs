@@ -33,7 +33,7 @@ use tokio::{
 use ts_rs::TS;
 
 use super::{ApiResult, COMMANDS, ConfirmationLevel, Control, ErrorCode, ListDevices};
-use crate::serve::{
+use crate::{
     client_keys::{KeyFileError, KeyScope as _},
     https::{DeviceRole, Devices, panel_host},
     reservations::member_name,

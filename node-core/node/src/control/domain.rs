@@ -16,9 +16,9 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
-use crate::serve::domain::look_up_record;
+use crate::domain::look_up_record;
 
-pub use crate::serve::domain::RecordState;
+pub use crate::domain::RecordState;
 
 requests_with! {
     {}

@@ -21,7 +21,7 @@ use ts_rs::TS;
 
 use self::sentences::Sentences;
 use super::{COMMANDS, ConfirmationLevel, SnapshotError};
-use crate::serve::wake_on_lan::WakeError;
+use crate::wake_on_lan::WakeError;
 
 /// Outcome of a command.
 pub type ApiResult<T> = Result<T, ApiError>;

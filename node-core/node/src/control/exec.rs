@@ -2,7 +2,7 @@
 //!
 //! A client starts the command with `exec.open`, exchanges input and output by repeating
 //! `exec.write` and `exec.read`, and finally closes it. If the agent runs on another node, this
-//! node relays the input and output; see `work::exec`.
+//! node relays the input and output; see `exec`.
 
 use covey_types::{
     Name,
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode};
-pub use crate::work::exec::InputOutcome;
+pub use crate::exec::InputOutcome;
 
 /// Starts a command in a running agent. The command ends after two minutes without a request for
 /// it.

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, GetHttps, RemoveAuthority};
-use crate::serve::https::{
+use crate::https::{
     AuthorityError, ServerCertificate, fingerprint, own_secret, panel_host, to_pem,
 };
 

@@ -26,8 +26,8 @@ use super::{
     update::{ask_about_images, needs, spec_in_effect, update},
 };
 use crate::{
+    images::{ImageAction, ImageQuery},
     rpc::PeerQuery as _,
-    work::images::{ImageAction, ImageQuery},
 };
 
 requests_with! {

@@ -18,8 +18,8 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, TasksSubmitted, dispatch::up_to};
 use crate::{
-    serve::reservations::{describe, held_by_other},
-    work::jobs::{JobOutputError, OutputForm, OutputPart},
+    jobs::{JobOutputError, OutputForm, OutputPart},
+    reservations::{describe, held_by_other},
 };
 
 /// Runs commands, each once on the least busy computer. They continue without the client.

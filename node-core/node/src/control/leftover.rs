@@ -10,14 +10,14 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control};
-pub use crate::work::leftovers::LeftoverView;
+pub use crate::data_folders::leftovers::LeftoverView;
 use crate::{
+    data_folders::leftovers::{LeftoversQuery, RemoveLeftoverQuery, StoreLeftoverQuery},
     operations::data::{
         SnapshotError,
         files::check_empty,
         paths::{local_folder, unusable_folder},
     },
-    work::leftovers::{LeftoversQuery, RemoveLeftoverQuery, StoreLeftoverQuery},
 };
 
 /// Lists the leftovers on the reachable computers, newest first, and at most 500 of each computer.

@@ -2,7 +2,7 @@
 //!
 //! A *map* runs one command line for each of many input files of this computer, each as a job of
 //! its own. A map without inputs is a single job. The handlers here build and check the plan of a
-//! map, and `work::maps` then submits the jobs and collects their results.
+//! map, and `maps` then submits the jobs and collects their results.
 
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -14,8 +14,8 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
+    maps::{JobSetupError, MapError, MapItemView, MapPlan, MapView, find_inputs},
     operations::data::paths::local_folder,
-    work::maps::{JobSetupError, MapError, MapItemView, MapPlan, MapView, find_inputs},
 };
 
 /// Number of commands in a preview.

@@ -19,8 +19,8 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, ErrorCode, caller::Caller, dispatch::wait_time};
 use crate::{
+    messages::{Messages, SendMessageError},
     rpc::{AgentCallError, AsyncHandle, CallReply, RpcCall},
-    work::messages::{Messages, SendMessageError},
 };
 
 pub use topic::*;

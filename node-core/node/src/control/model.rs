@@ -15,9 +15,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, ListModels, to_json};
-use crate::serve::models::{
-    FoundServer, ModelUsage, ModelUser, NameConflict, ServerPriority, can_chat,
-};
+use crate::models::{FoundServer, ModelUsage, ModelUser, NameConflict, ServerPriority, can_chat};
 
 /// Models of the cluster, as this node knows them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -250,7 +248,7 @@ pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<Mo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::serve::models::ServedModel;
+    use crate::models::ServedModel;
 
     #[test]
     fn server_is_offered_under_a_free_name() {

@@ -10,10 +10,8 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListModelCopies, ListModels, model};
-use crate::serve::model_copies::{
-    CancelCopyQuery, CopiesQuery, CopySource, SourceItem, StartCopyQuery,
-};
-pub use crate::serve::model_copies::{ModelCopyState, ModelCopyView};
+use crate::model_copies::{CancelCopyQuery, CopiesQuery, CopySource, SourceItem, StartCopyQuery};
+pub use crate::model_copies::{ModelCopyState, ModelCopyView};
 
 /// Starts copying a model from a shared Ollama or llama.cpp server. Repeating the request resumes a
 /// copy that has failed.

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListModelKeys};
-use crate::serve::{
+use crate::{
     https::panel_host,
     models::{hash_of_secret, new_secret, today},
 };

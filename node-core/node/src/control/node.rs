@@ -20,7 +20,7 @@ use super::{ApiResult, Control, ErrorCode, GetSuccession};
 use crate::{
     observe::inspect::NodeLogQuery,
     operations::retire::{drain, last_copies, precondition},
-    serve::wake_on_lan::WakeTarget,
+    wake_on_lan::WakeTarget,
 };
 
 /// Revokes the membership of a node permanently.

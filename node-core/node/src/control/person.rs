@@ -23,7 +23,7 @@ use tokio::time::sleep;
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, caller::Caller, dispatch::key};
-use crate::work::tasks::SchemaValidator;
+use crate::tasks::SchemaValidator;
 
 /// Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer
 /// is `true` to approve, or `false` to reject.

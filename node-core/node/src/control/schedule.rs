@@ -1,7 +1,7 @@
 //! Commands about schedules, which start a job or a task at the times of a cron line.
 //!
 //! Schedules are part of the cluster state, so every change is proposed to the Raft log. This
-//! module validates the requests; `work::schedules` starts the runs when they are due.
+//! module validates the requests; `schedules` starts the runs when they are due.
 
 use std::iter::successors;
 
@@ -22,7 +22,7 @@ use ts_rs::TS;
 use super::{
     ApiResult, Control, ErrorCode, ListSchedules, requests::requests_with, task::NewTaskRequest,
 };
-use crate::work::schedules::Calendar;
+use crate::schedules::Calendar;
 
 /// Adds a schedule, whose work starts at each planned time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]

@@ -2,7 +2,7 @@
 //!
 //! A session is one run of a protocol, such as a majority vote, about a text: its *subject*. This
 //! module turns a request into a `SessionPlan`, with resolved participants and default timeouts,
-//! and proposes the plan to the Raft log. `decide::sessions` then asks the participants.
+//! and proposes the plan to the Raft log. `sessions` then asks the participants.
 
 mod ask;
 mod participants;
@@ -27,8 +27,8 @@ use super::{
     dispatch::{key, unexpected, wait_time},
 };
 use crate::{
-    decide::sessions::subject::{self, SubjectError},
     rpc::MAX_BODY_LEN,
+    sessions::subject::{self, SubjectError},
 };
 
 /// Starts a session with either `participants` or `capabilities`.

@@ -11,14 +11,14 @@ use ts_rs::TS;
 use super::{ApiResult, Control, ErrorCode, requests::requests_with};
 pub use crate::{
     operations::apply::stacks::ReleasePreview,
-    work::stacks::{StackProgress, StackStep, found::FoundStack},
+    stacks::{StackProgress, StackStep, found::FoundStack},
 };
 use crate::{
     operations::apply::{
         PlanError,
         stacks::{self, ReleasePlan},
     },
-    work::stacks::found::FoundStacksQuery,
+    stacks::found::FoundStacksQuery,
 };
 
 requests_with! {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, agent::query_host};
-use crate::work::stack_services::ServiceActionQuery;
+use crate::stack_services::ServiceActionQuery;
 
 /// Starts, stops or restarts one service of a running stack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

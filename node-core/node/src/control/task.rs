@@ -25,7 +25,7 @@ use super::{
     dispatch::{up_to, wait_time},
     message::reject_reserved_method,
 };
-use crate::work::tasks::SchemaValidator;
+use crate::tasks::SchemaValidator;
 
 pub use balancer::*;
 

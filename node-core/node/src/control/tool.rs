@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control};
-use crate::serve::mcp::{McpList, McpTool, ServerLists, find_tools};
+use crate::mcp::{McpList, McpTool, ServerLists, find_tools};
 
 /// Lists the tools of MCP servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]

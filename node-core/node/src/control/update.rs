@@ -23,8 +23,8 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
+    images::{ImageAction, ask_host},
     operations::{apply::stack_text, data::replace, mounts::abandoned_folder},
-    work::images::{ImageAction, ask_host},
 };
 
 requests_with! {

@@ -44,11 +44,9 @@ use super::{
 use crate::{
     Views,
     base::{Base, requests::DriverRequest},
+    gateway::{LanServices, PortClients, TcpListeners},
     rpc::{RouteError, RouteRequest},
-    serve::{
-        gateway::{LanServices, PortClients, TcpListeners},
-        wake_on_lan,
-    },
+    wake_on_lan,
 };
 
 /// State of the event loop.

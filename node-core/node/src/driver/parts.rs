@@ -17,26 +17,26 @@ use covey_runner::Host;
 
 use super::NameLeaseClock;
 use crate::{
+    address::Addresses,
+    auctions::SealedBidStore,
     base::supervisor::Supervisor,
     blob_transfer::Content,
-    decide::market::SealedBidStore,
+    domain::DomainRenewal,
+    exec::ExecSessions,
     former_cluster::Archives,
+    gateway::Gateway,
+    https::Https,
+    jobs::Jobs,
+    maps::Maps,
+    mcp::{McpKeys, McpServers},
+    messages::Messages,
+    model_copies::CopyQueue,
+    models::Models,
     observe::{availability::Availability, metrics::Monitor},
+    power::Workload,
     rpc::NodeRpc,
-    serve::{
-        address::Addresses,
-        domain::DomainRenewal,
-        gateway::Gateway,
-        https::Https,
-        mcp::{McpKeys, McpServers},
-        model_copies::CopyQueue,
-        models::Models,
-        wake_on_lan::WakeOnLan,
-    },
-    work::{
-        exec::ExecSessions, jobs::Jobs, maps::Maps, messages::Messages, power::Workload,
-        stacks::Stacks,
-    },
+    stacks::Stacks,
+    wake_on_lan::WakeOnLan,
 };
 
 /// Components of a node other than the event loop; cheap to clone.

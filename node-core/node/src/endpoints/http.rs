@@ -21,7 +21,7 @@ pub use content::StoredTree;
 pub use content::streamed;
 pub use panel::serve as serve_panel;
 
-pub use crate::serve::gateway::{LoopbackListener, is_loopback};
+pub use crate::gateway::{LoopbackListener, is_loopback};
 
 use std::{io, net::SocketAddr, ops::RangeInclusive, sync::Arc, time::Duration};
 
@@ -53,10 +53,8 @@ use crate::{
         access::CurrentToken,
         endpoint::{Endpoint, EndpointFile, PersistedEndpoint},
     },
-    serve::{
-        gateway::{self, ClientSource, Downstream, Gateway, agent_of, is_local_model_request},
-        scrape,
-    },
+    gateway::{self, ClientSource, Downstream, Gateway, agent_of, is_local_model_request},
+    scrape,
 };
 
 /// Maximum size of a request in bytes. The files of an agent take up to 1 MiB, and base64 adds a

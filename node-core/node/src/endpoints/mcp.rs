@@ -18,7 +18,7 @@ use covey_types::mcp::{Members, encode, object};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
-use crate::serve::mcp::{McpError, McpResult};
+use crate::mcp::{McpError, McpResult};
 
 pub(super) use revision::{lifecycle, stated_revision, status_of};
 pub(super) use server::ClusterServer;

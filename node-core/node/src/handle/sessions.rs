@@ -21,10 +21,8 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::NodeHandle;
 use crate::{
-    base::requests::AskError,
-    blob_transfer::Content,
-    serve::{models::Models, reservations::active_reservations},
-    work::messages::Messages,
+    base::requests::AskError, blob_transfer::Content, messages::Messages, models::Models,
+    reservations::active_reservations,
 };
 
 /// Starts and reads sessions through this node; cheap to clone, and does not keep the node running.

@@ -22,9 +22,7 @@ use covey_types::Name;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::NodeHandle;
-use crate::{
-    serve::reservations::active_reservations, settings::NodeSettings, work::messages::Messages,
-};
+use crate::{messages::Messages, reservations::active_reservations, settings::NodeSettings};
 
 /// Submits and reads tasks through this node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]

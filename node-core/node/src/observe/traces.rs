@@ -16,7 +16,7 @@
 //! # Not here
 //!
 //! The trace context is defined in `covey_types::trace`. The spans themselves are begun by the code
-//! that sends a message, such as `serve::gateway` for requests to services.
+//! that sends a message, such as `gateway` for requests to services.
 
 mod collector;
 mod otlp;

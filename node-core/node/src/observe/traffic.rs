@@ -7,7 +7,7 @@
 //!
 //! # Out of scope
 //!
-//! Counting and sending: `serve::gateway`. Series and alerts: `observe::metrics`.
+//! Counting and sending: `gateway`. Series and alerts: `observe::metrics`.
 
 mod meter;
 mod report;

@@ -5,7 +5,7 @@
 
 use covey_types::agent::AgentSpec;
 
-use crate::{NodeHandle, work::mounts::MountsQuery};
+use crate::{NodeHandle, data_folders::mounts::MountsQuery};
 
 /// Checks whether changing an agent to `spec` would cut a service off from a folder with its files.
 /// If so, returns a message that names the folder and the remedy.

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 pub(crate) use self::error::RetireError;
-use crate::{NodeHandle, Views, work::retirement::request_revocation};
+use crate::{NodeHandle, Views, retirement::request_revocation};
 
 /// Agents, snapshots and duties that still depend on a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

@@ -14,7 +14,7 @@ use covey_cluster_logic::market::{
     auction::{self, AuctionOffer, AuctionPhase, AuctionQualification, AuctionTerms, commitment},
     ledger,
 };
-use covey_node::decide::market::Market;
+use covey_node::auctions::Market;
 use covey_types::{Credits, Epoch, Name, NodeId, Wall, account::Account};
 use tokio::task::JoinSet;
 

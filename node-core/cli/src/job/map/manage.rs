@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use covey_node::{
     control::{CancelMap, JobReply, JobRequest, ListMaps, RepeatMap, ResumeMap},
-    work::maps::MapView,
+    maps::MapView,
 };
 
 use super::output::MapOutput;

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, ffi::OsStr};
 
 use covey_cluster_logic::tasks::JobView;
-use covey_node::work::maps::{Downloads, FetchPattern, MapCommand};
+use covey_node::maps::{Downloads, FetchPattern, MapCommand};
 use covey_runner::JobStream;
 use indicatif::{ProgressBar, ProgressStyle};
 

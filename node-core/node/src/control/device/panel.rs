@@ -12,11 +12,9 @@ use covey_types::{Name, NodeId};
 use super::{is_admin, with_devices};
 use crate::{
     base::requests::AskError,
+    client_keys::{KeyFileError, new_secret},
     control::{ApiError, ApiResult, Control, ErrorCode},
-    serve::{
-        client_keys::{KeyFileError, new_secret},
-        https::{DeviceRole, is_panel_of},
-    },
+    https::{DeviceRole, is_panel_of},
 };
 
 /// Interval at which an open request or subscription under the domain checks its access again.

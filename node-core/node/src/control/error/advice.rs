@@ -15,7 +15,7 @@ use covey_cluster_logic::{
     workflows::WorkflowError,
 };
 
-use crate::serve::wake_on_lan::WakeError;
+use crate::wake_on_lan::WakeError;
 
 /// Returns the remedy for an error of the ledger, an auction or a reservation.
 pub(super) fn market(error: &market::MarketError) -> &'static str {

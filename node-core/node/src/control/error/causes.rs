@@ -25,14 +25,14 @@ use covey_types::{agent::SpecError, certificate::Role, event::ReportError};
 
 use super::{ApiError, ErrorCode};
 use crate::{
+    auctions::ExchangeError,
     base::requests::AskError,
     blob_transfer::ContentFetchError,
-    decide::market::ExchangeError,
     former_cluster::ArchiveError,
     handle::{ChangeError, DialAddressError, ReplayError},
+    messages::SendMessageError,
     rpc::AgentCallError,
     settings::LocalSettingsError,
-    work::messages::SendMessageError,
 };
 
 /// Implements `From` for error types that always map to the same `ErrorCode` variant.

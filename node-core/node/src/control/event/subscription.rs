@@ -10,7 +10,7 @@ use ts_rs::TS;
 use super::{FollowEvents, check_kind, stored::resolve_position};
 use crate::{
     control::{ApiResult, caller::Caller},
-    work::event_feeds::EventFeed,
+    messages::event_feeds::EventFeed,
 };
 
 /// Sends an agent of this node each later event as a notification; replaces an earlier subscription

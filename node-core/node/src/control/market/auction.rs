@@ -19,12 +19,12 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
+    auctions::{BidOpening, TradingParty},
     control::{
         ApiResult, ErrorCode, ListAuctionKinds,
         caller::Caller,
         dispatch::{freshness, key, unexpected},
     },
-    decide::market::{BidOpening, TradingParty},
 };
 
 /// Opens an auction; the seller is this node's user or the requesting agent.

@@ -30,14 +30,14 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-pub use crate::serve::reservations::{format_local_time, local_zone};
+pub use crate::reservations::{format_local_time, local_zone};
 use crate::{
     control::{
         ApiResult, Control, ErrorCode,
         dispatch::{freshness, unexpected},
         requests::requests_with,
     },
-    serve::reservations::{active_reservations, describe, held_by_other, target_name},
+    reservations::{active_reservations, describe, held_by_other, target_name},
 };
 
 /// Reserves a computer or a model for this node's user. Unreserved time costs nothing. If another

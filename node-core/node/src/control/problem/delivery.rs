@@ -7,7 +7,7 @@ use ts_rs::TS;
 
 use crate::{
     control::{ApiResult, Control, TestAlertTargets},
-    serve::notifications::{OutgoingMessage, deliver},
+    notifications::{OutgoingMessage, deliver},
 };
 
 /// Outcome of the test notification for one destination.

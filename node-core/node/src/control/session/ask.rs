@@ -13,7 +13,7 @@ use super::{SessionStarted, StartSession, participants::MODEL};
 use crate::{
     control::{ApiResult, ErrorCode, caller::Caller},
     handle::SessionClient,
-    serve::models::{ModelFacts, can_chat},
+    models::{ModelFacts, can_chat},
 };
 
 /// Asks models the same question independently, on distinct computers where possible. An answer

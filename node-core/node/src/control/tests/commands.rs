@@ -21,7 +21,7 @@ use crate::{
         ApiError, COMMANDS, ConfirmationLevel, Control, ErrorCode, caller::Caller,
         commands::dispatch_for,
     },
-    work::maps::{JobOutcome, MapPlan, PreparedJobs},
+    maps::{JobOutcome, MapPlan, PreparedJobs},
 };
 
 #[tokio::test]

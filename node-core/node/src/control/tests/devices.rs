@@ -13,7 +13,7 @@ use crate::{
         ErrorCode,
         device::{AdmittedDevice, DevicePanel, finish_pairing},
     },
-    serve::https::DeviceRole,
+    https::DeviceRole,
 };
 
 const CODE: &str = "code";

@@ -9,7 +9,7 @@ use super::{Site, eventually, expect_error, join, until};
 use crate::{
     Views,
     control::{Control, ErrorCode},
-    serve::https::panel_host,
+    https::panel_host,
 };
 
 #[tokio::test]

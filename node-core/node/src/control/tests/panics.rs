@@ -12,7 +12,7 @@ use crate::{
     Views,
     control::Control,
     driver::StopCause,
-    serve::gateway::{PortClients, TcpListeners},
+    gateway::{PortClients, TcpListeners},
 };
 
 /// Tasks of a new node that are not restarted.

@@ -3,7 +3,7 @@
 use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{NodeId, alert::Subject};
 
-use crate::serve::model_copies::{ModelCopyState, ModelCopyView};
+use crate::model_copies::{ModelCopyState, ModelCopyView};
 
 /// Returns one problem for all failed `copies`.
 pub(super) fn failed_copies(me: NodeId, copies: &[ModelCopyView]) -> Option<ProblemView> {

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use covey_node_logic::problems::{ProblemKind, ProblemView};
 use covey_types::{NodeId, agent::Port, alert::Subject};
 
-use crate::serve::gateway::BlockedPort;
+use crate::gateway::BlockedPort;
 
 /// Returns one problem for all blocked ports of this node.
 pub(super) fn problem(me: NodeId, ports: &[BlockedPort]) -> Option<ProblemView> {

@@ -11,7 +11,7 @@ use covey_node_logic::{
 };
 use covey_types::{NodeId, alert::Subject};
 
-use crate::serve::reservations::{format_local_time, member_name, target_name};
+use crate::reservations::{format_local_time, member_name, target_name};
 
 /// Returns one problem for each holder who is outbid. A holder who is losing several contests is
 /// told only about the oldest.

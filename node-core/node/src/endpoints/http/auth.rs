@@ -17,7 +17,7 @@ use axum::{
 use super::HttpState;
 use crate::{
     control::{ApiResult, CommandRequest as _, Control, ErrorCode, ReplaceToken, program::refusal},
-    serve::gateway::is_loopback,
+    gateway::is_loopback,
 };
 
 /// Rejects requests with a foreign host name or origin.

@@ -35,7 +35,7 @@ use crate::{
         ApiResult, Control, ErrorCode, TasksSubmitted, command,
         job::{self, FRAME_QUEUE_CAPACITY, JobReply, JobRequest, RunMap},
     },
-    work::jobs::{OutputForm, OutputPart},
+    jobs::{OutputForm, OutputPart},
 };
 
 /// Maximum size of a client message in bytes; fits 32 jobs of twice the maximum size.

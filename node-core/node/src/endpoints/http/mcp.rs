@@ -42,7 +42,7 @@ use super::{HttpContext, HttpState, MAX_BODY_LEN, auth, socket};
 use crate::{
     control::{ApiResult, ErrorCode},
     endpoints::mcp::{ClusterServer, McpMessage, answer, lifecycle, stated_revision, status_of},
-    serve::mcp::{McpError, McpKey, McpResult, McpScope, parse_response},
+    mcp::{McpError, McpKey, McpResult, McpScope, parse_response},
 };
 
 const REVISION_HEADER: &str = "mcp-protocol-version";

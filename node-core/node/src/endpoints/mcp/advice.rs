@@ -28,7 +28,7 @@ use crate::{
         ApiResult, AskModels, CancelSession, Control, ErrorCode, WaitForSession, person, session,
         to_json,
     },
-    serve::mcp::{McpAdviser, McpScope},
+    mcp::{McpAdviser, McpScope},
 };
 
 /// Time for which a call waits, in milliseconds; below the minute after which clients give up.

@@ -11,7 +11,7 @@ use covey_types::{
 use serde::Deserialize;
 
 use super::server::ClusterServer;
-use crate::serve::mcp::McpResult;
+use crate::mcp::McpResult;
 
 /// Call that becomes an event when dropped, so that a cancelled call is recorded too.
 pub(super) struct CallRecord<'a> {

@@ -14,7 +14,7 @@ use serde_json::{Value, json, value::RawValue};
 use super::{screening, server::ClusterServer, string_param};
 use crate::{
     control::{ApiResult, Control, ErrorCode},
-    serve::mcp::{McpAccess, McpError, McpResult, McpTool, find_tools},
+    mcp::{McpAccess, McpError, McpResult, McpTool, find_tools},
 };
 
 /// Built-in tool of Covey. Its name has no `__`, which marks the tools of agents.

@@ -11,7 +11,7 @@ use covey_types::mcp::{
     headers, meta, object,
 };
 
-use crate::serve::mcp::McpError;
+use crate::mcp::McpError;
 
 /// Error code of the protocol for a capability that the client lacks.
 const MISSING_CAPABILITY: i64 = -32_021;

@@ -21,7 +21,7 @@ use tokio::sync::mpsc;
 use super::{advice, audit::CallRecord, builtin_tools, revision::revisions, string_param};
 use crate::{
     control::Control,
-    serve::mcp::{
+    mcp::{
         McpError, McpList, McpResult, McpScope, McpServers, McpTool, ServerLists, prefix,
         prefixed_name,
     },

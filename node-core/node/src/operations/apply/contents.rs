@@ -27,8 +27,9 @@ use covey_types::{
 
 use super::{PlanError, grants};
 use crate::{
-    NodeHandle, Views, operations::apply::stack_text, operations::mounts::abandoned_folder,
-    work::schedules::Calendar,
+    NodeHandle, Views,
+    operations::{apply::stack_text, mounts::abandoned_folder},
+    schedules::Calendar,
 };
 
 /// Returns the contents of the cluster, and their comparison with `plan`.

@@ -6,7 +6,7 @@
 //!
 //! # Not here
 //!
-//! The journal, and the end of an operation: [`work::stacks`](crate::work::stacks).
+//! The journal, and the end of an operation: [`stacks`](crate::stacks).
 
 mod adopt;
 mod plan;

@@ -12,7 +12,7 @@ use covey_types::{
 };
 
 use super::BackupError;
-use crate::work::schedules::Calendar;
+use crate::schedules::Calendar;
 
 /// Delay of the first retry after a failure. It doubles up to [`MAX_RETRY_DELAY`].
 const FIRST_RETRY_DELAY: Duration = Duration::from_mins(1);

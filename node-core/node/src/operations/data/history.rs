@@ -27,7 +27,7 @@ use super::{
     selector::SnapshotSelector,
     view::{DataHistory, DataWaitView, SnapshotOffer, SnapshotStanding, SnapshotView},
 };
-use crate::{NodeHandle, Views, base::requests::AskError, work::snapshot_catalogs};
+use crate::{NodeHandle, Views, base::requests::AskError, data_folders::snapshot_catalogs};
 
 /// An agent's snapshots, together with their description for the user.
 #[derive(Debug)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_types::{Name, NodeId};
 use tokio::time::{Instant, sleep};
 
-use crate::{NodeHandle, base::requests::AskError, work::snapshots::SnapshotQuery};
+use crate::{NodeHandle, base::requests::AskError, data_folders::snapshots::SnapshotQuery};
 
 /// Timeout for the gossip about a new snapshot, which usually takes milliseconds.
 const GOSSIP_TIMEOUT: Duration = Duration::from_secs(10);

@@ -17,7 +17,7 @@ use super::{RetireError, last_copies, precondition};
 use crate::{
     NodeHandle,
     base::requests::{AskError, DriverRequest},
-    work::retirement,
+    retirement,
 };
 
 /// Timeout of a hand-over, in which agents stop and send the last changes of their data.

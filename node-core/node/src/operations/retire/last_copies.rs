@@ -13,11 +13,9 @@ use super::{RetireError, RetirementObstacle, RetirementObstacleKind};
 use crate::{
     NodeHandle, Views,
     base::tunnel::TunnelRequest as _,
+    data_folders::leftovers::{LeftoverView, LeftoversQuery, StashQuery},
     operations::data::{history::History, refresh::refresh},
-    work::{
-        leftovers::{LeftoverView, LeftoversQuery, StashQuery},
-        retirement::{SnapshotCopy, copy_to},
-    },
+    retirement::{SnapshotCopy, copy_to},
 };
 
 /// Snapshots of an agent that would be lost with a member.

@@ -9,7 +9,7 @@ use crate::{
         ErrorCode,
         tests::{until, wait_for_quorum},
     },
-    serve::wake_on_lan::WakeError,
+    wake_on_lan::WakeError,
 };
 
 pub(super) async fn names(person: &Person<'_>) {

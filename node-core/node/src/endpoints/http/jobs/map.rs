@@ -18,7 +18,7 @@ use crate::{
         ApiResult, Control, ErrorCode,
         job::{JobReply, RunMap, new_task},
     },
-    work::maps::{
+    maps::{
         EndedJob, JobOutcome, JobSupply, MapChannels, MapEvent, MapOptions, MapPlan, PreparedJobs,
     },
 };

@@ -7,8 +7,8 @@ use covey_runner::AgentMeasure;
 use covey_types::{Epoch, NodeId, alert::Subject};
 
 use crate::{
+    models::{ModelUsage, ModelUser, prometheus_text},
     observe::metrics::prometheus::{PrometheusText, text},
-    serve::models::{ModelUsage, ModelUser, prometheus_text},
 };
 
 #[test]

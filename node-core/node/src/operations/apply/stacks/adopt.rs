@@ -14,7 +14,7 @@ use covey_types::agent::{AgentSpec, Mount, Project};
 use crate::{
     NodeHandle,
     operations::apply::StepCommands,
-    work::stacks::{StackOperation, StackStep, journal::JournalEntry},
+    stacks::{StackOperation, StackStep, journal::JournalEntry},
 };
 
 /// Adopts a project as the new agent `spec`. The caller must have set the agent's secrets.

@@ -23,7 +23,7 @@ use super::{
 use crate::{
     NodeHandle,
     operations::apply::{StepCommands, stack_text},
-    work::stacks::{StackOperation, StackStep, journal::JournalEntry},
+    stacks::{StackOperation, StackStep, journal::JournalEntry},
 };
 
 /// Stops a stack, and leaves it ready for `docker compose up`.

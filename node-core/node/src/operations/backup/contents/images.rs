@@ -12,7 +12,7 @@ use futures::{StreamExt as _, stream};
 use tokio::{io::AsyncRead, runtime::Handle, task::spawn_blocking, time::timeout};
 use tokio_util::io::{ReaderStream, StreamReader, SyncIoBridge};
 
-use crate::{NodeHandle, operations::backup::manifest::SavedAgent, work::images::open_copy};
+use crate::{NodeHandle, images::open_copy, operations::backup::manifest::SavedAgent};
 
 /// Bytes of an archive that may wait between the engine and the repository.
 const BUFFER_LEN: usize = 1 << 20;

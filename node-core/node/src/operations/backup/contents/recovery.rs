@@ -33,7 +33,7 @@ use crate::{
         apply::{self, StepCommands},
         backup::manifest::{ClusterManifest, SavedAllowance, SavedSecret},
     },
-    work::schedules::Calendar,
+    schedules::Calendar,
 };
 
 /// Names of the members of a cluster.

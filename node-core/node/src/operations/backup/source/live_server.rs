@@ -28,7 +28,7 @@ use crate::{
         requests::RequestQueue,
         tunnel::{self, TunnelRequest},
     },
-    work::power::Workload,
+    power::Workload,
 };
 
 /// Maximum size of a message in bytes. The usual size is at most five megabytes.

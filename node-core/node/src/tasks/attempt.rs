@@ -1,0 +1,139 @@
+//! One attempt at a task: a call of the agent to which the task is assigned.
+//!
+//! The dispatcher spawns `run` for each attempt. The reply or the error becomes a `Settlement`,
+//! from which the cluster state decides whether the task is done, has failed, or is tried again.
+
+use std::time::Duration;
+
+use covey_cluster_logic::tasks::{AttemptEnd, Settlement, TaskCall, TaskValue};
+use covey_types::DurationExt as _;
+
+use super::SchemaValidator;
+use crate::{
+    messages::Messages,
+    rpc::{AgentCallError, CallReply, RpcCall},
+};
+
+/// Maximum time for the agent to begin an attempt. Afterwards the task returns to its queue, since
+/// another agent may be free by then, and the attempt does not count.
+const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Calls the agent, and returns the result of the attempt. Returns `None` if this node stops,
+/// because the node that takes over the queue resumes the call.
+pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settlement> {
+    let TaskCall { task, attempt, agent, key, method, params, check, priority, timeout_ms, trace } =
+        task_call;
+
+    let call = RpcCall {
+        key: Some(key.into()),
+        handling_timeout: Some(Duration::from_millis(timeout_ms)),
+        priority,
+        trace,
+        ..RpcCall::new(agent.clone(), method, params.into_bytes().into(), BEGIN_TIMEOUT)
+    };
+    let result = messages.call_named(call, |_| format!("task {task}")).await;
+
+    let end = attempt_end(result)?;
+    let end = validate_result(end, check).await.bounded();
+    Some(Settlement { task, attempt, agent, end })
+}
+
+/// Turns a result that does not match the schema of the task into a failure.
+async fn validate_result(end: AttemptEnd, schema_json: Option<String>) -> AttemptEnd {
+    let Some(schema_json) = schema_json else { return end };
+    let AttemptEnd::Done { value: TaskValue::Response(value), .. } = &end else {
+        return end;
+    };
+    let value = value.clone();
+
+    // Schema compilation and validation of large results may block.
+    let validation = tokio::task::spawn_blocking(move || {
+        let schema = serde_json::from_str(&schema_json).map_err(|error| error.to_string())?;
+        SchemaValidator::new(&schema)?.validate(&value)
+    });
+
+    match validation.await.unwrap_or_else(|error| Err(error.to_string())) {
+        Ok(()) => end,
+        Err(error) => {
+            AttemptEnd::SchemaMismatch { reason: format!("the answer does not fit: {error}") }
+        }
+    }
+}
+
+/// Converts the result of a call into the end of its attempt; `None` if this node is stopping.
+fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> {
+    let error = match result {
+        Ok(CallReply { value, took, .. }) => {
+            let took_us = took.saturating_micros();
+            return Some(match String::from_utf8(value.into()) {
+                Ok(json) => AttemptEnd::Done { value: TaskValue::Response(json), took_us },
+                Err(error) => AttemptEnd::Failed { reason: error.to_string() },
+            });
+        }
+        Err(error) => error,
+    };
+
+    let reason = error.to_string();
+    Some(match error {
+        AgentCallError::NodeStopped => return None,
+        // Another attempt would fail in the same way.
+        AgentCallError::Agent { .. }
+        | AgentCallError::TooBig
+        | AgentCallError::NotJson
+        | AgentCallError::KeyReused { .. }
+        | AgentCallError::BadKey => AttemptEnd::Failed { reason },
+        AgentCallError::AnswerTooBig => AttemptEnd::TooLong,
+        // The work was lost with the agent, so another agent is asked next.
+        AgentCallError::Crashed { .. } => AttemptEnd::Lost { reason },
+        // Only the response is missing. The agent may still be working, so it is asked again.
+        AgentCallError::Lost { .. } | AgentCallError::TimedOut { .. } => {
+            AttemptEnd::Late { reason }
+        }
+        // The agent never began the task, so this does not use up an attempt.
+        AgentCallError::Unknown { .. }
+        | AgentCallError::Stopped { .. }
+        | AgentCallError::Unreachable { .. }
+        | AgentCallError::Busy { .. }
+        | AgentCallError::Guarded(_)
+        | AgentCallError::Refused => AttemptEnd::NotStarted { reason },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{Name, NodeId};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn response_that_violates_the_schema_is_no_result() {
+        let done = |value: &str| AttemptEnd::Done {
+            value: TaskValue::Response(value.to_owned()),
+            took_us: 1,
+        };
+        let check = || Some(r#"{"const": 42}"#.to_owned());
+
+        assert_eq!(validate_result(done("42"), check()).await, done("42"));
+        assert_eq!(validate_result(done("41"), None).await, done("41"));
+        let mismatch = validate_result(done("41"), check()).await;
+        assert!(matches!(mismatch, AttemptEnd::SchemaMismatch { .. }), "{mismatch:?}");
+    }
+
+    #[test]
+    fn only_a_possibly_executed_delivery_counts_as_an_attempt() {
+        let name = Name::new("a").unwrap();
+        let node = NodeId([1; 32]);
+        let is_untaken =
+            |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::NotStarted { .. }));
+        let is_lost = |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Lost { .. }));
+        let is_late = |error| matches!(attempt_end(Err(error)), Some(AttemptEnd::Late { .. }));
+
+        assert!(is_untaken(AgentCallError::Busy { name: name.clone() }));
+        assert!(is_untaken(AgentCallError::Unreachable { name: name.clone(), node: None }));
+        assert!(is_lost(AgentCallError::Crashed { name: name.clone(), node }));
+        assert!(is_late(AgentCallError::TimedOut { name, node }));
+        assert!(is_late(AgentCallError::Lost { node }));
+        assert_eq!(attempt_end(Err(AgentCallError::AnswerTooBig)), Some(AttemptEnd::TooLong));
+        assert_eq!(attempt_end(Err(AgentCallError::NodeStopped)), None);
+    }
+}
