@@ -36,6 +36,11 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
     for (number, line) in (1..).zip(content.lines()) {
         // A dependency is a key, or the name of a table such as `[dependencies.sqlx]`.
         let key = line.split_once("dependencies.").map_or(line, |(_, name)| name);
+        // This dev-dependency has no code.
+        if key.starts_with("covey-same-features") {
+            continue;
+        }
+
         if let Some(name) = banned.iter().find(|name| key.starts_with(**name)) {
             findings.push(format!("{path}:{number}: covey-{folder} must not depend on {name}"));
         }
