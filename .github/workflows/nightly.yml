@@ -7,6 +7,10 @@ permissions:
   contents: read
 jobs:
   deep:
+    strategy:
+      fail-fast: false
+      matrix:
+        run: [behaviour, platforms, soak]
     runs-on: ubuntu-24.04
     container:
       image: rust:1-bookworm
@@ -16,7 +20,14 @@ jobs:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run deep
+      - run: cargo xtask test deep ${{ matrix.run }}
+        env:
+          CARGO_INCREMENTAL: 0
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: times-${{ matrix.run }}
+          path: target/deep-*.log
 
   advisories:
     runs-on: ubuntu-24.04

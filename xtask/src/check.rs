@@ -4,15 +4,19 @@
 //! ends at a step that fails, such as the build. What this machine cannot run is skipped, and named
 //! in the verdict. If the variable `CI` is set, a skip fails the check.
 
+mod journal;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
+    path::PathBuf,
     time::{Duration, Instant},
 };
 
+use self::journal::Journal;
 use crate::{
     jobs::{self, Job, Outcome, TestResult},
-    packages,
+    packages::{self, Need},
     shell::{Failure, print_line},
 };
 
@@ -27,8 +31,10 @@ pub(crate) struct Stage {
     /// Name on the command line.
     pub(crate) name: &'static str,
     description: &'static str,
-    /// Groups of system packages without which the stage is skipped.
-    packages: &'static [&'static [&'static str]],
+    /// Groups of needs without which the stage is skipped.
+    needs: &'static [&'static [Need]],
+    /// Groups of needs of single tests. They are installed too, but the stage runs without them.
+    wants: &'static [&'static [Need]],
     work: Work,
 }
 
@@ -38,7 +44,7 @@ enum Work {
     /// Does the work directly; a failure ends the check.
     Step(fn(Depth) -> Result<(), Failure>),
     /// Lists tests for the test runner.
-    Tests(fn(Depth) -> Result<Vec<Job>, Failure>),
+    Tests(fn(Scope<'_>) -> Result<Vec<Job>, Failure>),
 }
 
 impl Stage {
@@ -48,21 +54,27 @@ impl Stage {
         description: &'static str,
         step: fn(Depth) -> Result<(), Failure>,
     ) -> Self {
-        Self { name, description, packages: &[], work: Work::Step(step) }
+        Self { name, description, needs: &[], wants: &[], work: Work::Step(step) }
     }
 
     /// Returns a stage whose tests share one queue with the tests of the adjacent stages.
     pub(crate) const fn tests(
         name: &'static str,
         description: &'static str,
-        list: fn(Depth) -> Result<Vec<Job>, Failure>,
+        list: fn(Scope<'_>) -> Result<Vec<Job>, Failure>,
     ) -> Self {
-        Self { name, description, packages: &[], work: Work::Tests(list) }
+        Self { name, description, needs: &[], wants: &[], work: Work::Tests(list) }
     }
 
-    /// Sets the system packages of the stage.
-    pub(crate) const fn needs(mut self, packages: &'static [&'static [&'static str]]) -> Self {
-        self.packages = packages;
+    /// Sets the needs of the whole stage.
+    pub(crate) const fn needs(mut self, needs: &'static [&'static [Need]]) -> Self {
+        self.needs = needs;
+        self
+    }
+
+    /// Sets the needs that only a part of the stage has.
+    pub(crate) const fn wants(mut self, wants: &'static [&'static [Need]]) -> Self {
+        self.wants = wants;
         self
     }
 
@@ -74,9 +86,22 @@ impl Stage {
 /// Share of the tests, seeds and rounds to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Depth {
-    Quick,
+    /// One test for each promise, with one seed and one round.
     Standard,
-    Deep,
+    /// Also the further cases of each promise.
+    Variants,
+    /// The tests that `Variants` leaves out or shortens, with every seed and round.
+    Soak,
+    /// All tests, with every seed and round.
+    Full,
+}
+
+/// The tests that a check asks of its stages.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Scope<'a> {
+    pub(crate) depth: Depth,
+    /// Texts of which the name of a test must contain one; empty for all tests.
+    pub(crate) filters: &'a [String],
 }
 
 impl Depth {
@@ -84,10 +109,10 @@ impl Depth {
     /// that the user has set.
     fn variables(self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let variables = match self {
-            Self::Quick | Self::Standard => {
+            Self::Standard | Self::Variants => {
                 [("COVEY_LOAD_SECONDS", "10"), ("COVEY_ROUNDS", "1"), ("COVEY_SEED_SECONDS", "0")]
             }
-            Self::Deep => [
+            Self::Soak | Self::Full => [
                 ("COVEY_BUSY_MINUTES", "5"),
                 ("COVEY_HOLDERS", "40"),
                 ("COVEY_TASKS_SECONDS", "300"),
@@ -130,17 +155,21 @@ pub(crate) fn select(all: &[Stage], names: &[String], usage: &str) -> Result<Vec
 /// A selection of stages and tests.
 #[derive(Debug)]
 pub(crate) struct Check<'a> {
-    /// Arguments of `cargo xtask` before the names of stages, such as `test deep`.
-    pub(crate) task: &'static str,
-    pub(crate) depth: Depth,
+    /// Arguments of `cargo xtask` before the names of stages, such as `test deep soak`.
+    pub(crate) task: String,
+    pub(crate) scope: Scope<'a>,
     pub(crate) stages: Vec<Stage>,
-    /// Texts of which the name of a test must contain one; empty for all tests.
-    pub(crate) filters: &'a [String],
+    /// File from which the check resumes; `None` if it always runs everything.
+    pub(crate) journal: Option<PathBuf>,
 }
 
 /// Results so far.
 #[derive(Debug, Default)]
 struct Report {
+    journal: Journal,
+    has_tree_changed: bool,
+    /// Tests that did not run, because they have passed in an earlier run.
+    reused_tests: usize,
     stage_times: Vec<(String, Duration)>,
     passed_tests: Vec<(Duration, String)>,
     /// For each failed test, the command that repeats it.
@@ -155,12 +184,20 @@ impl Check<'_> {
         let start = Instant::now();
         let mut report = Report::default();
 
-        let needed: Vec<&str> =
-            self.stages.iter().flat_map(|stage| stage.packages.concat()).collect();
-        let missing = packages::offer(&needed)?;
+        let mut needs = Vec::new();
+        for stage in &self.stages {
+            needs.extend(stage.needs.concat());
+            needs.extend(stage.wants.concat());
+        }
+        let missing = packages::offer(&needs);
         report
             .stage_times
             .push(("system packages".to_owned(), start.elapsed()));
+
+        if let Some(path) = &self.journal {
+            print_line(&format!("Results and times are kept in {}.", path.display()));
+            report.journal = Journal::open(path, journal::fingerprint()?)?;
+        }
 
         for group in self.stages.chunk_by(|first, second| self.share_queue(first, second)) {
             let names = group.iter().map(|stage| stage.name).collect::<Vec<_>>().join(" ");
@@ -168,14 +205,22 @@ impl Check<'_> {
 
             let group_start = Instant::now();
             self.run_group(group, &missing, &mut report)?;
+            report.journal.record_stages(&names, group_start.elapsed());
             report.stage_times.push((names, group_start.elapsed()));
         }
 
-        if !self.filters.is_empty() && report.is_empty() {
-            return Err(Failure::Usage(format!("no test matches {}", self.filters.join(" "))));
+        if !self.scope.filters.is_empty() && report.is_empty() {
+            return Err(Failure::Usage(format!(
+                "no test matches {}",
+                self.scope.filters.join(" ")
+            )));
         }
 
         report.print_times();
+        for remark in report.remarks() {
+            print_line(&remark);
+        }
+
         let is_ci = env::var_os("CI").is_some_and(|value| !value.is_empty());
         let verdict = report.verdict(is_ci)?;
         print_line(&format!("{}  {verdict}", format_duration(start.elapsed())));
@@ -184,23 +229,24 @@ impl Check<'_> {
 
     /// Returns `true` if the tests of two adjacent stages may run at the same time.
     fn share_queue(&self, first: &Stage, second: &Stage) -> bool {
-        // The tests of `deep` keep the machine busy without the help of other stages.
-        self.depth != Depth::Deep && first.has_tests() && second.has_tests()
+        // Long tests keep the machine busy without the help of other stages.
+        let are_short = matches!(self.scope.depth, Depth::Standard | Depth::Variants);
+        are_short && first.has_tests() && second.has_tests()
     }
 
     /// Runs stages that share a queue, and adds their results to `report`.
     fn run_group(
         &self,
         group: &[Stage],
-        missing_packages: &BTreeSet<&str>,
+        missing: &BTreeSet<Need>,
         report: &mut Report,
     ) -> Result<(), Failure> {
         let mut queue = Vec::new();
         for stage in group {
-            match self.begin(stage, missing_packages) {
+            match self.begin(stage, missing, report) {
                 Ok(jobs) => queue.extend(jobs),
                 Err(Failure::Unsupported(reason)) => {
-                    report.skip(format!("the stage {}", stage.name), reason);
+                    report.skip_stage(stage.name, reason);
                 }
                 Err(failure) => {
                     let Stage { name, .. } = stage;
@@ -213,7 +259,21 @@ impl Check<'_> {
             }
         }
 
-        for TestResult { name, time, outcome } in jobs::run(queue) {
+        // Builds and tests both read the tree, and take long enough for an edit to slip in.
+        report.has_tree_changed |= report.journal.discard_if_outdated()?;
+        self.run_tests(queue, report);
+        report.has_tree_changed |= report.journal.discard_if_outdated()?;
+        Ok(())
+    }
+
+    fn run_tests(&self, queue: Vec<Job>, report: &mut Report) {
+        let results = jobs::run(queue, |test| match test.outcome {
+            Outcome::Passed => report.journal.record_pass(&test.name, test.time),
+            Outcome::Failed(_) => report.journal.record_failure(&test.name, test.time),
+            Outcome::Skipped(_) => {}
+        });
+
+        for TestResult { name, time, outcome } in results {
             match outcome {
                 Outcome::Passed => report.passed_tests.push((time, name)),
                 Outcome::Skipped(reason) => report.skip(name, reason),
@@ -226,37 +286,69 @@ impl Check<'_> {
                 }
             }
         }
-
-        Ok(())
     }
 
-    /// Runs a step, or lists the selected tests of a stage, each named `STAGE TEST`.
-    fn begin(&self, stage: &Stage, missing_packages: &BTreeSet<&str>) -> Result<Vec<Job>, Failure> {
-        let mut missing = stage.packages.concat();
-        missing.retain(|package| missing_packages.contains(package));
-        if !missing.is_empty() {
-            return Err(Failure::Unsupported(format!("{} not installed", missing.join(", "))));
-        }
+    /// Runs a step, or lists the tests of a stage that are due, each named `STAGE TEST`.
+    fn begin(
+        &self,
+        stage: &Stage,
+        missing: &BTreeSet<Need>,
+        report: &mut Report,
+    ) -> Result<Vec<Job>, Failure> {
+        packages::require(&stage.needs.concat(), missing)?;
 
+        let Scope { depth, filters } = self.scope;
         let mut jobs = match stage.work {
             Work::Step(step) => {
-                step(self.depth)?;
+                run_step(stage.name, || step(depth), &report.journal)?;
                 return Ok(Vec::new());
             }
-            Work::Tests(list) => list(self.depth)?,
+            Work::Tests(list) => list(self.scope)?,
         };
 
-        if !self.filters.is_empty() {
-            jobs.retain(|job| self.filters.iter().any(|filter| job.name.contains(filter)));
+        if !filters.is_empty() {
+            jobs.retain(|job| filters.iter().any(|filter| job.name.contains(filter)));
         }
 
-        for job in &mut jobs {
+        let mut due = Vec::new();
+        for mut job in jobs {
             job.name = format!("{} {}", stage.name, job.name);
-            job.command.envs(self.depth.variables());
+            job.command.envs(depth.variables());
+
+            // A test that is asked for by name always runs.
+            if filters.is_empty() && report.journal.passed.contains(&job.name) {
+                report.reused_tests += 1;
+            } else if let Err(reason) = packages::require(&job.needs, missing) {
+                report.skip(job.name, reason.to_string());
+            } else {
+                due.push(job);
+            }
         }
 
-        Ok(jobs)
+        Ok(due)
     }
+}
+
+/// Runs a step, unless it has passed in an earlier run.
+fn run_step(
+    name: &str,
+    step: impl Fn() -> Result<(), Failure>,
+    journal: &Journal,
+) -> Result<(), Failure> {
+    if journal.passed.contains(name) {
+        print_line("  passed in an earlier run");
+        return Ok(());
+    }
+
+    let start = Instant::now();
+    let result = step();
+    match result {
+        Ok(()) => journal.record_pass(name, start.elapsed()),
+        Err(Failure::Unsupported(_)) => {}
+        Err(_) => journal.record_failure(name, start.elapsed()),
+    }
+
+    result
 }
 
 impl Report {
@@ -266,6 +358,14 @@ impl Report {
 
     fn skip(&mut self, name: String, reason: String) {
         self.skipped.entry(reason).or_default().push(name);
+    }
+
+    /// Lists a stage before the single tests, of which the verdict shows only the first.
+    fn skip_stage(&mut self, name: &str, reason: String) {
+        self.skipped
+            .entry(reason)
+            .or_default()
+            .insert(0, format!("the stage {name}"));
     }
 
     fn print_times(&mut self) {
@@ -281,20 +381,32 @@ impl Report {
         }
     }
 
-    /// Returns the last lines of the check: as an error if it has failed.
-    fn verdict(&self, is_ci: bool) -> Result<String, Failure> {
+    /// Returns the lines that qualify the verdict.
+    fn remarks(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if self.reused_tests > 0 {
+            lines
+                .push(format!("{} tests passed in an earlier run on this tree", self.reused_tests));
+        }
+
+        // Resuming must not hide a flaky test.
+        for name in &self.journal.failed {
+            lines.push(format!("FAILED in an earlier run on this tree: {name}"));
+        }
+
+        if self.has_tree_changed {
+            lines.push("the tree CHANGED during this run, so its results are not kept".to_owned());
+        }
+
+        // The verdict of a failed check names only the failures.
         if !self.failed_tests.is_empty() {
-            let check = "FAILED; these commands repeat the failed tests";
-            return Err(Failure::Findings { check, lines: self.failed_tests.clone() });
+            lines.extend(self.skip_lines());
         }
 
-        if self.skipped.is_empty() {
-            return Ok(match self.passed_tests.len() {
-                0 => "passed; nothing was skipped".to_owned(),
-                count => format!("{count} tests passed; nothing was skipped"),
-            });
-        }
+        lines
+    }
 
+    fn skip_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for (reason, names) in &self.skipped {
             lines.push(format!("skipped ({reason}):"));
@@ -304,6 +416,25 @@ impl Report {
             }
         }
 
+        lines
+    }
+
+    /// Returns the last lines of the check: as an error if it has failed.
+    fn verdict(&self, is_ci: bool) -> Result<String, Failure> {
+        if !self.failed_tests.is_empty() {
+            let check = "FAILED; these commands repeat the failed tests";
+            return Err(Failure::Findings { check, lines: self.failed_tests.clone() });
+        }
+
+        let passed = self.passed_tests.len() + self.reused_tests;
+        if self.skipped.is_empty() {
+            return Ok(match passed {
+                0 => "passed; nothing was skipped".to_owned(),
+                count => format!("{count} tests passed; nothing was skipped"),
+            });
+        }
+
+        let lines = self.skip_lines();
         if is_ci {
             return Err(Failure::Findings { check: "FAILED, because CI may skip nothing", lines });
         }
@@ -312,7 +443,7 @@ impl Report {
             "in all\n\n{}\n\nINCOMPLETE: nothing failed and {} tests passed, but the {} tests or \
              stages above were skipped",
             lines.join("\n"),
-            self.passed_tests.len(),
+            passed,
             self.skipped.values().map(Vec::len).sum::<usize>(),
         ))
     }
@@ -326,28 +457,31 @@ fn format_duration(time: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{jobs::Load, shell::cmd};
-
-    const CHECK: Check<'_> =
-        Check { task: "test", depth: Depth::Standard, stages: Vec::new(), filters: &[] };
+    use crate::{jobs::Load, packages::BROWSER, places, shell::cmd};
 
     #[test]
     fn skips_leave_the_rest_running_are_in_the_verdict_and_fail_in_ci() {
         let stages = [
-            Stage::tests("panel", "", |_| panic!("it has no browser")).needs(&[&["chromium"]]),
+            Stage::tests("panel", "", |_| panic!("it has no browser")).needs(&[BROWSER]),
             Stage::tests("window", "", |_| Err(Failure::Unsupported("not Linux".to_owned()))),
             Stage::tests("cluster", "", |_| {
-                Ok(vec![script("docker", "echo SKIPPED: not root"), script("pairing", "true")])
+                let page = Job { needs: BROWSER.to_vec(), ..script("page", "false") };
+                Ok(vec![
+                    page,
+                    script("docker", "echo SKIPPED: not root"),
+                    script("pairing", "true"),
+                ])
             }),
         ];
         let mut report = Report::default();
 
-        CHECK
-            .run_group(&stages, &BTreeSet::from(["chromium"]), &mut report)
+        check()
+            .run_group(&stages, &BTreeSet::from([BROWSER[0]]), &mut report)
             .unwrap();
 
         let verdict = report.verdict(false).unwrap();
-        assert!(verdict.contains("(chromium not installed):\n  the stage panel"), "{verdict}");
+        let without_browser = "(Chromium not installed):\n  the stage panel\n  cluster page";
+        assert!(verdict.contains(without_browser), "{verdict}");
         assert!(verdict.contains("(not Linux):\n  the stage window"), "{verdict}");
         assert!(verdict.contains("(not root):\n  cluster docker"), "{verdict}");
         assert!(verdict.lines().last().unwrap().starts_with("INCOMPLETE"), "{verdict}");
@@ -360,15 +494,45 @@ mod tests {
         let stage = Stage::tests("node", "", |_| Ok(vec![script("a::b", "false")]));
 
         let mut report = Report::default();
-        CHECK.run_group(&[stage], &BTreeSet::new(), &mut report).unwrap();
+        check().run_group(&[stage], &BTreeSet::new(), &mut report).unwrap();
 
         let verdict = report.verdict(false).unwrap_err().to_string();
         assert!(verdict.ends_with("\ncargo xtask test node -- a::b"), "{verdict}");
     }
 
     #[test]
+    fn resumed_run_repeats_only_what_has_not_passed_and_recalls_failures() {
+        let path = places::scratch_folder("resume").join("log");
+        let tests = Stage::tests("node", "", |_| {
+            Ok(vec![script("a", "true"), script("b", "false"), script("c", "echo SKIPPED: no")])
+        });
+        let steps =
+            [Stage::step("site", "", |_| Ok(())), Stage::step("site", "", |_| panic!("repeated"))];
+
+        let mut report = Report::default();
+        for (step, due) in steps.iter().zip([3, 2]) {
+            let journal = Journal::open(&path, "tree".to_owned()).unwrap();
+            report = Report { journal, ..Report::default() };
+
+            check().begin(step, &BTreeSet::new(), &mut report).unwrap();
+            let queue = check().begin(&tests, &BTreeSet::new(), &mut report).unwrap();
+            assert_eq!(queue.len(), due);
+            check().run_tests(queue, &mut report);
+        }
+
+        let remarks = report.remarks().join("\n");
+        assert!(remarks.contains("FAILED in an earlier run on this tree: node b"), "{remarks}");
+        assert!(remarks.ends_with("skipped (no):\n  node c"), "{remarks}");
+    }
+
+    #[test]
     fn duration_is_formatted_as_minutes_and_seconds() {
         assert_eq!(format_duration(Duration::from_secs(727)), "12:07");
+    }
+
+    fn check() -> Check<'static> {
+        let scope = Scope { depth: Depth::Standard, filters: &[] };
+        Check { task: "test".to_owned(), scope, stages: Vec::new(), journal: None }
     }
 
     fn script(name: &str, text: &str) -> Job {

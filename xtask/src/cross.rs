@@ -134,11 +134,11 @@ impl Target {
         match self {
             // Rust and the build scripts find this compiler by its name.
             Self::Windows => {
-                packages::ensure(&["gcc-mingw-w64-x86-64-posix"])?;
+                packages::ensure(packages::MINGW)?;
                 Ok(call)
             }
             Self::LinuxArm64 if (OS, ARCH) != ("linux", "aarch64") => {
-                packages::ensure(&["gcc-aarch64-linux-gnu", "libc6-dev-arm64-cross"])?;
+                packages::ensure(packages::ARM64_COMPILER)?;
                 let linker = "CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER";
                 Ok(call.env(linker, "aarch64-linux-gnu-gcc"))
             }

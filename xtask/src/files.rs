@@ -41,9 +41,7 @@ pub(crate) fn modified_at(path: &Path) -> Option<SystemTime> {
 
 /// Files that git tracks or would track, relative to the root of the tree.
 pub(crate) fn tracked() -> Result<Vec<String>, Failure> {
-    if !cmd("git").arg("--version").succeeds() {
-        packages::ensure(&["git"])?;
-    }
+    packages::ensure(packages::GIT)?;
 
     let root = places::root();
     let mut git = cmd("git");

@@ -146,7 +146,7 @@ fn usage() -> Failure {
 /// Builds the program that contains `targets`, and returns its path.
 fn build(targets: &[&str]) -> Result<PathBuf, Failure> {
     // libFuzzer is C++.
-    packages::ensure(packages::COMPILER)?;
+    packages::ensure(packages::CPP_COMPILER)?;
 
     let platform = cmd("rustc").words("--print host-tuple").read()?;
     let platform = platform.trim();

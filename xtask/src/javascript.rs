@@ -22,13 +22,15 @@ const PRIVATE_NPM_PACKAGE: &str = "npm@11.19.1";
 
 /// Returns a command for `program` (`node`, `npm`) with a recent enough Node.js.
 pub(crate) fn js(program: &str) -> Result<Cmd, Failure> {
-    let Some(path) = extended_path()? else {
-        return Ok(cmd(program));
+    let call = match extended_path()? {
+        // On Unix, a program is looked up in the `PATH` of this process. Starting it through `env`
+        // makes the look-up use the extended `PATH`.
+        Some(path) => cmd("env").env_quietly("PATH", path).arg(program),
+        None => cmd(program),
     };
 
-    // On Unix, a program is looked up in the `PATH` of this process. Starting it through `env`
-    // makes the look-up use the extended `PATH`.
-    Ok(cmd("env").env_quietly("PATH", path).arg(program))
+    // Scripts use the browser that the probe has accepted.
+    Ok(call.env_quietly("CHROMIUM", packages::find_browser().unwrap_or_default()))
 }
 
 /// Returns `PATH` with the private copy of Node.js in front; `None` if there is no private copy.

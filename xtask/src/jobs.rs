@@ -20,6 +20,7 @@ use std::{
 };
 
 use crate::{
+    packages::Need,
     places,
     shell::{Cmd, print_line},
 };
@@ -45,6 +46,8 @@ pub(crate) struct Job {
     pub(crate) name: String,
     pub(crate) command: Command,
     pub(crate) load: Load,
+    /// Needs beyond those of the stage, without which this test alone is skipped.
+    pub(crate) needs: Vec<Need>,
 }
 
 /// What a test needs of the CPUs.
@@ -119,7 +122,8 @@ impl Queue {
 }
 
 /// Runs all `jobs` once, also after a failure, and prints the output of each failed test.
-pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
+/// Calls `on_end` as soon as a test has ended.
+pub(crate) fn run(mut jobs: Vec<Job>, on_end: impl Fn(&TestResult)) -> Vec<TestResult> {
     let total = jobs.len();
     let cores = thread::available_parallelism().map_or(1, usize::from).min(MAX_CORES);
     let capacity = 100 * cores;
@@ -156,6 +160,7 @@ pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
                 print_line(&format!("  {} of {total}: {}", results.len() + 1, result.name));
                 last_progress = Instant::now();
             }
+            on_end(&result);
             results.push(result);
         }
     });
@@ -166,7 +171,7 @@ pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
 impl Job {
     /// Returns a test that passes if `call` succeeds.
     pub(crate) fn new(name: &str, call: Cmd, load: Load) -> Self {
-        Self { name: name.to_owned(), command: call.into_command(), load }
+        Self { name: name.to_owned(), command: call.into_command(), load, needs: Vec::new() }
     }
 
     /// Makes the test's command line the last arguments of `program`, as `nice` expects.
@@ -271,11 +276,12 @@ mod tests {
     fn each_test_runs_once_with_its_environment_although_one_fails() {
         let check_variable = cmd("sh").args(&["-c", "test $SEED = 7"]).env("SEED", "7");
 
-        let results = run(vec![
+        let jobs = vec![
             Job::new("fails", cmd("false"), Load::Percent(5_000)),
             Job::new("is_alone", cmd("true"), Load::Exclusive),
             Job::new("is_nice", check_variable, Load::Background),
-        ]);
+        ];
+        let results = run(jobs, |_| {});
 
         assert_eq!(results.len(), 3);
         for result in results {

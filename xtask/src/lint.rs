@@ -6,10 +6,10 @@
 use std::{env::consts::EXE_EXTENSION, path::Path};
 
 use crate::{
-    check::{self, Check, Depth, Stage},
-    deb, deny, javascript,
+    check::{self, Check, Depth, Scope, Stage},
+    deb, deny, features, javascript,
     jobs::{Job, Load},
-    packages::{COMPILER, NODE_JS, WINDOW},
+    packages::{COMPILER, GIT, NODE_JS, WINDOW},
     run,
     shell::{Failure, cargo, cmd, print_line},
     tidy, workspace,
@@ -17,8 +17,9 @@ use crate::{
 
 const STAGES: &[Stage] = &[
     Stage::step("format", "format of the Rust code", format),
-    Stage::step("tidy", "docs, links and imports", |_| tidy::tidy()).needs(&[&["git"]]),
+    Stage::step("tidy", "docs, links and imports", |_| tidy::tidy()).needs(&[GIT]),
     Stage::step("purity", "no I/O in the dependencies of the logic", purity),
+    Stage::step("features", "one set of features for all builds", |_| features::check()),
     Stage::step("dependencies", "licences, bans and sources", |_| deny::check()),
     Stage::tests("clippy", "lints of the Rust code", clippy).needs(&[COMPILER, WINDOW, NODE_JS]),
     Stage::tests("ui", "lints, format and types of the panel", panel).needs(&[NODE_JS]),
@@ -34,7 +35,8 @@ pub(crate) fn lint(arguments: &[String]) -> Result<(), Failure> {
         names => check::select(STAGES, names, "cargo xtask lint [STAGE…]")?,
     };
 
-    Check { task: "lint", depth: Depth::Standard, stages, filters }.run()
+    let scope = Scope { depth: Depth::Standard, filters };
+    Check { task: "lint".to_owned(), scope, stages, journal: None }.run()
 }
 
 fn format(_: Depth) -> Result<(), Failure> {
@@ -42,7 +44,7 @@ fn format(_: Depth) -> Result<(), Failure> {
     cargo().words("fmt --all --check").run()
 }
 
-fn clippy(_: Depth) -> Result<Vec<Job>, Failure> {
+fn clippy(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     require_component("clippy", "clippy")?;
     run::build_panel()?;
 
@@ -52,7 +54,7 @@ fn clippy(_: Depth) -> Result<Vec<Job>, Failure> {
 
 /// Returns the checks of the panel. They use the core that is idle while clippy and rustdoc work
 /// through the largest crates.
-fn panel(_: Depth) -> Result<Vec<Job>, Failure> {
+fn panel(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     javascript::install("ui")?;
 
     let mut jobs = Vec::new();
@@ -65,7 +67,7 @@ fn panel(_: Depth) -> Result<Vec<Job>, Failure> {
 }
 
 /// Returns the checks of the doc comments and of the examples in them.
-fn documentation(_: Depth) -> Result<Vec<Job>, Failure> {
+fn documentation(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     require_component("clippy", "clippy")?;
     let toolchain = cmd("rustc").words("--print sysroot").read()?;
     let driver = Path::new(toolchain.trim()).join("bin/clippy-driver");

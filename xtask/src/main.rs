@@ -13,6 +13,7 @@ mod cross;
 mod deb;
 mod deny;
 mod depends;
+mod features;
 mod files;
 mod fuzz;
 mod icons;
@@ -82,7 +83,7 @@ fn usage() -> String {
     let mut lines = vec![
         "cargo xtask run [OPTION…]   build Covey and open its window; options go to the app",
         "cargo xtask test            the tests: one for each promise",
-        "cargo xtask test deep       also their variants, every seed and every round; takes hours",
+        "cargo xtask test deep [RUN] the long runs: behaviour, platforms, soak; each resumes",
         "cargo xtask test quick      the tests that need no network library, database or window",
         "cargo xtask test STAGE…     the stages named; `cargo xtask test help` lists them",
         "cargo xtask lint [STAGE…]   format, lints, documentation and the package",

@@ -1,216 +1,282 @@
-//! System packages: lists what a task needs, and installs it with the user's consent.
+//! System packages: lists what a task needs, and installs it with apt if the user consents.
 //!
 //! On a terminal, the user is asked. Without one, packages are installed only for root, or if
 //! `sudo` is set up to need no password. An installation starts no service and removes no package.
+
+mod probe;
 
 use std::{
     collections::BTreeSet,
     io::{self, IsTerminal as _},
 };
 
+use self::probe::{CHROMIUM, library, program, python_module, script};
+pub(crate) use self::probe::{Need, find_browser};
 use crate::{
     places,
     shell::{Cmd, Failure, cmd, print_error, print_line},
 };
 
-/// Packages for compiling a node: SQLite and the transport's cryptography are C.
-pub(crate) const COMPILER: &[&str] = &["build-essential"];
+const C_COMPILER: Need =
+    script("C compiler", "build-essential", "echo '#include <stdio.h>' | ${CC:-cc} -E -");
+const BUSYBOX: Need =
+    script("static busybox", "busybox-static", "test -x /bin/busybox && ! ldd /bin/busybox");
+const POSTGRES: Need =
+    script("/usr/lib/postgresql", "postgresql", "ls /usr/lib/postgresql/*/bin/initdb");
+const TIME_ZONES: Need = script("time zones", "tzdata", "test -e /usr/share/zoneinfo/UTC");
+const FONT: Need =
+    script("DejaVu Sans", "fonts-dejavu-core", "find /usr/share/fonts | grep DejaVuSans");
+const DBUS_MOCK: Need = python_module("dbusmock", "python3-dbusmock");
+const VENV: Need = python_module("ensurepip", "python3-venv");
 
-/// Packages for compiling the window.
-pub(crate) const WINDOW: &[&str] = &[
-    "build-essential",
-    "pkg-config",
-    "libwebkit2gtk-4.1-dev",
-    "libgtk-3-dev",
-    "libayatana-appindicator3-dev",
-    "librsvg2-dev",
-    "libxdo-dev",
+/// Needs for compiling a node: SQLite and the transport's cryptography are C.
+pub(crate) const COMPILER: &[Need] = &[C_COMPILER];
+
+/// Needs for compiling libFuzzer.
+pub(crate) const CPP_COMPILER: &[Need] = &[program("c++", "build-essential")];
+
+/// Needs for compiling the window.
+pub(crate) const WINDOW: &[Need] = &[
+    C_COMPILER,
+    script("pkg-config", "pkg-config", "pkg-config --version"),
+    library("ayatana-appindicator3-0.1", "libayatana-appindicator3-dev"),
+    library("dbus-1", "libdbus-1-dev"),
+    library("gtk+-3.0", "libgtk-3-dev"),
+    library("webkit2gtk-4.1", "libwebkit2gtk-4.1-dev"),
 ];
 
-/// Packages for building the panel.
-pub(crate) const NODE_JS: &[&str] = &["nodejs", "npm"];
+/// Needs for building the panel.
+pub(crate) const NODE_JS: &[Need] = &[program("node", "nodejs"), program("npm", "npm")];
 
-/// Packages for the agents of the tests, and for watching their processes.
-pub(crate) const PYTHON: &[&str] = &["python3", "procps"];
+/// Needs for listing the files of the tree.
+pub(crate) const GIT: &[Need] = &[program("git", "git")];
+
+/// Needs of the agents of the tests, and for watching their processes.
+pub(crate) const PYTHON: &[Need] = &[program("python3", "python3"), program("pgrep", "procps")];
 
 /// Shells whose completion is tested.
-pub(crate) const SHELLS: &[&str] = &["fish", "zsh"];
+pub(crate) const SHELLS: &[Need] = &[program("fish", "fish"), program("zsh", "zsh")];
 
-/// Packages for the test networks, and for the programs on their hosts.
-pub(crate) const NETWORKS: &[&str] = &[
-    "curl",
-    "dbus",
-    "faketime",
-    "iproute2",
-    "iputils-ping",
-    "libglib2.0-bin",
-    "nftables",
-    "openssl",
-    "python3-dbusmock",
+/// File systems of the test disks.
+pub(crate) const DISKS: &[Need] =
+    &[program("mkfs.ext4", "e2fsprogs"), program("mkfs.xfs", "xfsprogs")];
+
+/// Needs of the test networks, and of the programs on their hosts.
+pub(crate) const NETWORKS: &[Need] = &[
+    program("curl", "curl"),
+    program("dbus-daemon", "dbus"),
+    program("faketime", "faketime"),
+    program("gdbus", "libglib2.0-bin"),
+    program("ip", "iproute2"),
+    program("mkfs.ext4", "e2fsprogs"),
+    program("nft", "nftables"),
+    program("openssl", "openssl"),
+    program("ping", "iputils-ping"),
+    program("tc", "iproute2"),
+    DBUS_MOCK,
 ];
 
 /// A DNS provider, a certificate authority, and the tools that use them.
-pub(crate) const DOMAIN: &[&str] =
-    &["bind9", "bind9-dnsutils", "dnsmasq-base", "libnss3-tools", "pebble"];
-
-/// Packages for the tests of the panel.
-pub(crate) const BROWSER: &[&str] = &["chromium-headless-shell", "faketime", "fonts-dejavu-core"];
-
-/// Packages for the tests of the window.
-pub(crate) const DISPLAY: &[&str] = &[
-    "dbus",
-    "dbus-x11",
-    "fonts-dejavu-core",
-    "libglib2.0-bin",
-    "python3-dbusmock",
-    "python3-gi",
-    "webkit2gtk-driver",
-    "xauth",
-    "xvfb",
+pub(crate) const DOMAIN: &[Need] = &[
+    program("certutil", "libnss3-tools"),
+    program("dig", "bind9-dnsutils"),
+    program("dnsmasq", "dnsmasq-base"),
+    program("named", "bind9"),
+    program("pebble", "pebble"),
 ];
 
-/// Docker, a registry, and the content of the test image.
-pub(crate) const DOCKER: &[&str] = &[
-    "busybox-static",
-    "dnsmasq-base",
-    "docker-compose",
-    "docker-registry",
-    "docker.io",
-    "postgresql",
-    "restic",
-    "tini",
+/// Needs of the tests of the panel.
+pub(crate) const BROWSER: &[Need] = &[CHROMIUM, FONT, program("faketime", "faketime")];
+
+/// Needs of the tests of the window.
+pub(crate) const DISPLAY: &[Need] = &[
+    program("WebKitWebDriver", "webkit2gtk-driver|webkitgtk-webdriver"),
+    program("dbus-launch", "dbus-x11"),
+    program("dbus-run-session", "dbus"),
+    program("gdbus", "libglib2.0-bin"),
+    program("xauth", "xauth"),
+    program("xvfb-run", "xvfb"),
+    python_module("gi", "python3-gi"),
+    DBUS_MOCK,
+    FONT,
+];
+
+/// Docker, a registry, and the content of the test images.
+pub(crate) const DOCKER: &[Need] = &[
+    program("dnsmasq", "dnsmasq-base"),
+    program("docker", "docker-cli|docker.io"),
+    program("docker-registry", "docker-registry"),
+    program("dockerd", "docker.io"),
+    program("iptables", "iptables"),
+    program("restic", "restic"),
+    program("tini", "tini"),
+    script(
+        "Docker Compose",
+        "docker-compose-v2|docker-compose",
+        "docker compose version || command -v docker-compose",
+    ),
+    BUSYBOX,
+    POSTGRES,
+    TIME_ZONES,
 ];
 
 /// Podman, and the content of the test images.
-pub(crate) const PODMAN: &[&str] =
-    &["aardvark-dns", "busybox-static", "iptables", "netavark", "podman", "postgresql", "runc"];
+pub(crate) const PODMAN: &[Need] = &[
+    program("iptables", "iptables"),
+    program("podman", "podman"),
+    program("runc", "runc"),
+    script("aardvark-dns", "aardvark-dns", "ls /usr/lib*/podman/aardvark-dns"),
+    script("netavark", "netavark", "ls /usr/lib*/podman/netavark"),
+    BUSYBOX,
+    POSTGRES,
+    TIME_ZONES,
+];
 
-/// C compilers for other systems.
-pub(crate) const CROSS: &[&str] =
-    &["gcc-aarch64-linux-gnu", "gcc-mingw-w64-x86-64-posix", "libc6-dev-arm64-cross"];
+/// C compiler for Windows.
+pub(crate) const MINGW: &[Need] =
+    &[script("MinGW-w64", "gcc-mingw-w64-x86-64-posix", "command -v x86_64-w64-mingw32-gcc")];
 
-/// Emulators of other systems.
-pub(crate) const EMULATORS: &[&str] = &["qemu-user-static", "wine", "wine64"];
+/// C compiler for ARM64 Linux.
+pub(crate) const ARM64_COMPILER: &[Need] = &[
+    program("aarch64-linux-gnu-gcc", "gcc-aarch64-linux-gnu"),
+    script(
+        "C library for ARM64",
+        "libc6-dev-arm64-cross",
+        "echo '#include <stdio.h>' | aarch64-linux-gnu-gcc -E -",
+    ),
+];
 
-/// Packages for making and testing the installers.
-pub(crate) const INSTALLERS: &[&str] = &["debootstrap", "iproute2", "nsis", "systemd-container"];
+/// Emulator of ARM64.
+pub(crate) const QEMU: &[Need] = &[program("qemu-aarch64-static", "qemu-user-static")];
+
+/// Emulator of Windows.
+pub(crate) const WINE: &[Need] = &[
+    program("wine", "wine"),
+    script(
+        "Wine for 64 bits",
+        "wine64",
+        "find /usr/lib* /opt -maxdepth 4 -name x86_64-unix | grep wine",
+    ),
+];
+
+/// Compiler of the installer for Windows.
+pub(crate) const NSIS: &[Need] = &[program("makensis", "nsis")];
+
+/// Needs for testing the installers.
+pub(crate) const INSTALLERS: &[Need] = &[
+    program("debootstrap", "debootstrap"),
+    program("ip", "iproute2"),
+    program("systemd-nspawn", "systemd-container"),
+];
 
 /// Servers in `docs/how-to/run-servers.md`, and programs of the long tests.
-pub(crate) const SERVERS: &[&str] = &[
-    "caddy",
-    "imagemagick",
-    "jetty9",
-    "mosquitto",
-    "mosquitto-clients",
-    "nginx",
-    "openssl",
-    "postgresql",
-    "prometheus-node-exporter",
-    "python3-aiosmtpd",
-    "python3-venv",
-    "redis-server",
-    "tinyproxy-bin",
-    "vde-switch",
-    "vde-wirefilter",
-    "wireguard-go",
-    "wireguard-tools",
+pub(crate) const SERVERS: &[Need] = &[
+    program("caddy", "caddy"),
+    program("convert", "imagemagick"),
+    program("mosquitto", "mosquitto"),
+    program("mosquitto_pub", "mosquitto-clients"),
+    program("nginx", "nginx"),
+    program("openssl", "openssl"),
+    program("prometheus-node-exporter", "prometheus-node-exporter"),
+    program("redis-server", "redis-server"),
+    program("tinyproxy", "tinyproxy-bin"),
+    program("vde_switch", "vde-switch"),
+    program("wg", "wireguard-tools"),
+    program("wirefilter", "vde-wirefilter"),
+    script("wireguard-go", "wireguard-go", "command -v wireguard-go || command -v wireguard"),
+    script("Jetty 9", "jetty9", "test -e /usr/share/jetty9/start.jar"),
+    python_module("aiosmtpd", "python3-aiosmtpd"),
+    POSTGRES,
+    VENV,
 ];
 
 /// The program that must accept every repository that Covey writes.
-pub(crate) const RESTIC: &[&str] = &["restic"];
+pub(crate) const RESTIC: &[Need] = &[program("restic", "restic")];
 
 /// Targets of backups, and the program that reads backups without Covey.
-pub(crate) const STORAGE: &[&str] = &["openssh-client", "openssh-server", "rclone", "restic"];
-
-/// Packages for the tests with real model servers, which install the servers themselves.
-pub(crate) const MODELS: &[&str] = &["python3-venv"];
-
-/// Programs that the benchmark compares with Covey. `python3-venv` is needed to install `LiteLLM`.
-pub(crate) const PEERS: &[&str] =
-    &["caddy", "keepalived", "nginx", "openssl", "parallel", "python3-venv", "restic"];
-
-/// Packages for rendering the icons.
-pub(crate) const ICONS: &[&str] = &["librsvg2-bin"];
-
-/// Packages that people often have from another source, each with the program that proves it.
-const PROGRAMS: [(&str, &str); 6] = [
-    ("chromium-headless-shell", "chromium"),
-    ("docker.io", "dockerd"),
-    ("git", "git"),
-    ("nodejs", "node"),
-    ("npm", "npm"),
-    ("runc", "runc"),
+pub(crate) const STORAGE: &[Need] = &[
+    program("rclone", "rclone"),
+    program("restic", "restic"),
+    program("ssh", "openssh-client"),
+    program("sshd", "openssh-server"),
 ];
 
-/// Installs the `packages` that are missing.
+/// Needs of the tests with real model servers, which install the servers themselves.
+pub(crate) const MODELS: &[Need] = &[VENV];
+
+/// Programs that the benchmark compares with Covey. `LiteLLM` is installed with pip.
+pub(crate) const PEERS: &[Need] = &[
+    program("caddy", "caddy"),
+    program("keepalived", "keepalived"),
+    program("nginx", "nginx"),
+    program("openssl", "openssl"),
+    program("parallel", "parallel"),
+    program("restic", "restic"),
+    VENV,
+];
+
+/// Needs for rendering the icons.
+pub(crate) const ICONS: &[Need] = &[program("rsvg-convert", "librsvg2-bin")];
+
+/// Installs the `needs` that are missing.
 ///
 /// # Errors
 ///
-/// If the user declines, or may not install packages.
-pub(crate) fn ensure(packages: &[&str]) -> Result<(), Failure> {
-    if offer(packages)?.is_empty() {
+/// [`Failure::Unsupported`] if any is still missing.
+pub(crate) fn ensure(needs: &[Need]) -> Result<(), Failure> {
+    require(needs, &offer(needs))
+}
+
+/// Fails with [`Failure::Unsupported`] if one of `needs` is among the `missing`.
+pub(crate) fn require(needs: &[Need], missing: &BTreeSet<Need>) -> Result<(), Failure> {
+    let unmet = missing.iter().filter(|need| needs.contains(need));
+    let names: Vec<&str> = unmet.map(|need| need.name).collect();
+    if names.is_empty() {
         return Ok(());
     }
 
-    Err(Failure::Missing("this task needs these packages; install them, and run it again".into()))
+    Err(Failure::Unsupported(format!("{} not installed", names.join(", "))))
 }
 
-/// Offers to install the `packages` that are missing. Returns the packages that are still missing.
-///
-/// Without apt nothing is installed, and the build reports any missing library: macOS and Windows
-/// include the web view, and other distributions name these packages differently.
-pub(crate) fn offer<'a>(packages: &[&'a str]) -> Result<BTreeSet<&'a str>, Failure> {
-    if cfg!(target_os = "linux") && !packages.is_empty() && !has_dpkg() {
-        let mut names = packages.to_vec();
-        names.sort_unstable();
-        names.dedup();
-        print_line(&format!("This task needs what Debian calls {}.", names.join(" ")));
+/// Offers to install the `needs` that are missing. Returns the needs that are still missing.
+pub(crate) fn offer(needs: &[Need]) -> BTreeSet<Need> {
+    let unmet = missing(needs);
+    if unmet.is_empty() {
+        return unmet;
     }
 
-    let missing = missing(packages);
-    if missing.is_empty() {
-        return Ok(missing);
+    print_error(&format!("  {:28}Package in Debian or Ubuntu", "Missing"));
+    for need in &unmet {
+        print_error(&format!("  {:28}{}", need.name, need.package.replace('|', " or ")));
     }
 
-    let names = Vec::from_iter(missing.iter().copied());
-    print_error(&format!("These system packages are missing:\n\n  {}\n", names.join(" ")));
+    if !cmd("apt-get").arg("--version").succeeds() {
+        print_error("\nThis system has no apt, so install these with your package manager.\n");
+        return unmet;
+    }
+
+    let names = BTreeSet::from_iter(unmet.iter().map(|need| need.package));
     let script = places::root().join("xtask/src/packages/install.sh");
     let shell = if is_root() { cmd("sh") } else { cmd("sudo").arg("sh") };
-    let install = shell.arg(script).args(&names);
+    let install = shell.arg(script).args(&Vec::from_iter(names));
 
     if !has_consent() {
         print_error(&format!("Nothing was installed. To install them:\n\n  {}\n", install.line()));
-        return Ok(missing);
+        return unmet;
     }
 
+    // Whatever apt reports, only the probes say what the task can use.
     print_error("Installing them takes a minute or two.");
-    install.read()?;
-    Ok(BTreeSet::new())
+    if let Err(failure) = install.read_messages() {
+        print_error(&failure.to_string());
+    }
+    missing(needs)
 }
 
-/// Returns the `packages` that are not installed; none on a system without dpkg.
-pub(crate) fn missing<'a>(packages: &[&'a str]) -> BTreeSet<&'a str> {
-    if !has_dpkg() {
-        return BTreeSet::new();
-    }
-
-    let query = cmd("dpkg-query").args(&["-W", "-f=${db:Status-Status} ${Package}\n"]);
-    let Some(list) = query.try_read() else {
-        return BTreeSet::new();
-    };
-
-    let mut missing = BTreeSet::from_iter(packages.iter().copied());
-    for package in list.lines().filter_map(|line| line.strip_prefix("installed ")) {
-        missing.remove(package);
-    }
-
-    // A program that was installed from another source is as good as its package.
-    for (package, program) in PROGRAMS {
-        if missing.contains(package) && cmd(program).arg("--version").succeeds() {
-            missing.remove(package);
-        }
-    }
-
+/// Returns the `needs` that this machine does not meet.
+pub(crate) fn missing(needs: &[Need]) -> BTreeSet<Need> {
+    let mut missing = BTreeSet::from_iter(needs.iter().copied());
+    missing.retain(|need| !need.is_met());
     missing
 }
 
@@ -270,5 +336,24 @@ pub(crate) fn program_from_conda_forge(name: &str, version: &str, program: &str)
         Some(cmd(&program.to_string_lossy()))
     } else {
         None
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_or_broken_package_does_not_keep_the_others_from_being_installed() {
+        let test = r#"
+            apt() { case "$*" in *broken* | update) false ;; *) echo "$*" >&3 ;; esac; }
+            known_packages() { printf '%s\n' broken curl docker.io old new; }
+            eval "$(sed -n '/^install_available()/,/^}/p' xtask/src/packages/install.sh)"
+            install_available broken curl unknown 'docker-cli|docker.io' 'new|old' 3>&1"#;
+
+        let calls = cmd("sh").args(&["-euc", test]).read().unwrap();
+
+        let installed = Vec::from_iter(calls.lines().filter_map(|line| line.rsplit(' ').next()));
+        assert_eq!(installed, ["curl", "docker.io", "new"]);
     }
 }

@@ -28,3 +28,15 @@ pub(crate) fn program(name: &str) -> PathBuf {
         .join(name)
         .with_extension(env::consts::EXE_EXTENSION)
 }
+
+/// Returns an empty folder for the test `name`, in the target folder.
+#[cfg(test)]
+pub(crate) fn scratch_folder(name: &str) -> PathBuf {
+    let folder = target().join("tmp/xtask").join(name);
+    if folder.exists() {
+        std::fs::remove_dir_all(&folder).unwrap();
+    }
+
+    std::fs::create_dir_all(&folder).unwrap();
+    folder
+}

@@ -1,158 +1,204 @@
-//! `cargo xtask test`: builds everything once, and runs the tests.
+//! `cargo xtask test`: the stages of the tests, and the runs that select from them.
 //!
-//! The standard check has one test for each promise. `deep` adds the variants, every seed and every
-//! round. `quick` is for use during development: it compiles no network, database or window.
+//! The standard check has one test for each promise. `quick` is for use during development: it
+//! compiles no network, database or window. `deep` has three runs, which together have every test,
+//! seed and round, and which resume after an interruption.
 
+mod build;
 mod plan;
 
-use std::sync::OnceLock;
-
 use crate::{
-    check::{self, Check, Depth, Stage},
+    bundle,
+    check::{self, Check, Depth, Scope, Stage},
     cross, files, fuzz, installers, javascript,
-    jobs::{Job, Load, libtest::Binaries},
+    jobs::{Job, Load},
     packages::{
-        self, BROWSER, COMPILER, DISPLAY, DOCKER, MODELS, NETWORKS, NODE_JS, PODMAN, PYTHON,
-        SERVERS, SHELLS, WINDOW,
+        self, ARM64_COMPILER, BROWSER, COMPILER, CPP_COMPILER, DISKS, DISPLAY, DOCKER, DOMAIN, GIT,
+        INSTALLERS, MINGW, MODELS, NETWORKS, NODE_JS, NSIS, PODMAN, PYTHON, QEMU, RESTIC, SERVERS,
+        SHELLS, STORAGE, WINDOW, WINE,
     },
-    places, run,
-    shell::{Failure, cargo, cmd},
+    places,
+    shell::{Failure, cmd},
     site,
     systems::Emulators,
     versions, workspace,
 };
 
-const USAGE: &str = "cargo xtask test [quick | deep] [STAGE…] [-- PART_OF_A_TEST_NAME…]";
+const USAGE: &str = "cargo xtask test [quick | deep RUN] [STAGE…] [-- PART_OF_A_TEST_NAME…]\n\n\
+    RUN is behaviour, platforms or soak. `cargo xtask test deep` does all three.";
 
-const LOGIC: Stage = Stage::tests("logic", "units of the logic and of these tasks", logic);
-const SIMULATION: Stage = Stage::tests("simulation", "clusters on simulated time", simulation);
-const UI: Stage = Stage::tests("ui", "units of the panel", panel_units).needs(&[NODE_JS]);
-
-const QUICK: &[Stage] = &[UI, SIMULATION, LOGIC];
-
-/// Stages of the standard check. Their tests start in this order: the long ones first, so that the
-/// short ones fill the gaps at the end.
-const STANDARD: &[Stage] =
-    &[
-        Stage::step("build", "the panel, the programs and the tests", |_| build().map(drop))
-            .needs(&[COMPILER, NODE_JS]),
-        Stage::tests("cluster", "real nodes in test networks", |depth| cluster("cluster", depth))
-            .needs(&[NETWORKS, PYTHON, BROWSER, packages::DOMAIN]),
-        Stage::tests("docker", "real nodes with Docker", |depth| cluster("docker", depth))
-            .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER, packages::DOMAIN]),
-        Stage::tests("panel", "the panel in a browser", panel).needs(&[PYTHON, BROWSER]),
-        Stage::tests("window", "the app on a virtual display", window).needs(&[WINDOW, DISPLAY]),
-        UI,
-        Stage::tests("cli", "the command line", command_line).needs(&[PYTHON, SHELLS]),
-        Stage::tests("node", "the crates that perform I/O", node)
-            .needs(&[PYTHON, packages::RESTIC]),
-        SIMULATION,
-        LOGIC,
-    ];
-
-/// Stages that run only in `deep` or by name: they install servers, or compile for minutes.
-const DEEP: &[Stage] = &[
-    Stage::tests("podman", "real nodes with Podman", |depth| cluster_as_root("podman", depth))
-        .needs(&[NETWORKS, PYTHON, DOCKER, PODMAN]),
-    Stage::tests("compose", "stacks beside current Compose, and behind Traefik", compose).needs(&[
-        NETWORKS,
-        DOCKER,
-        packages::DOMAIN,
-    ]),
-    Stage::tests("servers", "servers of other projects", |depth| cluster_as_root("servers", depth))
-        .needs(&[NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, SERVERS]),
+/// All stages. Their tests start in this order: the long ones first, so that the short ones fill
+/// the gaps at the end.
+const STAGES: &[Stage] = &[
+    Stage::step("build", "the panel, the programs and the tests", |_| build::everything())
+        .needs(&[COMPILER])
+        .wants(&[NODE_JS]),
     Stage::tests("storage", "backups to OpenSSH, S3 and rclone", storage)
-        .needs(&[NETWORKS, packages::STORAGE]),
-    Stage::step("site", "documents as a site, and a client of the HTTP API", |_| site::check())
-        .needs(&[BROWSER]),
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, STORAGE]),
+    Stage::tests("cluster", "real nodes in test networks", |scope| cluster("cluster", scope))
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON])
+        .wants(&[BROWSER, DOMAIN, RESTIC]),
+    Stage::tests("docker", "real nodes with Docker", |scope| cluster("docker", scope))
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, DOCKER, DOMAIN])
+        .wants(&[BROWSER]),
+    Stage::tests("podman", "real nodes with Podman", |scope| cluster_as_root("podman", scope))
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, DOCKER, PODMAN])
+        .wants(&[BROWSER]),
+    Stage::tests("compose", "stacks beside current Compose, and behind Traefik", compose)
+        .needs(&[COMPILER, NODE_JS, NETWORKS, DOCKER, DOMAIN]),
+    Stage::tests("panel", "the panel in a browser", panel)
+        .needs(&[COMPILER, NODE_JS, PYTHON, BROWSER]),
+    Stage::tests("window", "the app on a virtual display", window)
+        .needs(&[NODE_JS, WINDOW, DISPLAY]),
+    Stage::tests("ui", "units of the panel", panel_units).needs(&[NODE_JS]),
+    Stage::tests("cli", "the command line", command_line)
+        .needs(&[COMPILER, NODE_JS, PYTHON, SHELLS]),
+    Stage::tests("node", "the crates that perform I/O", node)
+        .needs(&[COMPILER, PYTHON, RESTIC])
+        .wants(&[DISKS]),
+    Stage::tests("simulation", "clusters on simulated time", simulation),
+    Stage::tests("logic", "units of the logic and of these tasks", logic),
+    Stage::tests("servers", "servers of other projects", |scope| cluster_as_root("servers", scope))
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, GIT, SERVERS]),
     Stage::tests("models", "real model servers and their clients", models)
-        .needs(&[NETWORKS, PODMAN, MODELS]),
-    Stage::step("cross", "lints for Windows and macOS", |_| cross::lint())
-        .needs(&[packages::CROSS]),
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PODMAN, MODELS])
+        .wants(&[BROWSER]),
+    Stage::tests("versions", "two versions in one cluster", two_versions)
+        .needs(&[COMPILER, NODE_JS, NETWORKS]),
+    Stage::step("site", "documents as a site, and a client of the HTTP API", |_| site::check())
+        .needs(&[COMPILER, NODE_JS, BROWSER]),
+    Stage::step("cross", "lints for Windows and macOS", |_| cross::lint()).needs(&[MINGW]),
     Stage::tests("systems", "Windows under Wine and ARM64 under qemu", other_systems).needs(&[
+        COMPILER,
+        NODE_JS,
         NETWORKS,
-        packages::CROSS,
-        packages::EMULATORS,
+        MINGW,
+        WINE,
+        ARM64_COMPILER,
+        QEMU,
     ]),
     Stage::step("workflows", "workflows for hosted runners", workflows),
     Stage::step("installers", "archives, headless package, Windows", |_| installers::check())
-        .needs(&[WINDOW, packages::CROSS, packages::EMULATORS, packages::INSTALLERS]),
+        .needs(&[NODE_JS, WINDOW, MINGW, WINE, NSIS, ARM64_COMPILER, QEMU, INSTALLERS]),
     Stage::step("arm64", "the optimised package for ARM64 under qemu", |_| {
         installers::check_arm64()
     })
-    .needs(&[NETWORKS, packages::CROSS, packages::EMULATORS]),
-    Stage::step("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[])),
-    Stage::tests("versions", "two versions in one cluster", two_versions).needs(&[NETWORKS]),
+    .needs(&[NODE_JS, NETWORKS, ARM64_COMPILER, QEMU]),
+    Stage::step("fuzz", "parsers under fuzzing, a minute for each target", |_| fuzz::fuzz(&[]))
+        .needs(&[CPP_COMPILER]),
+];
+
+/// A selection of stages at one depth.
+#[derive(Debug)]
+struct Run {
+    /// Arguments of `cargo xtask test` that select the run.
+    words: &'static [&'static str],
+    depth: Depth,
+    /// Names of the stages, separated by spaces.
+    stages: &'static str,
+}
+
+const STANDARD: Run = Run {
+    words: &[],
+    depth: Depth::Standard,
+    stages: "build cluster docker panel window ui cli node simulation logic",
+};
+
+const QUICK: Run = Run { words: &["quick"], depth: Depth::Standard, stages: "ui simulation logic" };
+
+const DEEP: [Run; 3] = [
+    // This run must fit into two hours on two cores, with its build.
+    Run {
+        words: &["deep", "behaviour"],
+        depth: Depth::Variants,
+        stages: "build storage cluster docker podman compose panel window ui cli node simulation \
+                 logic",
+    },
+    Run {
+        words: &["deep", "platforms"],
+        depth: Depth::Full,
+        stages: "servers models versions site cross systems workflows installers arm64",
+    },
+    // Has each stage of `behaviour` whose plan can leave a test out.
+    Run {
+        words: &["deep", "soak"],
+        depth: Depth::Soak,
+        stages: "cluster docker panel node simulation logic fuzz",
+    },
 ];
 
 /// Runs the stages that `arguments` select.
 pub(crate) fn test(arguments: &[String]) -> Result<(), Failure> {
-    parse_arguments(arguments)?.run()
+    if arguments != ["deep"] {
+        return parse_arguments(arguments)?.run();
+    }
+
+    // The runs are independent, so one failure does not keep the others from running.
+    let mut lines = Vec::new();
+    for run in &DEEP {
+        if let Err(failure) = run.check(&[])?.run() {
+            lines.push(failure.to_string());
+        }
+    }
+
+    if lines.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::Findings { check: "deep", lines })
+    }
 }
 
 fn parse_arguments(arguments: &[String]) -> Result<Check<'_>, Failure> {
-    let (depth, rest) = match arguments {
-        [first, rest @ ..] if first == "quick" => (Depth::Quick, rest),
-        [first, rest @ ..] if first == "deep" => (Depth::Deep, rest),
-        rest => (Depth::Standard, rest),
-    };
-
-    let all = [STANDARD, DEEP].concat();
-    let (task, default_stages) = match depth {
-        Depth::Quick => ("test quick", QUICK),
-        Depth::Standard => ("test", STANDARD),
-        Depth::Deep => ("test deep", all.as_slice()),
-    };
-
-    let (names, filters) = check::split_filters(rest);
-    let stages = match names {
-        [] => default_stages.to_vec(),
-        names => check::select(&all, names, USAGE)?,
-    };
-
-    Ok(Check { task, depth, stages, filters })
-}
-
-/// Builds the panel, the programs and all tests, at the first call.
-fn build() -> Result<&'static Binaries, Failure> {
-    static BINARIES: OnceLock<Binaries> = OnceLock::new();
-
-    if let Some(binaries) = BINARIES.get() {
-        return Ok(binaries);
+    for run in DEEP.iter().chain([&QUICK]) {
+        if let Some((words, rest)) = arguments.split_at_checked(run.words.len())
+            && words == run.words
+        {
+            return run.check(rest);
+        }
     }
 
-    run::build_panel()?;
-    let binaries = Binaries::build(workspace::command("build").words("--bins --tests"))?;
-    Ok(BINARIES.get_or_init(|| binaries))
+    STANDARD.check(arguments)
 }
 
-/// Lists the tests of crates that perform no I/O.
-fn pure_tests(depth: Depth, folders: &[&str]) -> Result<Vec<Job>, Failure> {
-    let call = cargo()
-        .words("test --no-run -p xtask -p covey-simulator -p covey-history-checker")
-        .words("-p covey-types -p covey-cluster-logic -p covey-node-logic");
-    let binaries = match depth {
-        Depth::Quick => &Binaries::build(call)?,
-        Depth::Standard => build()?,
-        // Optimised tests run six times as fast, but take five minutes more to compile. That pays
-        // off only for thousands of seeds.
-        Depth::Deep => &Binaries::build(call.env("CARGO_PROFILE_TEST_OPT_LEVEL", "1"))?,
-    };
+impl Run {
+    /// Returns the check for the arguments `[STAGE…] [-- FILTER…]`.
+    fn check<'a>(&self, arguments: &'a [String]) -> Result<Check<'a>, Failure> {
+        let (names, filters) = check::split_filters(arguments);
+        let names = match names {
+            [] => self.stages.split(' ').map(str::to_owned).collect(),
+            names => names.to_vec(),
+        };
 
-    binaries.tests(folders, Load::Background)
+        let journal = match self.words {
+            ["deep", name] => Some(places::target().join(format!("deep-{name}.log"))),
+            _ => None,
+        };
+
+        Ok(Check {
+            task: [&["test"], self.words].concat().join(" "),
+            scope: Scope { depth: self.depth, filters },
+            stages: check::select(STAGES, &names, USAGE)?,
+            journal,
+        })
+    }
 }
 
-fn logic(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let folders = ["xtask", "node-core/types", "node-core/cluster-logic", "node-core/node-logic"];
-    let jobs = pure_tests(depth, &folders)?;
-    plan::LOGIC.apply(jobs, depth)
+/// Lists the tests of a stage whose crates perform no I/O.
+fn pure_tests(stage: &str, scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    match scope.depth {
+        Depth::Standard | Depth::Variants => build::tests(stage, scope.filters, Load::Background),
+        Depth::Soak | Depth::Full => build::optimised_tests(stage, scope.filters),
+    }
 }
 
-fn simulation(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let jobs = pure_tests(depth, &["tests/simulator", "tests/history-checker"])?;
-    let mut jobs = plan::SIMULATION.apply(jobs, depth)?;
+fn logic(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    plan::LOGIC.apply(pure_tests("logic", scope)?, scope)
+}
 
-    if depth == Depth::Deep {
+fn simulation(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    let mut jobs = plan::SIMULATION.apply(pure_tests("simulation", scope)?, scope)?;
+
+    if scope.depth == Depth::Soak {
         let scale = cmd(&places::program("covey-scale").to_string_lossy()).arg("30x300");
         jobs.push(Job::new("benchmark_of_thirty_nodes", scale, Load::Background));
     }
@@ -160,30 +206,14 @@ fn simulation(depth: Depth) -> Result<Vec<Job>, Failure> {
     Ok(jobs)
 }
 
-fn node(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut folders = vec![
-        "node-core/raft",
-        "node-core/node",
-        "node-core/net",
-        "node-core/database",
-        "node-core/blobs",
-        "node-core/restic",
-        "node-core/acme",
-        "node-core/vip",
-        "node-core/runner",
-        "node-core/import",
-        "node-core/os",
-    ];
-    if workspace::require_linux().is_ok() {
-        folders.push("tests/bench");
-    }
-
-    let jobs = build()?.tests(&folders, plan::NODE_LOAD)?;
-    plan::NODE.apply(jobs, depth)
+fn node(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    let jobs = build::tests("node", scope.filters, plan::NODE_LOAD)?;
+    plan::NODE.apply(jobs, scope)
 }
 
-fn command_line(_: Depth) -> Result<Vec<Job>, Failure> {
-    build()?.tests(&["node-core/cli"], plan::NODE_LOAD)
+fn command_line(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    build::programs(&[])?;
+    build::tests("cli", scope.filters, plan::NODE_LOAD)
 }
 
 /// Arguments of `unshare` that make any user the root of new namespaces, with a `/run` in which
@@ -199,18 +229,21 @@ const USER_NAMESPACE: &[&str] = &[
 ];
 
 /// Lists the tests of `tests/cluster` that belong to `stage`.
-fn cluster(stage: &str, depth: Depth) -> Result<Vec<Job>, Failure> {
+fn cluster(stage: &str, scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     workspace::require_linux()?;
     javascript::install("tests/panel")?;
 
-    let jobs = build()?.tests(&["tests/cluster"], plan::CLUSTER_LOAD)?;
-    let mut jobs = plan::CLUSTER.apply(jobs, depth)?;
+    build::programs(&[])?;
+    let jobs = build::tests("cluster", &[], plan::CLUSTER_LOAD)?;
+    let mut jobs = plan::CLUSTER.apply(jobs, scope)?;
     jobs.retain(|job| plan::cluster_stage(job) == stage);
 
     let path = javascript::extended_path()?;
+    let browser = packages::find_browser().unwrap_or_default();
     let uses_user_namespace =
         !packages::is_root() && cmd("unshare").args(USER_NAMESPACE).arg("true").succeeds();
     for job in &mut jobs {
+        job.command.env("CHROMIUM", &browser);
         if let Some(path) = &path {
             job.command.env("PATH", path);
         }
@@ -223,15 +256,20 @@ fn cluster(stage: &str, depth: Depth) -> Result<Vec<Job>, Failure> {
 }
 
 /// Like [`cluster`], for a stage whose software does not run in a user namespace.
-fn cluster_as_root(stage: &str, depth: Depth) -> Result<Vec<Job>, Failure> {
+fn cluster_as_root(stage: &str, mut scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     if !packages::is_root() {
         return Err(Failure::Unsupported("this user is not root".to_owned()));
     }
 
-    cluster(stage, depth)
+    // Such a stage belongs to only one run of `deep`, which therefore takes all its tests.
+    if scope.depth != Depth::Standard {
+        scope.depth = Depth::Full;
+    }
+
+    cluster(stage, scope)
 }
 
-fn panel_units(_: Depth) -> Result<Vec<Job>, Failure> {
+fn panel_units(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     javascript::install("ui")?;
     let call = javascript::js("npm")?.words("run test").folder("ui");
     Ok(vec![Job::new("units", call, Load::ONE_CORE)])
@@ -241,17 +279,15 @@ fn panel_units(_: Depth) -> Result<Vec<Job>, Failure> {
 const WINDOW_TEST: &str = "window.test.mjs";
 
 /// Lists the browser tests: one job for each script in `tests/panel`.
-fn panel(depth: Depth) -> Result<Vec<Job>, Failure> {
-    build()?;
+fn panel(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    build::programs(&[])?;
     javascript::install("tests/panel")?;
 
     let folder = places::root().join("tests/panel");
     let mut jobs = Vec::new();
     for script in files::below(&folder, ".test.mjs")? {
         let name = script.strip_prefix(&folder).unwrap_or(&script);
-        let needs_display = name.ends_with(WINDOW_TEST);
-        let is_too_deep = name.starts_with("deep") && depth != Depth::Deep;
-        if needs_display || is_too_deep {
+        if name.ends_with(WINDOW_TEST) {
             continue;
         }
 
@@ -259,16 +295,17 @@ fn panel(depth: Depth) -> Result<Vec<Job>, Failure> {
             .arg("--test")
             .arg(&script)
             .env("COVEY_BIN", places::program("covey"));
-        jobs.push(Job::new(&name.to_string_lossy(), call, Load::ONE_CORE));
+        jobs.push(Job::new(&name.to_string_lossy().replace('\\', "/"), call, Load::ONE_CORE));
     }
 
-    Ok(jobs)
+    plan::PANEL.apply(jobs, scope)
 }
 
 /// Lists the unit tests of the app, and the test that drives it on a virtual display.
-fn window(_: Depth) -> Result<Vec<Job>, Failure> {
+fn window(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     workspace::require_linux()?;
-    let mut jobs = build()?.tests(&["src-tauri"], plan::NODE_LOAD)?;
+    build::programs(&[bundle::APP])?;
+    let mut jobs = build::tests("window", scope.filters, plan::NODE_LOAD)?;
     javascript::install("tests/panel")?;
 
     let call = javascript::js("xvfb-run")?
@@ -281,8 +318,8 @@ fn window(_: Depth) -> Result<Vec<Job>, Failure> {
 }
 
 /// Lists the tests that need a current Compose and Traefik, and passes both programs to them.
-fn compose(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut jobs = cluster_as_root("compose", depth)?;
+fn compose(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster_as_root("compose", scope)?;
 
     for (variable, name, version) in
         [("COVEY_COMPOSE", "docker-compose", "5.5"), ("COVEY_TRAEFIK", "traefik", "3.7")]
@@ -300,8 +337,8 @@ fn compose(depth: Depth) -> Result<Vec<Job>, Failure> {
     Ok(jobs)
 }
 
-fn storage(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut jobs = cluster_as_root("storage", depth)?;
+fn storage(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster_as_root("storage", scope)?;
     let Some(program) = packages::program_from_conda_forge("seaweedfs", "4.18", "weed") else {
         return Err(Failure::Unsupported("no micromamba that installs seaweedfs".to_owned()));
     };
@@ -313,16 +350,16 @@ fn storage(depth: Depth) -> Result<Vec<Job>, Failure> {
     Ok(jobs)
 }
 
-fn models(depth: Depth) -> Result<Vec<Job>, Failure> {
+fn models(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     if !cmd("micromamba").arg("--version").succeeds() {
         return Err(Failure::Unsupported("micromamba not installed".to_owned()));
     }
 
-    cluster_as_root("models", depth)
+    cluster_as_root("models", scope)
 }
 
-fn other_systems(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut jobs = cluster_as_root("systems", depth)?;
+fn other_systems(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster_as_root("systems", scope)?;
 
     let emulators = Emulators::prepare()?;
     for job in &mut jobs {
@@ -345,8 +382,8 @@ fn workflows(_: Depth) -> Result<(), Failure> {
     }
 }
 
-fn two_versions(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut jobs = cluster("versions", depth)?;
+fn two_versions(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    let mut jobs = cluster("versions", scope)?;
 
     let next_program = versions::build_next()?;
     for job in &mut jobs {
@@ -363,17 +400,27 @@ mod tests {
     #[test]
     fn arguments_select_depth_stages_and_tests() {
         assert_eq!(parse("node cluster").unwrap(), "Standard cluster node []");
-        assert_eq!(parse("deep node -- raft").unwrap(), r#"Deep node ["raft"]"#);
-        assert_eq!(parse("quick").unwrap(), "Quick ui simulation logic []");
+        assert_eq!(parse("deep soak node -- raft").unwrap(), r#"Soak node ["raft"]"#);
+        assert_eq!(parse("quick").unwrap(), "Standard ui simulation logic []");
         assert!(parse("").unwrap().ends_with("logic []"));
-        assert!(parse("deep").unwrap().ends_with("versions []"));
+        assert!(parse("deep platforms").unwrap().ends_with("arm64 []"));
+        assert!(parse("deep node").is_err());
         assert!(parse("slow").is_err());
+    }
+
+    #[test]
+    fn each_stage_is_in_a_run_of_deep() {
+        let stages = DEEP.map(|run| run.check(&[]).unwrap().stages).concat();
+
+        for stage in STAGES {
+            assert!(stages.iter().any(|other| other.name == stage.name), "{}", stage.name);
+        }
     }
 
     fn parse(line: &str) -> Result<String, Failure> {
         let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
         let check = parse_arguments(&arguments)?;
         let names: Vec<&str> = check.stages.iter().map(|stage| stage.name).collect();
-        Ok(format!("{:?} {} {:?}", check.depth, names.join(" "), check.filters))
+        Ok(format!("{:?} {} {:?}", check.scope.depth, names.join(" "), check.scope.filters))
     }
 }

@@ -50,7 +50,7 @@ impl Prefix {
     /// Installs missing packages, and returns the prefix `name` in the target folder, without any
     /// process. The first call creates the prefix, which takes 700 MB.
     pub(crate) fn prepare(name: &str) -> Result<Self, Failure> {
-        packages::ensure(&["wine", "wine64", "gcc-mingw-w64-x86-64-posix"])?;
+        packages::ensure(&[packages::WINE, packages::MINGW].concat())?;
         let prefix = Self(places::target().join("wine").join(name));
 
         // The prefix is set up again whenever the libraries or the settings have changed.

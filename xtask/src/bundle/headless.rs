@@ -148,7 +148,7 @@ fn stage_prefix(
     let runner = if machine == ARCH {
         "env".to_owned()
     } else {
-        packages::ensure(&["qemu-user-static"])?;
+        packages::ensure(packages::QEMU)?;
         format!("qemu-{machine}-static")
     };
     help::write(|| cmd(&runner).arg(prefix.join("bin/covey")), staging)?;

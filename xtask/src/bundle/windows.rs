@@ -21,7 +21,7 @@ pub(super) fn build() -> Result<PathBuf, Failure> {
 
 /// Packs the installer.
 pub(crate) fn pack(packing: &Packing<'_>) -> Result<(), Failure> {
-    packages::ensure(&["nsis"])?;
+    packages::ensure(packages::NSIS)?;
 
     let Packing { programs, version, output, is_for_check } = packing;
     let installer = output.join(format!("covey-{version}-windows-x86_64-setup.exe"));

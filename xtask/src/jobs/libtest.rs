@@ -11,8 +11,8 @@ use std::{
 
 use super::{Job, Load};
 use crate::{
-    places,
     shell::{Cmd, Failure, io_failure},
+    workspace::Member,
 };
 
 /// Test executables of one build.
@@ -30,23 +30,13 @@ impl Binaries {
         Ok(Self(binaries))
     }
 
-    /// Lists the tests of the packages in `folders`, each with `load`.
-    ///
-    /// # Errors
-    ///
-    /// An executable that cannot be run, and a folder without tests: the package may have moved.
-    pub(crate) fn tests(&self, folders: &[&str], load: Load) -> Result<Vec<Job>, Failure> {
+    /// Lists the tests of `members`, each with `load`.
+    pub(crate) fn tests(&self, members: &[Member], load: Load) -> Result<Vec<Job>, Failure> {
         let mut jobs = Vec::new();
-        for folder in folders {
-            let manifest = places::root().join(folder).join("Cargo.toml");
-            let previous_count = jobs.len();
+        for member in members {
+            let manifest = member.folder.join("Cargo.toml");
             for binary in self.0.iter().filter(|binary| binary.manifest == manifest) {
                 jobs.extend(binary.tests(load)?);
-            }
-
-            if jobs.len() == previous_count {
-                let lines = vec![format!("{folder} has no tests")];
-                return Err(Failure::Findings { check: "tests", lines });
             }
         }
 
@@ -97,7 +87,8 @@ impl Binary {
 
             let mut command = self.command();
             command.args(["--exact", test, "--nocapture"]);
-            jobs.push(Job { name: format!("{}::{test}", self.target), command, load });
+            let name = format!("{}::{test}", self.target);
+            jobs.push(Job { name, command, load, needs: Vec::new() });
         }
 
         Ok(jobs)
@@ -114,7 +105,7 @@ impl Binary {
 }
 
 /// Returns the first string value of `key` in a line of JSON.
-fn string_field<'a>(line: &'a str, key: &str) -> Option<&'a str> {
+pub(crate) fn string_field<'a>(line: &'a str, key: &str) -> Option<&'a str> {
     let (_, rest) = line.split_once(&format!("\"{key}\":\""))?;
     let (value, _) = rest.split_once('"')?;
     Some(value)

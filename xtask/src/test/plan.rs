@@ -1,11 +1,14 @@
 //! Which tests run in which check, in which order, and with how much of the CPUs.
 //!
 //! A row applies to the tests whose names contain its text. A test without a row belongs to the
-//! standard check. Move a test to `deep` only if another test of the same promise stays.
+//! standard check. Move a test to `variants` or `soak` only if another test of its promise stays.
+
+use std::env::consts::OS;
 
 use crate::{
-    check::Depth,
+    check::{Depth, Scope},
     jobs::{Job, Load},
+    packages::{BROWSER, DOMAIN, Need, RESTIC},
     shell::Failure,
 };
 
@@ -17,16 +20,21 @@ pub(super) const NODE_LOAD: Load = Load::Percent(50);
 /// Exceptions for the tests of one kind.
 #[derive(Debug)]
 pub(super) struct Plan {
-    /// Tests that only `deep` runs.
-    deep: &'static [&'static str],
+    /// Tests of load, size and long series, which only `deep soak` runs.
+    soak: &'static [&'static str],
+    /// Tests that `deep soak` runs again, because they take a number of seeds, rounds or seconds.
+    repeated: &'static [&'static str],
+    /// Further cases of a promise, which `deep behaviour` adds to the standard check.
+    variants: &'static [&'static str],
+    /// Tests that need more than their stage. The stage must list these needs in `wants`.
+    needs: &'static [(&'static str, &'static [Need])],
     /// Tests that are long or have an unusual load. They start first, in this order.
     loads: &'static [(&'static str, Load)],
 }
 
 /// Plan of `tests/cluster`.
 pub(super) const CLUSTER: Plan = Plan {
-    deep: &[
-        // Load and size.
+    soak: &[
         "::backup_sources::two_thousand",
         "::burst::",
         "::coordination::barrier_of_a_thousand",
@@ -41,7 +49,21 @@ pub(super) const CLUSTER: Plan = Plan {
         "::services::hundreds_of_open_connections",
         "::soak::",
         "::sync_replication::series::",
-        // Further cases of a promise.
+    ],
+    repeated: &[
+        "cluster::consensus::",
+        "cluster::data::",
+        "cluster::exclusive::",
+        "cluster::failover::",
+        "cluster::histories::",
+        "cluster::judges::",
+        "cluster::name_leases::",
+        "cluster::network_status::",
+        "cluster::outages::",
+        "cluster::tasks::",
+        "cluster::workflows::",
+    ],
+    variants: &[
         "::address::network::variants::",
         "::address::stack::variants::",
         "::address::takeover::variants::",
@@ -95,6 +117,21 @@ pub(super) const CLUSTER: Plan = Plan {
         "::spares::",
         "::stacks::network::stacks_that_share",
         "::sync_replication::variants::",
+    ],
+    needs: &[
+        ("::address::privileges::agent_gains", DOMAIN),
+        ("::adopted_stack_fails_over_returns", BROWSER),
+        ("::adopt::variants::release_brings", BROWSER),
+        ("::backup_faults::", RESTIC),
+        ("::backup_sources::", RESTIC),
+        ("::domain::", DOMAIN),
+        ("::domain::browser_", BROWSER),
+        ("::domain::page::", BROWSER),
+        ("::editor::", BROWSER),
+        ("::https::paired_browser", BROWSER),
+        ("::network_status::reported_network_state", BROWSER),
+        ("::panel::", BROWSER),
+        ("::real_clients::", BROWSER),
     ],
     loads: &[
         ("::backup_targets::cut_cable", Load::Percent(15)),
@@ -192,14 +229,15 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
 
 /// Plan of the crates that perform I/O.
 pub(super) const NODE: Plan = Plan {
-    deep: &[
+    soak: &[
         "::a_large_file_resumes_in_its_middle",
         "::burst_of_agents_starts",
-        "::flipped_bit_in_any_other_file",
         "::intruder::garbage",
         "::log_of_large_entries_is_purged",
-        "at_any_step_of_a_return_or_restore",
     ],
+    repeated: &["covey_raft::tests::"],
+    variants: &["::flipped_bit_in_any_other_file", "at_any_step_of_a_return_or_restore"],
+    needs: &[],
     loads: &[
         ("covey_raft::tests::linearizability::", Load::Background),
         ("covey_raft::tests::damage::", Load::ONE_CORE),
@@ -210,11 +248,23 @@ pub(super) const NODE: Plan = Plan {
 };
 
 /// Plan of the crates without I/O.
-pub(super) const LOGIC: Plan = Plan { deep: &["::number_of_held_names_is_bounded"], loads: &[] };
+pub(super) const LOGIC: Plan = Plan {
+    soak: &["::number_of_held_names_is_bounded"],
+    repeated: &["covey_cluster_logic::tasks::"],
+    ..Plan::EMPTY
+};
+
+/// Plan of `tests/panel`, whose tests are files.
+pub(super) const PANEL: Plan = Plan {
+    soak: &["deep/load."],
+    repeated: &["deep/pages.", "deep/real.truth."],
+    variants: &["deep/"],
+    ..Plan::EMPTY
+};
 
 /// Plan of `tests/simulation`.
 pub(super) const SIMULATION: Plan = Plan {
-    deep: &[
+    soak: &[
         // Long spans of simulated time.
         "::events::day_of_churn",
         "::growth::",
@@ -223,29 +273,29 @@ pub(super) const SIMULATION: Plan = Plan {
         "::crdt::acknowledgement_before_the_disk_write_is_detected",
         "::name_leases::holder_that_ignores_its_lease_is_found",
     ],
-    loads: &[],
+    repeated: &["simulation::"],
+    ..Plan::EMPTY
 };
 
 impl Plan {
-    /// Returns the tests that run at `depth`, in their order and with their loads.
+    const EMPTY: Self = Self { soak: &[], repeated: &[], variants: &[], needs: &[], loads: &[] };
+
+    /// Returns the tests that run at the depth of `scope`, in their order and with their loads.
     ///
     /// # Errors
     ///
     /// Rows that match no test, as after a rename.
-    pub(super) fn apply(&self, mut jobs: Vec<Job>, depth: Depth) -> Result<Vec<Job>, Failure> {
-        let load_texts = self.loads.iter().map(|(text, _)| text);
-        let mut lines = Vec::new();
-        for text in self.deep.iter().chain(load_texts) {
-            if !jobs.iter().any(|job| job.name.contains(text)) {
-                lines.push(format!("no test matches {text}"));
-            }
-        }
+    pub(super) fn apply(&self, mut jobs: Vec<Job>, scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+        let lines = self.stale_rows(&jobs, scope, OS);
         if !lines.is_empty() {
             return Err(Failure::Findings { check: file!(), lines });
         }
 
-        if depth != Depth::Deep {
-            jobs.retain(|job| !matches_any(job, self.deep));
+        jobs.retain(|job| self.runs_at(job, scope.depth));
+        for &(text, needs) in self.needs {
+            for job in jobs.iter_mut().filter(|job| job.name.contains(text)) {
+                job.needs.extend(needs);
+            }
         }
 
         // Tests with a row in `loads` come first, in the order of the rows.
@@ -258,6 +308,31 @@ impl Plan {
         ordered.extend(jobs);
 
         Ok(ordered)
+    }
+
+    fn runs_at(&self, job: &Job, depth: Depth) -> bool {
+        let is_soak = matches_any(job, self.soak);
+        match depth {
+            Depth::Standard => !is_soak && !matches_any(job, self.variants),
+            Depth::Variants => !is_soak,
+            Depth::Soak => is_soak || matches_any(job, self.repeated),
+            Depth::Full => true,
+        }
+    }
+
+    /// Returns a finding for each row that matches no test.
+    fn stale_rows(&self, jobs: &[Job], scope: Scope<'_>, system: &str) -> Vec<String> {
+        // Some tests exist only on Linux, and a filter leaves whole crates unbuilt.
+        if system != "linux" || !scope.filters.is_empty() {
+            return Vec::new();
+        }
+
+        let mut texts = [self.soak, self.repeated, self.variants].concat();
+        texts.extend(self.needs.iter().map(|(text, _)| text));
+        texts.extend(self.loads.iter().map(|(text, _)| text));
+
+        texts.retain(|text| !jobs.iter().any(|job| job.name.contains(text)));
+        texts.iter().map(|text| format!("no test matches {text}")).collect()
     }
 }
 
@@ -279,28 +354,66 @@ fn matches_any(job: &Job, texts: &[&str]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shell::cmd;
+    use crate::{
+        files, places,
+        shell::{cmd, read},
+    };
 
-    const PLAN: Plan = Plan { deep: &["variant"], loads: &[("long", Load::ONE_CORE)] };
+    const PLAN: Plan = Plan {
+        soak: &["size"],
+        repeated: &["long"],
+        variants: &["variant"],
+        needs: &[],
+        loads: &[("long", Load::ONE_CORE)],
+    };
 
     #[test]
-    fn long_tests_start_first_and_variants_run_only_in_deep() {
-        let tests = ["new", "variant", "long"];
-
-        assert_eq!(apply(&tests, Depth::Standard).unwrap(), ["long", "new"]);
-        assert_eq!(apply(&tests, Depth::Deep).unwrap(), ["long", "new", "variant"]);
+    fn long_tests_start_first_and_each_test_is_in_behaviour_or_soak() {
+        assert_eq!(apply(Depth::Standard), ["long", "new"]);
+        assert_eq!(apply(Depth::Variants), ["long", "new", "variant"]);
+        assert_eq!(apply(Depth::Soak), ["long", "size"]);
+        assert_eq!(apply(Depth::Full), ["long", "new", "variant", "size"]);
     }
 
     #[test]
-    fn row_without_a_test_is_an_error() {
-        assert!(apply(&["renamed", "long"], Depth::Standard).is_err());
+    fn row_without_a_test_is_an_error_only_where_all_tests_are_built() {
+        let jobs = jobs(&["renamed", "long", "size"]);
+        let all = Scope { depth: Depth::Standard, filters: &[] };
+        let filtered = Scope { filters: &["long".to_owned()], ..all };
+
+        assert_eq!(PLAN.stale_rows(&jobs, all, "linux"), ["no test matches variant"]);
+        assert_eq!(PLAN.stale_rows(&jobs, all, "macos"), [""; 0]);
+        assert_eq!(PLAN.stale_rows(&jobs, filtered, "linux"), [""; 0]);
+        assert_eq!(PLAN.apply(jobs, all).is_err(), OS == "linux");
     }
 
-    fn apply(names: &[&str], depth: Depth) -> Result<Vec<String>, Failure> {
-        let jobs = names
+    #[test]
+    fn each_cluster_test_with_rounds_runs_all_of_them_in_some_run() {
+        let folder = places::root().join("tests/cluster");
+        for path in files::below(&folder, ".rs").unwrap() {
+            let text = read(&path).unwrap();
+            let has_rounds = text.contains("rounds()") || text.contains("rounds_or(");
+            if !has_rounds || path.starts_with(folder.join("src")) {
+                continue;
+            }
+
+            let module = path.strip_prefix(&folder).unwrap().with_extension("");
+            let module = format!("::{}::", module.to_string_lossy().replace(['/', '\\'], "::"));
+            let rows = [CLUSTER.soak, CLUSTER.repeated, &["::servers::"]].concat();
+            assert!(rows.iter().any(|row| row.contains(&module)), "add {module} to `repeated`");
+        }
+    }
+
+    fn apply(depth: Depth) -> Vec<String> {
+        let jobs = jobs(&["new", "variant", "size", "long"]);
+        let jobs = PLAN.apply(jobs, Scope { depth, filters: &[] }).unwrap();
+        jobs.into_iter().map(|job| job.name).collect()
+    }
+
+    fn jobs(names: &[&str]) -> Vec<Job> {
+        names
             .iter()
             .map(|name| Job::new(name, cmd("true"), CLUSTER_LOAD))
-            .collect();
-        Ok(PLAN.apply(jobs, depth)?.into_iter().map(|job| job.name).collect())
+            .collect()
     }
 }

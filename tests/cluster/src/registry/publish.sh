@@ -102,7 +102,7 @@ store "$layer.tar" layer.v1.tar
 layers="[{$descriptor}]"
 
 cat > config.json <<END
-{"architecture": "$(dpkg --print-architecture)", "os": "linux", "created": "2025-01-01T00:00:00Z",
+{"architecture": "$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')", "os": "linux", "created": "2025-01-01T00:00:00Z",
  "config": $config, "history": [{"created": "2025-01-01T00:00:00Z"}],
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$hash"]}}
 END
