@@ -1,6 +1,6 @@
 //! Node.js, and the npm packages that the lock file of a folder lists.
 //!
-//! Building and testing the panel needs a recent Node.js. If the system's version is too old, this
+//! Building and testing the panel needs a recent Node.js and npm. If the system's is too old, this
 //! module installs a private copy in the target folder, and puts it first in `PATH`.
 
 use std::{env, ffi::OsString, fs, path::PathBuf, sync::OnceLock};
@@ -17,7 +17,10 @@ const MIN_NODE_VERSION: (u32, u32) = (20, 19);
 /// Node.js, such as Debian 12.
 const PRIVATE_NODE_VERSION: &str = "22.23.3";
 
-/// Package of the private copy of npm. The npm of Debian 12 rejects lock files of later versions.
+/// Minimum version of npm. Earlier ones, as in Debian 12 and 13, reject the lock files.
+const MIN_NPM_VERSION: (u32, u32) = (11, 0);
+
+/// Package of the private copy of npm.
 const PRIVATE_NPM_PACKAGE: &str = "npm@11.19.1";
 
 /// Returns a command for `program` (`node`, `npm`) with a recent enough Node.js.
@@ -71,8 +74,13 @@ fn find_or_install() -> Result<Vec<PathBuf>, Failure> {
     packages::ensure(packages::NODE_JS)?;
 
     let (major, minor) = version("node").ok_or_else(missing_node)?;
-    if (major, minor) >= MIN_NODE_VERSION && cmd("npm").arg("--version").succeeds() {
-        return Ok(Vec::new());
+    if (major, minor) >= MIN_NODE_VERSION {
+        // `js` starts a private copy through `env`, which Windows lacks.
+        if cfg!(windows) || version("npm").is_some_and(|npm| npm >= MIN_NPM_VERSION) {
+            return Ok(Vec::new());
+        }
+
+        return install_copy(None);
     }
 
     let package = match (env::consts::OS, env::consts::ARCH) {
@@ -83,7 +91,7 @@ fn find_or_install() -> Result<Vec<PathBuf>, Failure> {
     print_line(&format!(
         "  Node.js {major}.{minor} is too old; npm brings {PRIVATE_NODE_VERSION} along"
     ));
-    install_copy(package)
+    install_copy(Some(package))
 }
 
 /// Returns the error that asks the user to install Node.js.
@@ -95,25 +103,31 @@ fn missing_node() -> Failure {
     ))
 }
 
-/// Installs Node.js and npm from the npm registry into the target folder.
-fn install_copy(package: &str) -> Result<Vec<PathBuf>, Failure> {
-    let folder = places::target().join("node");
+/// Installs npm, and Node.js from `node_package` if given, into the target folder.
+fn install_copy(node_package: Option<&str>) -> Result<Vec<PathBuf>, Failure> {
+    let folder = places::target().join(node_package.unwrap_or("npm"));
     let modules = folder.join("node_modules");
-    let programs = modules.join(package).join("bin");
 
-    let has_node = programs.join("node").to_str().and_then(version).is_some();
-    let has_npm = modules.join("npm/package.json").exists();
-    if !has_node || !has_npm {
+    let mut packages = vec![PRIVATE_NPM_PACKAGE.to_owned()];
+    let mut program_folders = vec![modules.join(".bin")];
+    let mut is_installed = modules.join(".bin/npm").exists();
+    if let Some(package) = node_package {
+        let programs = modules.join(package).join("bin");
+        is_installed &= programs.join("node").to_str().and_then(version).is_some();
+        packages.push(format!("{package}@{PRIVATE_NODE_VERSION}"));
+        program_folders.insert(0, programs);
+    }
+
+    if !is_installed {
         fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
         cmd("npm")
             .words("install --no-save --no-audit --no-fund --prefix")
             .arg(&folder)
-            .arg(format!("{package}@{PRIVATE_NODE_VERSION}"))
-            .arg(PRIVATE_NPM_PACKAGE)
+            .args(&packages)
             .run()?;
     }
 
-    Ok(vec![programs, modules.join(".bin")])
+    Ok(program_folders)
 }
 
 /// Returns the major and minor version that `program --version` prints: `(22, 23)` for `v22.23.3`.
