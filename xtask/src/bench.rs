@@ -12,7 +12,7 @@ use crate::{
     },
     javascript,
     packages::{self, BROWSER, DISPLAY, NETWORKS, PYTHON, WINDOW},
-    places, run,
+    panel, places,
     shell::{Failure, cargo, cmd, print_line, redirect_output},
 };
 
@@ -60,7 +60,7 @@ fn measure_release(arguments: &[String], needs_app: bool) -> Result<(), Failure>
     let with_peers = arguments.iter().any(|argument| argument == PEERS);
     let peers = if with_peers { Some(install_peers()?) } else { None };
 
-    run::build_panel()?;
+    panel::build()?;
     javascript::install("tests/panel")?;
     print_line("a release build takes half an hour or more on two cores");
     let bench = build(needs_app)?.join("covey-bench");

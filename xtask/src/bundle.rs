@@ -15,7 +15,7 @@ use std::{
 
 use self::headless::Architecture;
 use crate::{
-    files, javascript, packages, places, run,
+    files, javascript, packages, panel, places,
     shell::{Failure, cargo, cmd, io_failure, print_line},
 };
 
@@ -78,7 +78,7 @@ pub(crate) fn bundle(arguments: &[String]) -> Result<(), Failure> {
 
     let output = places::target().join("packages");
     fs::create_dir_all(&output).map_err(|source| io_failure(&output, source))?;
-    run::build_panel()?;
+    panel::build()?;
 
     print_line("a release build takes half an hour or more on two cores");
     make_kind(&output)?;

@@ -7,7 +7,7 @@ use std::{fs, path::Path};
 
 use crate::{
     bundle::{self, Profile},
-    depends, files, packages, places, run,
+    depends, files, packages, panel, places,
     shell::{Failure, cmd, io_failure, print_line},
 };
 
@@ -38,7 +38,7 @@ pub(crate) fn check() -> Result<(), Failure> {
         return Err(Failure::Unsupported("this system does not use dpkg".to_owned()));
     }
 
-    run::build_panel()?;
+    panel::build()?;
     let built = bundle::make(Profile::Debug)?;
     let Some(package) = built.iter().find(|path| path.extension().is_some_and(|e| e == "deb"))
     else {

@@ -16,7 +16,7 @@ use crate::{
         windows,
     },
     cross::{self, Target},
-    files, packages, places, run,
+    files, packages, panel, places,
     shell::{Cmd, Failure, cargo, cmd, io_failure},
     wine::Prefix,
 };
@@ -31,7 +31,7 @@ pub(crate) fn check() -> Result<(), Failure> {
         return Err(Failure::Unsupported("this user is not root".to_owned()));
     }
 
-    run::build_panel()?;
+    panel::build()?;
     let folder = files::empty_folder(places::target().join("installers"))?;
     let amd64 = link_statically(&folder)?;
     let arm64 = cross_build(Target::LinuxArm64)?;
@@ -57,7 +57,7 @@ pub(crate) fn check_arm64() -> Result<(), Failure> {
         return Err(Failure::Unsupported("this user is not root".to_owned()));
     }
 
-    run::build_panel()?;
+    panel::build()?;
     let programs = headless::build(Architecture::Arm64, "")?;
     let folder = files::empty_folder(places::target().join("arm64-package"))?;
     let packing =

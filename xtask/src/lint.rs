@@ -10,7 +10,7 @@ use crate::{
     deb, deny, features, javascript,
     jobs::{Job, Load},
     packages::{COMPILER, GIT, NODE_JS, WINDOW},
-    run,
+    panel,
     shell::{Failure, cargo, cmd, print_line},
     tidy, workspace,
 };
@@ -46,7 +46,7 @@ fn format(_: Depth) -> Result<(), Failure> {
 
 fn clippy(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     require_component("clippy", "clippy")?;
-    run::build_panel()?;
+    panel::build()?;
 
     let call = workspace::command("clippy").words("--all-targets --quiet --keep-going");
     Ok(vec![Job::new("workspace", call.words("-- -D warnings"), Load::Exclusive)])

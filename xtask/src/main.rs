@@ -22,6 +22,7 @@ mod javascript;
 mod jobs;
 mod lint;
 mod packages;
+mod panel;
 mod pictures;
 mod places;
 mod run;

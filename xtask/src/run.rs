@@ -3,10 +3,10 @@
 use std::{collections::BTreeSet, env, path::Path};
 
 use crate::{
-    bundle, files, javascript,
+    bundle,
     jobs::libtest::string_field,
     packages::{self, COMPILER, NODE_JS, Need, WINDOW},
-    places,
+    panel,
     shell::{Failure, cargo, cmd, print_line},
 };
 
@@ -31,7 +31,7 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
     }
 
     print_line("A first build compiles everything, which takes 10 to 20 minutes.");
-    build_panel()?;
+    panel::build()?;
     let program = match reason_for_browser(has_display(), &missing) {
         None => cmd(&build(bundle::APP)?),
         Some(reason) => {
@@ -84,37 +84,6 @@ fn build(program: &str) -> Result<String, Failure> {
 fn find_executable<'a>(messages: &'a str, program: &str) -> Option<&'a str> {
     let mut paths = messages.lines().filter_map(|line| string_field(line, "executable"));
     paths.find(|path| Path::new(path).file_stem().is_some_and(|stem| stem == program))
-}
-
-/// Builds the panel into `ui/dist` if its sources have changed. Crates that embed the panel are
-/// recompiled after a build.
-pub(crate) fn build_panel() -> Result<(), Failure> {
-    if is_panel_up_to_date()? {
-        return Ok(());
-    }
-
-    javascript::install("ui")?;
-    javascript::js("npm")?.words("run build").folder("ui").run()
-}
-
-/// Returns `true` if the panel was built after the last change of its sources.
-fn is_panel_up_to_date() -> Result<bool, Failure> {
-    let ui = places::root().join("ui");
-    let dist = ui.join("dist");
-
-    // Without `assets`, `dist` holds only the placeholder page.
-    if !dist.join("assets").exists() {
-        return Ok(false);
-    }
-    let Some(built_at) = files::modified_at(&dist.join("index.html")) else {
-        return Ok(false);
-    };
-
-    let mut sources = files::below(&ui, "")?;
-    sources.retain(|path| !path.starts_with(&dist));
-    Ok(sources
-        .iter()
-        .all(|path| files::modified_at(path).is_some_and(|at| at < built_at)))
 }
 
 fn has_display() -> bool {

@@ -10,7 +10,7 @@ use crate::{
     bundle::{self, Profile},
     files,
     jobs::{Job, Load, libtest::Binaries},
-    packages, run,
+    packages, panel,
     shell::{Cmd, Failure, cargo, read},
     workspace::{self, Member},
 };
@@ -22,7 +22,7 @@ static EVERYTHING: OnceLock<Binaries> = OnceLock::new();
 pub(super) fn everything() -> Result<(), Failure> {
     // Without Node.js, the stages that need the panel are skipped, and the others still run.
     if packages::missing(packages::NODE_JS).is_empty() {
-        run::build_panel()?;
+        panel::build()?;
     }
 
     let binaries = Binaries::build(workspace::command("build").words("--bins --tests"))?;
@@ -33,7 +33,7 @@ pub(super) fn everything() -> Result<(), Failure> {
 /// Builds the panel, `covey` with its helpers, and `further` programs.
 pub(super) fn programs(further: &[&str]) -> Result<(), Failure> {
     if EVERYTHING.get().is_none() {
-        run::build_panel()?;
+        panel::build()?;
         bundle::build(Profile::Debug, &[&bundle::PROGRAMS, further].concat())?;
     }
 
