@@ -38,11 +38,12 @@ async fn serve(profile: &str, pipe: &mut PipeEndpoint) -> Result<End, StartFailu
         .map_err(|error| StartFailure::new(FailureKind::Settings, &error))?;
     let folder = options.data_dir.clone();
     let address = options.control;
-    let node = covey_node::start(options)
+    let control = covey_extensions::start(options)
         .await
         .map_err(|error| StartFailure::new(failure_kind(&error), &error))?;
 
-    let control = Control::new(node.clone()).with_demo(env::current_exe().ok());
+    let node = control.node().clone();
+    let control = control.with_demo(env::current_exe().ok());
     let opened = Box::pin(HttpEndpoint::open_in(control.clone(), address, &folder)).await;
     let (http, control_file) = match opened {
         Ok(endpoint_and_file) => endpoint_and_file,

@@ -484,11 +484,6 @@ pub(super) enum Verb {
         #[arg(value_parser = json, default_value = "{}")]
         arguments: serde_json::Value,
     },
-    /// Print the control interface in TypeScript
-    // Without this command, the linker drops the generator from the packages.
-    #[cfg(debug_assertions)]
-    #[command(hide = true)]
-    Bindings,
     /// Run Covey for the app, which controls it through standard input and output
     #[command(hide = true, name = covey_node::endpoints::pipe::COMMAND)]
     AppNode {

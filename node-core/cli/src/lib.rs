@@ -210,10 +210,5 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
             Ok(())
         }
         Verb::AppNode { name } => Box::pin(app_node::run(&name)).await,
-        #[cfg(debug_assertions)]
-        Verb::Bindings => {
-            out.text(covey_node::control::bindings::generate().trim_end());
-            Ok(())
-        }
     }
 }

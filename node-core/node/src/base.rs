@@ -14,8 +14,8 @@ pub mod requests;
 pub(crate) mod stewardship;
 pub(crate) mod supervisor;
 pub mod threads;
-pub(crate) mod ticks;
-pub(crate) mod tunnel;
+pub mod ticks;
+pub mod tunnel;
 pub mod views;
 
 use covey_cluster_logic::cluster_state::StatePart;
@@ -33,28 +33,28 @@ use self::{
 
 /// Parts of a node that every feature may use; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
-pub(crate) struct Base {
+pub struct Base {
     /// Id of this node.
-    pub(crate) id: NodeId,
-    pub(crate) net: Net,
+    pub id: NodeId,
+    pub net: Net,
     /// Runs the processes of agents.
-    pub(crate) host: Host,
-    pub(crate) consensus: ConsensusHandle,
+    pub host: Host,
+    pub consensus: ConsensusHandle,
     /// Queue for requests to the event loop that expect an answer.
-    pub(crate) requests: RequestQueue,
+    pub requests: RequestQueue,
     /// Input queue of the event loop; closes when the node stops.
-    pub(crate) inputs: mpsc::Sender<Input>,
+    pub inputs: mpsc::Sender<Input>,
     /// Byte streams to and from other members.
-    pub(crate) tunnels: Tunnels,
+    pub tunnels: Tunnels,
     /// Owner of the long-lived tasks.
     pub(crate) supervisor: Supervisor,
     /// Owner of the short-lived tasks of requests and connections, which end last at shutdown.
-    pub(crate) tasks: TaskSet,
+    pub tasks: TaskSet,
 }
 
 impl Base {
     /// Spawns a long-lived task, and creates it again after a panic; see [`Supervisor::supervise`].
-    pub(crate) fn supervise<F: Future<Output = ()> + Send + 'static>(
+    pub fn supervise<F: Future<Output = ()> + Send + 'static>(
         &self,
         name: &'static str,
         mut create: impl FnMut(Self) -> F + Send + 'static,
@@ -65,12 +65,8 @@ impl Base {
     }
 
     /// Spawns a task like [`Self::supervise`], and gives each of its runs a clone of `state`.
-    pub(crate) fn supervise_with<S, F>(
-        &self,
-        name: &'static str,
-        state: S,
-        create: fn(Self, S) -> F,
-    ) where
+    pub fn supervise_with<S, F>(&self, name: &'static str, state: S, create: fn(Self, S) -> F)
+    where
         S: Clone + Send + 'static,
         F: Future<Output = ()> + Send + 'static,
     {

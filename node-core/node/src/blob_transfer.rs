@@ -33,7 +33,7 @@ const READ_AHEAD: usize = 8;
 
 /// Access to this node's content store, and to those of the other members; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Content {
+pub struct Content {
     store: ContentStore,
     net: Net,
     /// Trees that this node keeps and that the last repair could not complete.
@@ -65,7 +65,7 @@ impl TunnelRequest for ContentRequest {
 /// Why a tree could not be fetched completely. The parts that did arrive stay in the cache for the
 /// next attempt, as long as the quota allows.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ContentFetchError {
+pub enum ContentFetchError {
     /// No reachable member has the missing parts. The remedy is to start a computer that has them.
     #[error("no reachable computer has all of the content {0}: start the one that it comes from")]
     NoHolder(ContentId),
@@ -122,12 +122,12 @@ impl Content {
     }
 
     /// Returns the store of this node. Its methods block the thread.
-    pub(crate) fn store(&self) -> &ContentStore {
+    pub fn store(&self) -> &ContentStore {
         &self.store
     }
 
     /// Runs `work` on a thread that may block.
-    pub(crate) async fn run<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce(&ContentStore) -> Result<T, ContentError> + Send + 'static,
     ) -> Result<T, ContentError> {

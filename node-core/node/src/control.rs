@@ -2,6 +2,7 @@
 //!
 //! One list ([`COMMANDS`]) defines the arguments, reply, role and confirmation tier of each
 //! command; dispatch, routes, permissions, TypeScript and the command palette derive from the list.
+//! Each [`Extension`] appends its own commands.
 //! Two endpoints serve the commands alike: [`http`](crate::endpoints::http) for browsers and the
 //! command line, [`pipe`](crate::endpoints::pipe) for the window.
 //!
@@ -18,7 +19,7 @@
 //!
 //! Authorisation by the cluster: the node checks the certificate of the actor again.
 
-pub mod bindings;
+pub mod command;
 pub mod endpoint;
 
 pub(crate) mod access;
@@ -33,7 +34,6 @@ mod backup;
 mod backup_restore;
 mod call_limits;
 mod caller;
-pub(crate) mod command;
 mod commands;
 mod coordination;
 mod data;
@@ -47,6 +47,7 @@ mod error;
 mod event;
 mod exec;
 mod exposure;
+mod extension;
 mod frame;
 mod group;
 mod https;
@@ -96,9 +97,11 @@ mod tests;
 pub use self::dispatch::Control;
 pub use crate::base::json::to_json;
 pub(crate) use agent_api::AgentApi;
+pub use caller::Caller;
 pub use command::{CommandEntry, CommandRequest, ConfirmationLevel};
 pub use commands::COMMANDS;
 pub use error::{ApiError, ApiResult, ErrorCode};
+pub use extension::{Extension, ExtensionState, commands_with};
 pub use frame::{Frame, FrameError, FrameRows, TopicView};
 pub use subscription::Subscription;
 pub use token::Token;

@@ -9,6 +9,7 @@ mod call_limits;
 mod crdt;
 mod jobs;
 mod logs;
+mod parts;
 mod replay;
 mod sessions;
 mod settings;
@@ -76,7 +77,7 @@ pub struct NodeHandle {
 
 /// Handle that does not keep the node running, for a task of the node itself.
 #[derive(Clone, Debug)]
-pub(crate) struct WeakNodeHandle {
+pub struct WeakNodeHandle {
     /// Handle whose queue is closed.
     detached: NodeHandle,
     requests: mpsc::WeakSender<DriverRequest>,
@@ -84,7 +85,8 @@ pub(crate) struct WeakNodeHandle {
 
 impl WeakNodeHandle {
     /// Returns a handle; `None` once the last one was dropped.
-    pub(crate) fn upgrade(&self) -> Option<NodeHandle> {
+    #[must_use]
+    pub fn upgrade(&self) -> Option<NodeHandle> {
         Some(NodeHandle { requests: self.requests.upgrade()?, ..self.detached.clone() })
     }
 }
@@ -96,7 +98,9 @@ impl NodeHandle {
         self.id
     }
 
-    pub(crate) fn downgrade(&self) -> WeakNodeHandle {
+    /// Returns a handle that does not keep the node running.
+    #[must_use]
+    pub fn downgrade(&self) -> WeakNodeHandle {
         let (closed, _) = mpsc::channel(1);
         let detached = Self { requests: closed, ..self.clone() };
         WeakNodeHandle { detached, requests: self.requests.downgrade() }
@@ -138,7 +142,7 @@ impl NodeHandle {
 
     /// Executes a command on behalf of this node's user. Use it only for commands that return no
     /// data: any outcome other than `Done` is a bug, and panics.
-    pub(crate) async fn execute(&self, command: Command) -> Result<(), AskError> {
+    pub async fn execute(&self, command: Command) -> Result<(), AskError> {
         let outcome = self.command(self.id, command).await?;
         assert!(matches!(outcome, CommandOutcome::Done), "C1: unexpected outcome: {outcome:?}");
         Ok(())

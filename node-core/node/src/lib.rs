@@ -11,10 +11,14 @@
 //! Each service of the cluster has a module that is named for its subject. The modules form layers,
 //! which `ARCHITECTURE.md` lists.
 
+// The tests share their harness with the extensions, which know this crate by its name.
+#[cfg(test)]
+extern crate self as covey_node;
+
 mod address;
 pub mod auctions;
 pub mod base;
-mod blob_transfer;
+pub mod blob_transfer;
 mod call_limits;
 mod client_keys;
 mod clock_sync;
@@ -40,7 +44,7 @@ pub mod models;
 mod notifications;
 pub mod observe;
 mod operations;
-mod power;
+pub mod power;
 mod preflight;
 mod questions;
 mod reservations;
@@ -60,4 +64,4 @@ pub mod wake_on_lan;
 
 pub use base::{options::StartOptions, views::Views};
 pub use handle::NodeHandle;
-pub use start::start;
+pub use start::{start, start_with};

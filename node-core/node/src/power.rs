@@ -27,7 +27,7 @@ use crate::jobs::Jobs;
 
 /// Work during which an idle computer must not go to sleep; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Workload {
+pub struct Workload {
     jobs: Jobs,
     /// Channel with one receiver for each other piece of work.
     holds: watch::Sender<()>,
@@ -39,7 +39,7 @@ impl Workload {
     }
 
     /// Keeps the computer awake until the result is dropped.
-    pub(crate) fn keep_awake(&self) -> impl Send + Sync + use<> {
+    pub fn keep_awake(&self) -> impl Send + Sync + use<> {
         self.holds.subscribe()
     }
 

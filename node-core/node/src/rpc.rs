@@ -52,17 +52,15 @@ mod window;
 pub(crate) use async_calls::AsyncCalls;
 pub use async_calls::{AsyncHandle, AsyncHandleError, AsyncResult, MAX_ASYNC_CALLS, RESULT_TTL};
 pub use call::{CallReply, RpcCall};
-pub use error::AgentCallError;
-pub(crate) use error::RpcFault;
+pub use error::{AgentCallError, RpcFault};
 pub use link::{MAX_AWAITED_CALLS, MAX_SERVED_CALLS, MAX_SERVED_LEN};
-pub(crate) use machine::{MessageCounts, Rpc};
-pub(crate) use ports::{
-    AgentMessage, Agents, FrameTransport, HostedAgents, PreviousAttempt, RouteError, RouteRequest,
-    UnsentReason,
-};
+pub(crate) use machine::MessageCounts;
+pub use machine::Rpc;
+pub use ports::{AgentMessage, Agents, FrameTransport, HostedAgents, UnsentReason};
+pub(crate) use ports::{PreviousAttempt, RouteError, RouteRequest};
+pub use queries::{PeerQuery, RoundTrip};
 #[cfg(test)]
 pub(crate) use queries::check_corpus;
-pub(crate) use queries::{PeerQuery, RoundTrip};
 pub use routes::Routes;
 
 /// Maximum length of parameters and of a result, in bytes; the same within and across nodes.
@@ -72,4 +70,4 @@ pub const MAX_BODY_LEN: usize = 1 << 20;
 pub const MAX_LOG_LINES: u32 = 1_000;
 
 /// The RPC layer of a real node, with its hosted agents and its network.
-pub(crate) type NodeRpc = Rpc<HostedAgents, covey_net::Net>;
+pub type NodeRpc = Rpc<HostedAgents, covey_net::Net>;

@@ -14,6 +14,7 @@ use covey_os::{clock, descriptors, folder, task::TaskSet};
 use covey_raft::ConsensusHandle;
 use covey_runner::{GuardProgram, Host, HostConfig, Sampler};
 use covey_types::NodeId;
+use futures::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 
 use crate::{
@@ -25,7 +26,7 @@ use crate::{
     blob_transfer::{self, Content},
     call_limits::{self, Guard, Rules},
     clock_sync,
-    control::AgentApi,
+    control::{AgentApi, Control, Extension},
     data_folders::{commits, leftovers, mounts, snapshot_catalogs, snapshots},
     domain,
     driver::{
@@ -67,12 +68,32 @@ struct Foundation {
     names: watch::Receiver<u64>,
 }
 
-/// Starts a node on the current runtime.
+/// Starts a node without extensions on the current runtime.
 ///
 /// # Errors
 ///
 /// See [`StartError`].
-pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> {
+pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
+    Ok(start_with(options, &[]).await?.node)
+}
+
+/// Starts a node with `extensions` on the current runtime, and returns its control interface.
+///
+/// # Errors
+///
+/// See [`StartError`].
+pub fn start_with(
+    options: StartOptions,
+    extensions: &'static [Extension],
+) -> BoxFuture<'static, Result<Control, StartError>> {
+    // Each crate that awaits a future without a box compiles it again, with all that it awaits.
+    Box::pin(start_node(options, extensions))
+}
+
+async fn start_node(
+    mut options: StartOptions,
+    extensions: &'static [Extension],
+) -> Result<Control, StartError> {
     // Raise the limit on open files.
     descriptors::raise();
 
@@ -153,7 +174,6 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
         names: views.names(),
     };
     let parts = start_features(&options, foundation)?;
-    fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
 
     // Everything outside the node, including its agents, reaches it through this handle.
     let (stopped_sender, stopped_receiver) = watch::channel(None);
@@ -174,6 +194,13 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     backup::start(&base, &handle);
     discard_join_key_after_use(&base, &options, &handle);
 
+    // Members are served only once every feature has registered its queries and tunnels.
+    let states = extensions
+        .iter()
+        .map(|extension| (extension.start)(&base, &handle))
+        .collect();
+    fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
+
     let driver_inputs = DriverInputs {
         net: from_net,
         store: from_store,
@@ -190,7 +217,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     );
 
     tracing::info!(node = ?id, ?incarnation, "node started");
-    Ok(handle)
+    Ok(Control::with_extensions(handle, extensions, states))
 }
 
 /// Starts the features in the order of their dependencies.

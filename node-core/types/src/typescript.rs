@@ -1,7 +1,5 @@
 //! TypeScript types of values that JSON holds as plain text or numbers.
 
-use ts_rs::{Config, TS};
-
 use crate::{
     agent::SnapshotId,
     backup::target::RepositoryAddress,
@@ -16,25 +14,7 @@ use crate::{
     trace::TraceContext,
 };
 
-/// Implements `TS` for each Rust type, so that generated bindings use the given TypeScript type.
-macro_rules! typescript {
-    ($($name:ty => $text:literal),* $(,)?) => {$(
-        impl TS for $name {
-            type WithoutGenerics = Self;
-            type OptionInnerType = Self;
-
-            fn name(_: &Config) -> String {
-                $text.to_owned()
-            }
-
-            fn inline(config: &Config) -> String {
-                Self::name(config)
-            }
-        }
-    )*};
-}
-
-typescript! {
+ts_rs::plain_types! {
     ClusterId => "string",
     ContentId => "string",
     DomainName => "string",

@@ -36,7 +36,12 @@ const RULES: &[Rule] = &[
     Rule { folder: "tests/simulation", banned: &["tokio::", "SystemTime::now", "Instant::now"] },
     Rule {
         folder: "tests/cluster",
-        banned: &["covey_node_logic::Node", "covey_node::driver", "covey_node::start"],
+        banned: &[
+            "covey_node_logic::Node",
+            "covey_node::driver",
+            "covey_node::start",
+            "covey_extensions",
+        ],
     },
 ];
 

@@ -171,8 +171,8 @@ pub(super) async fn run_node(demo_folder: &Path, name: String) -> CliResult<()> 
     let address = options.control;
 
     let serve = async {
-        let node = covey_node::start(options).await?;
-        let control = Control::new(node.clone());
+        let control = covey_extensions::start(options).await?;
+        let node = control.node().clone();
         let endpoint = HttpEndpoint::open(control, address, token).await?;
         let _file = endpoint
             .endpoint()

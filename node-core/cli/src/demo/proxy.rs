@@ -306,14 +306,12 @@ fn refusal(why: &str, next: &str) -> Response {
 
 #[cfg(test)]
 mod tests {
-    use covey_node::control::COMMANDS;
-
     use super::*;
 
     #[test]
     fn refused_commands_exist() {
         for name in REFUSED_COMMANDS {
-            assert!(COMMANDS.iter().any(|entry| entry.name == name), "{name}");
+            assert!(covey_extensions::commands().any(|entry| entry.name == name), "{name}");
         }
     }
 }

@@ -29,8 +29,9 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     let data = options.data_dir.clone();
     let address = options.control;
 
-    let handle = covey_node::start(options).await?;
-    let control = Control::new(handle.clone()).with_demo(env::current_exe().ok());
+    let control = covey_extensions::start(options).await?;
+    let handle = control.node().clone();
+    let control = control.with_demo(env::current_exe().ok());
     let result = Box::pin(HttpEndpoint::open_in(control.clone(), address, &data)).await;
     let (endpoint, control_file) = match result {
         Ok(endpoint_and_file) => endpoint_and_file,

@@ -4,7 +4,6 @@ use clap::Parser as _;
 use covey_database::{Damage, StoreError};
 use covey_node::{
     StartOptions,
-    control::COMMANDS,
     driver::{self, StartError},
 };
 use covey_node_logic::problems::Remedy;
@@ -111,14 +110,14 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
         assert!(is_valid_command(remedy.line.strip_prefix("covey ").unwrap()), "{remedy:?}");
         let Some(action) = &remedy.action else { continue };
         let command = &serde_json::json!(action)["command"];
-        let is_known = COMMANDS.iter().any(|entry| command == entry.name);
+        let is_known = covey_extensions::commands().any(|entry| command == entry.name);
         assert!(is_known || command == "open", "{remedy:?}");
     }
 }
 
 #[test]
 fn every_command_has_a_command_line() {
-    for entry in COMMANDS {
+    for entry in covey_extensions::commands() {
         assert!(is_valid_command(&format!("api {} {{}}", entry.name)), "{}", entry.name);
     }
     assert!(!is_valid_command("api node.list {bad"));

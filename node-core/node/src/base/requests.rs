@@ -76,7 +76,7 @@ pub enum AskError {
 
 /// Request queue of a node; cheap to clone, and does not keep the node running.
 #[derive(Clone, Debug)]
-pub(crate) struct RequestQueue(mpsc::WeakSender<DriverRequest>);
+pub struct RequestQueue(mpsc::WeakSender<DriverRequest>);
 
 impl RequestQueue {
     pub(crate) fn new(requests: mpsc::WeakSender<DriverRequest>) -> Self {
@@ -84,7 +84,11 @@ impl RequestQueue {
     }
 
     /// Executes a command; see [`NodeHandle::command`](crate::NodeHandle::command).
-    pub(crate) async fn command(
+    ///
+    /// # Errors
+    ///
+    /// See [`AskError`].
+    pub async fn command(
         &self,
         actor: NodeId,
         command: Command,
@@ -98,7 +102,11 @@ impl RequestQueue {
     }
 
     /// Returns the current views; see [`NodeHandle::view_now`](crate::NodeHandle::view_now).
-    pub(crate) async fn view_now(&self) -> Result<Arc<Views>, AskError> {
+    ///
+    /// # Errors
+    ///
+    /// [`AskError::Stopped`].
+    pub async fn view_now(&self) -> Result<Arc<Views>, AskError> {
         self.request(|reply| DriverRequest::View { reply }).await
     }
 
@@ -107,7 +115,7 @@ impl RequestQueue {
     /// # Errors
     ///
     /// [`AskError::Stopped`].
-    pub(crate) async fn read<T: Send + 'static>(
+    pub async fn read<T: Send + 'static>(
         &self,
         reader: impl FnOnce(&Node) -> T + Send + 'static,
     ) -> Result<T, AskError> {

@@ -15,7 +15,7 @@ pub(crate) const MIN_WAIT_MS: u64 = 200;
 /// Periodic timer that ends with the node. Its ticks are aligned with those of the event loop, so
 /// that the computer wakes up less often. A late tick delays the following ones.
 #[derive(Debug)]
-pub(crate) struct Ticks {
+pub struct Ticks {
     ticker: Ticker,
     /// Input queue of the node; closes when the node ends.
     inputs: mpsc::Sender<Input>,
@@ -23,12 +23,12 @@ pub(crate) struct Ticks {
 
 impl Ticks {
     /// Creates a timer whose first tick is due at once.
-    pub(crate) fn new(period: Duration, inputs: &mpsc::Sender<Input>) -> Self {
+    pub fn new(period: Duration, inputs: &mpsc::Sender<Input>) -> Self {
         Self { ticker: Ticker::new(period), inputs: inputs.clone() }
     }
 
     /// Waits for the next tick; returns `false` once the node has stopped.
-    pub(crate) async fn next(&mut self) -> bool {
+    pub async fn next(&mut self) -> bool {
         tokio::select! {
             () = self.ticker.tick() => true,
             () = self.inputs.closed() => false,

@@ -18,7 +18,7 @@ use tokio::{
 use super::handlers::{self, Handlers};
 
 /// First message of a tunnel.
-pub(crate) trait TunnelRequest: Serialize + DeserializeOwned {
+pub trait TunnelRequest: Serialize + DeserializeOwned {
     /// Name by which the other member finds the handler.
     const NAME: &'static str;
     /// Lowest role that may open the tunnel; checked by the receiver.
@@ -27,7 +27,7 @@ pub(crate) trait TunnelRequest: Serialize + DeserializeOwned {
 
 /// Handlers of the tunnels that other members open; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tunnels {
+pub struct Tunnels {
     handlers: Arc<Handlers<TunnelHandler>>,
 }
 
@@ -40,7 +40,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 impl Tunnels {
     /// Registers the handler for tunnels whose first message is an `R`. The handler also receives
     /// the id of the member that opened the tunnel.
-    pub(crate) fn register<R: TunnelRequest, F: Future<Output = ()> + Send + 'static>(
+    pub fn register<R: TunnelRequest, F: Future<Output = ()> + Send + 'static>(
         &self,
         handler: impl Fn(NodeId, R, Tunnel) -> F + Send + Sync + 'static,
     ) {
@@ -93,11 +93,11 @@ impl Tunnels {
 }
 
 /// Opens a tunnel to a member, and writes its first message.
-pub(crate) async fn open<R: TunnelRequest>(
-    net: &Net,
-    to: NodeId,
-    request: &R,
-) -> io::Result<Tunnel> {
+///
+/// # Errors
+///
+/// If the member is unreachable.
+pub async fn open<R: TunnelRequest>(net: &Net, to: NodeId, request: &R) -> io::Result<Tunnel> {
     let request = handlers::encode(R::NAME, request).map_err(io::Error::other)?;
 
     let mut tunnel = net.open_tunnel(to).await.map_err(io::Error::other)?;
@@ -106,7 +106,11 @@ pub(crate) async fn open<R: TunnelRequest>(
 }
 
 /// Writes a message.
-pub(crate) async fn write<T: Serialize>(
+///
+/// # Errors
+///
+/// If the tunnel is closed, or the message exceeds 65,535 bytes.
+pub async fn write<T: Serialize>(
     writer: &mut (impl AsyncWrite + Unpin),
     value: &T,
 ) -> io::Result<()> {
@@ -115,9 +119,11 @@ pub(crate) async fn write<T: Serialize>(
 }
 
 /// Reads a message.
-pub(crate) async fn read<T: DeserializeOwned>(
-    reader: &mut (impl AsyncRead + Unpin),
-) -> io::Result<T> {
+///
+/// # Errors
+///
+/// If the tunnel is closed, or the message is malformed.
+pub async fn read<T: DeserializeOwned>(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<T> {
     let bytes = read_bytes(reader).await?;
     wire::from_bytes(&bytes).map_err(io::Error::other)
 }

@@ -25,7 +25,7 @@ use covey_types::{
 };
 use futures::future::BoxFuture;
 
-use super::{ApiError, ErrorCode, caller::Caller, commands};
+use super::{ApiError, ErrorCode, caller::Caller, command};
 use crate::{
     NodeHandle,
     address::Addresses,
@@ -252,7 +252,7 @@ impl AgentApi {
             .map_err(|error| NodeApiError::invalid_params(&error.to_string()))?;
 
         let caller = Caller { trace, ..user.for_agent(agent) };
-        match commands::dispatch_for(&caller, method, arguments).await {
+        match command::dispatch_for(&caller, method, arguments).await {
             Ok(Some(reply)) => Ok(reply.to_string().into()),
             Ok(None) => Err(NodeApiError::unknown(method)),
             Err(error) => Err(node_api_error(&error)),

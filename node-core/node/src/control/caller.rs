@@ -26,7 +26,7 @@ use crate::{
 /// It also holds the clients that the handlers need. It is cheap to clone and, unlike `Control`,
 /// does not keep the node running.
 #[derive(Clone, Debug)]
-pub(crate) struct Caller {
+pub struct Caller {
     /// Party for which the caller trades on the market: an agent, or the owner of the node.
     pub(super) party: TradingParty,
     /// The program whose access token came with the request. `None` for the user, and for a request

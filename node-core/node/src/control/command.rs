@@ -1,15 +1,15 @@
-//! Machinery behind the command list.
+//! Machinery behind the tables of commands.
 //!
-//! The list itself is in `commands.rs`. The `commands!` macro here turns it into a table of names,
-//! roles and confirmation tiers, and into the functions that dispatch a request to its handler.
+//! The node's own table is in `commands.rs`, and each extension has another. The macro
+//! [`commands!`](crate::commands) turns each row into a [`CommandEntry`].
 
 use covey_types::{Name, certificate::Role};
 use futures::future::BoxFuture;
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
-use ts_rs::TS;
+use ts_rs::{TS, TypeRef};
 
-use super::{ApiResult, Control, ErrorCode, call_limits};
+use super::{ApiResult, Control, ErrorCode, call_limits, caller::Caller};
 use crate::base::json::to_json;
 
 /// Typed arguments of a command.
@@ -21,7 +21,7 @@ pub trait CommandRequest: Serialize + DeserializeOwned {
 }
 
 /// Entry of the command table, which the command palette, permissions and documentation read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, TS)]
+#[derive(Clone, Copy, Debug, Serialize, TS)]
 pub struct CommandEntry {
     /// Wire name.
     pub name: &'static str,
@@ -35,6 +35,14 @@ pub struct CommandEntry {
     pub description: &'static str,
     /// Search terms besides the title.
     pub keywords: &'static [&'static str],
+    #[serde(skip)]
+    pub programs: ProgramAccess,
+    #[serde(skip)]
+    pub handler: Handler,
+    #[serde(skip)]
+    pub arguments: TypeRef,
+    #[serde(skip)]
+    pub reply: TypeRef,
 }
 
 /// Confirmation that a command requires of a person.
@@ -55,7 +63,7 @@ pub enum ConfirmationLevel {
 
 /// Programs that may execute a command with their own access token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ProgramAccess {
+pub enum ProgramAccess {
     /// No program may: the command is for people only. This is the default.
     People,
     Agents,
@@ -64,142 +72,126 @@ pub(super) enum ProgramAccess {
     Programs,
 }
 
-/// Wire name of a command, with the TypeScript types of its arguments and its reply.
-pub(super) struct CommandSignature {
-    pub(super) name: &'static str,
-    pub(super) arguments: String,
-    pub(super) reply: String,
+/// Future that executes a command.
+pub type Execution<'a, T> = BoxFuture<'a, ApiResult<T>>;
+
+/// Parses the arguments of one command, and returns its execution, which does nothing until it is
+/// polled. Only this step is compiled for each of the hundreds of commands.
+#[derive(Clone, Copy, Debug)]
+pub enum Handler {
+    /// The command needs the whole control interface.
+    Control(for<'a> fn(&'a Control, Value) -> ApiResult<Execution<'a, Value>>),
+    /// The command needs only its caller, so agents may request it on their standard output too.
+    /// That path serves only the node's own table.
+    Caller(for<'a> fn(&'a Caller, Value) -> ApiResult<Execution<'a, Value>>),
 }
 
-/// Generates the table, the dispatch for people and for agents, and the types from one list.
+/// Declares `COMMANDS`, the table of commands of a crate. Each row has this form:
 ///
-/// The handler of a row normally takes the [`Control`](super::Control). If the row ends with
-/// `Caller`, the handler takes a `Caller`, and agents may request the command on their standard
-/// output as well. A [`ProgramAccess`] after `=>` opens the command to the tokens of programs.
+/// ```text
+/// "wire.name" handler: Arguments => Reply,
+///     Role Tier "Title" "Help text." ["search", "terms"] Caller => Programs;
+/// ```
+///
+/// - `handler` is an `async fn(&Control, Arguments) -> ApiResult<Reply>`.
+/// - `Role` is the least role that may execute the command.
+/// - `Tier` is the confirmation that a person must give, from `T0` (none) to `T3`, or `Read` if the
+///   command changes nothing.
+/// - `Caller` is optional. The handler then takes a [`Caller`], and agents may request the command
+///   on their standard output. Only the node's own table may use it.
+/// - `=> Programs` is optional too, and may also be `=> Agents` or `=> Jobs`. It names the programs
+///   that may execute the command with their own token. Without it, programs are refused.
+#[macro_export]
 macro_rules! commands {
+    // Selects the first variant, which is the row's if it has one, and otherwise the default.
+    (@first $kind:ident $variant:ident $($default:ident)?) => {
+        $crate::control::command::$kind::$variant
+    };
+
     ($(
         $name:literal $run:path: $request:ty => $reply:ty,
         $role:ident $tier:ident $title:literal $help:literal [$($keyword:literal),*]
         $($client:ident)? $(=> $programs:ident)?;
     )*) => {
-        /// Every command, in display order.
-        pub const COMMANDS: &[CommandEntry] = &[$(CommandEntry {
+        /// Commands of this crate, in display order.
+        // The handlers in a `const` would be compiled again by each crate that reads the table.
+        pub static COMMANDS: &[$crate::control::CommandEntry] = &[$($crate::control::CommandEntry {
             name: $name,
-            role: Role::$role,
-            tier: ConfirmationLevel::$tier,
+            role: ::covey_types::certificate::Role::$role,
+            tier: $crate::control::ConfirmationLevel::$tier,
             title: $title,
             description: $help,
             keywords: &[$($keyword),*],
+            programs: $crate::commands!(@first ProgramAccess $($programs)? People),
+            handler: $crate::commands!(@first Handler $($client)? Control)(|context, arguments| {
+                let request: $request = $crate::control::command::read(arguments)?;
+                let execution = Box::pin($run(context, request));
+                Ok($crate::control::command::with_json_reply::<$reply>(execution))
+            }),
+            arguments: ::ts_rs::TypeRef::of::<$request>(),
+            reply: ::ts_rs::TypeRef::of::<$reply>(),
         }),*];
 
-        $(impl CommandRequest for $request {
+        $(impl $crate::control::CommandRequest for $request {
             const COMMAND: &'static str = $name;
             type Reply = $reply;
         })*
-
-        /// Returns the programs that may execute a command.
-        pub(super) fn program_access(command: &str) -> ProgramAccess {
-            match command {
-                $($($name => ProgramAccess::$programs,)?)*
-                _ => ProgramAccess::People,
-            }
-        }
-
-        /// Executes a command for the caller of `control`.
-        pub(super) async fn dispatch(
-            control: &Control,
-            command: &str,
-            arguments: Value,
-        ) -> ApiResult<Value> {
-            let (role, handler): (Role, Handler<Control>) = match command {
-                $($name => (Role::$role, |control, arguments| {
-                    // If the row ends with `Caller`, pass the handler only the caller.
-                    $(let control: &$client = &control.caller;)?
-                    let request: $request = read(arguments)?;
-                    Ok(with_json_reply::<$reply>(Box::pin($run(control, request))))
-                }),)*
-                _ => return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into()),
-            };
-            execute(control, command, role, arguments, handler).await
-        }
-
-        /// Executes a command for an agent; `None` if agents may not execute the command.
-        pub(super) async fn dispatch_for(
-            agent: &Caller,
-            command: &str,
-            arguments: Value,
-        ) -> ApiResult<Option<Value>> {
-            let handler: Handler<Caller> = match command {
-                $($($name => |agent: &$client, arguments| {
-                    let request: $request = read(arguments)?;
-                    Ok(with_json_reply::<$reply>(Box::pin($run(agent, request))))
-                },)?)*
-                _ => return Ok(None),
-            };
-            let execution = handler(agent, arguments)?;
-            execution.await.map(Some)
-        }
-
-        /// Visits the argument and reply types of every command.
-        pub(super) fn visit_types(visitor: &mut impl TypeVisitor) {
-            $(visitor.visit::<$request>(); visitor.visit::<$reply>();)*
-        }
-
-        /// Returns the name, argument type and reply type of each command in TypeScript.
-        pub(super) fn signatures(config: &Config) -> Vec<CommandSignature> {
-            vec![$(CommandSignature {
-                name: $name,
-                arguments: <$request>::name(config),
-                reply: <$reply>::name(config),
-            }),*]
-        }
     };
 }
-pub(super) use commands;
 
-/// Future that executes a command.
-pub(super) type Execution<'a, T> = BoxFuture<'a, ApiResult<T>>;
-
-/// Parses the arguments of one command, and returns its execution, which does nothing until it is
-/// polled. Only this step is compiled for each of the hundreds of commands.
-pub(super) type Handler<C> = for<'a> fn(&'a C, Value) -> ApiResult<Execution<'a, Value>>;
-
-/// Checks the role, the arguments and the rate limits, and executes the command.
-pub(super) fn execute<'a>(
-    control: &'a Control,
-    command: &'a str,
-    role: Role,
-    arguments: Value,
-    handler: Handler<Control>,
-) -> Execution<'a, Value> {
-    Box::pin(async move {
-        control.authorise(role).await?;
+impl CommandEntry {
+    /// Checks the role, the arguments and the rate limits, and executes the command.
+    pub(super) async fn execute(&self, control: &Control, arguments: Value) -> ApiResult<Value> {
+        control.authorise(self.role).await?;
 
         // For rate limits, a program is identified by its name, and a person by the `session`
         // argument, if there is one.
         let actor = control.caller.name().or_else(|| actor(&arguments));
-        let execution = handler(control, arguments)?;
-        call_limits::admit(control, command, actor).await?;
+        let execution = match self.handler {
+            Handler::Control(handler) => handler(control, arguments)?,
+            Handler::Caller(handler) => handler(&control.caller, arguments)?,
+        };
+        call_limits::admit(control, self.name, actor).await?;
 
         execution.await
-    })
+    }
+}
+
+/// Executes a command for an agent; `None` if agents may not execute the command.
+pub(super) async fn dispatch_for(
+    agent: &Caller,
+    command: &str,
+    arguments: Value,
+) -> ApiResult<Option<Value>> {
+    let entry = super::COMMANDS.iter().find(|entry| entry.name == command);
+    let Some(Handler::Caller(handler)) = entry.map(|entry| entry.handler) else {
+        return Ok(None);
+    };
+
+    let execution = handler(agent, arguments)?;
+    execution.await.map(Some)
 }
 
 /// Serialises the reply of an execution.
-pub(super) fn with_json_reply<T: Serialize + 'static>(
+#[must_use]
+pub fn with_json_reply<T: Serialize + 'static>(
     execution: Execution<'_, T>,
 ) -> Execution<'_, Value> {
     Box::pin(async move { Ok(to_json(&execution.await?)) })
 }
 
 /// Returns the session named in the arguments, to which rate limits apply.
-pub(super) fn actor(arguments: &Value) -> Option<Name> {
+fn actor(arguments: &Value) -> Option<Name> {
     let session = arguments.get("session")?.as_str()?;
     Name::new(session).ok()
 }
 
 /// Parses the arguments of a command; `null` counts as an empty object.
-pub(crate) fn read<T: DeserializeOwned>(arguments: Value) -> ApiResult<T> {
+///
+/// # Errors
+///
+/// [`ErrorCode::BadArguments`].
+pub fn read<T: DeserializeOwned>(arguments: Value) -> ApiResult<T> {
     let arguments = if arguments.is_null() {
         serde_json::json!({})
     } else {

@@ -1,18 +1,5 @@
-//! Command list: the source of routes, IPC, permissions, the command palette and types.
-//!
-//! Each row has this form:
-//!
-//! ```text
-//! "wire.name" handler: Arguments => Reply,
-//!     Role Tier "Title" "Help text." ["search", "terms"] Caller => Programs;
-//! ```
-//!
-//! - `Role` is the least role that may execute the command.
-//! - `Tier` is the confirmation that a person must give, from `T0` (none) to `T3`, or `Read` if the
-//!   command changes nothing.
-//! - `Caller` is optional. It lets agents request the command on their standard output.
-//! - `=> Programs` is optional too, and may also be `=> Agents` or `=> Jobs`. It names the programs
-//!   that may execute the command with their own token. Without it, programs are refused.
+//! Commands of the node itself: the source of routes, IPC, permissions, the command palette and
+//! types. The macro [`commands!`](crate::commands) explains the form of a row.
 
 #![expect(unused_qualifications, reason = "a row names the module of its handler")]
 
@@ -45,18 +32,11 @@ use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
 use covey_types::{
     agent::{AgentSpec, difference::FieldChange},
     backup::{BackupView, target::SshKeyPair},
-    certificate::Role,
     domain::DomainView,
     exec::ExecOutput,
 };
-use serde_json::Value;
-use ts_rs::{Config, TS as _, TypeVisitor};
 
-use super::{
-    caller::Caller,
-    command::{CommandSignature, Handler, ProgramAccess, commands, execute, read, with_json_reply},
-    *,
-};
+use super::*;
 use crate::{
     former_cluster::{Archive, ArchiveRow, JoinPlan},
     handle::{Replayed, SettingsChanged},
@@ -68,7 +48,7 @@ use crate::{
     settings::SettingsView,
 };
 
-commands! {
+crate::commands! {
     "agent.start" agent::start: StartAgent => (),
         Operator T0 "Start an agent" "Run a program, or one of the agents that come with Covey."
         ["run", "create", "new", "deploy"];

@@ -32,7 +32,7 @@ use tokio::{
 };
 use ts_rs::TS;
 
-use super::{ApiResult, COMMANDS, ConfirmationLevel, Control, ErrorCode, ListDevices};
+use super::{ApiResult, CommandEntry, ConfirmationLevel, Control, ErrorCode, ListDevices};
 use crate::{
     client_keys::{KeyFileError, KeyScope as _},
     https::{DeviceRole, Devices, panel_host},
@@ -304,8 +304,9 @@ pub(crate) async fn call_as_device(
     command: &str,
     arguments: Value,
 ) -> ApiResult<Value> {
-    check_command(device.role, command)?;
-    if let Some(event) = request_event(&device.name, command, &arguments) {
+    let entry = control.entry(command)?;
+    check_device_command(device.role, entry)?;
+    if let Some(event) = request_event(&device.name, entry, &arguments) {
         record_event(&control, event).await;
     }
 
@@ -314,8 +315,7 @@ pub(crate) async fn call_as_device(
 }
 
 /// Returns the event for a command of a device; `None` for a command that only reads.
-fn request_event(device: &Name, command: &str, arguments: &Value) -> Option<EventKind> {
-    let entry = COMMANDS.iter().find(|entry| entry.name == command)?;
+fn request_event(device: &Name, entry: &CommandEntry, arguments: &Value) -> Option<EventKind> {
     if entry.tier == ConfirmationLevel::Read {
         return None;
     }
@@ -367,11 +367,13 @@ async fn with_devices<T: Send + 'static>(
     Ok(result?)
 }
 
-/// Checks that a device with `role` may execute `command`.
-fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
-    let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
-        return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
-    };
+/// Checks that a device with `role` may execute a command.
+///
+/// # Errors
+///
+/// [`ErrorCode::ForbiddenToDevice`].
+pub fn check_device_command(role: DeviceRole, entry: &CommandEntry) -> ApiResult<()> {
+    let command = entry.name;
 
     // Translate the role that a node needs for the command into the role that a device needs.
     // `None` means that no device may execute the command.
@@ -401,22 +403,24 @@ fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::control::COMMANDS;
 
     #[test]
     fn record_of_a_change_names_its_object_and_no_other_argument() {
         let phone = Name::new("phone").unwrap();
         let arguments = serde_json::json!({ "name": "DB\nKEY", "value": "hunter2" });
 
-        let event = format!("{:?}", request_event(&phone, "secret.set", &arguments));
+        let event = format!("{:?}", request_event(&phone, entry("secret.set"), &arguments));
 
         assert!(event.contains("DB KEY") && !event.contains("hunter2"), "{event}");
-        assert_eq!(request_event(&phone, "agent.logs", &arguments), None);
+        assert_eq!(request_event(&phone, entry("agent.logs"), &arguments), None);
     }
 
     #[test]
     fn each_role_adds_rights_and_none_controls_the_computer() {
         let roles = [DeviceRole::Observer, DeviceRole::Responder, DeviceRole::Operator];
-        let verdicts = |command| roles.map(|role| check_command(role, command).is_ok());
+        let verdicts =
+            |command| roles.map(|role| check_device_command(role, entry(command)).is_ok());
 
         assert_eq!(verdicts("agent.logs"), [true; 3]);
         assert_eq!(verdicts("metrics.token"), [false; 3]);
@@ -429,15 +433,16 @@ mod tests {
             assert_eq!(verdicts(command), [false, false, true], "{command}");
         }
         for command in
-            ["token.replace", "demo.start", "device.pair", "invite.create", "cluster.leave", "x"]
+            ["token.replace", "demo.start", "device.pair", "invite.create", "cluster.leave"]
         {
             assert_eq!(verdicts(command), [false; 3], "{command}");
-        }
-        for entry in COMMANDS.iter().filter(|entry| entry.name.starts_with("backup.")) {
-            assert_eq!(verdicts(entry.name), [entry.name == "backup.status"; 3], "{}", entry.name);
         }
         for command in ["exec.open", "exec.write", "exec.read", "exec.close"] {
             assert_eq!(verdicts(command), [false; 3], "{command}");
         }
+    }
+
+    fn entry(name: &str) -> &'static CommandEntry {
+        COMMANDS.iter().find(|entry| entry.name == name).unwrap()
     }
 }

@@ -3,7 +3,7 @@
 //! An endpoint passes each request to `Control::call` or `Control::subscribe`. The functions at the
 //! end of this file validate arguments that many commands have in common.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{any::Any, fmt, sync::Arc, time::Duration};
 
 use covey_cluster_logic::request_key::IdempotencyKey;
 use covey_node_logic::{Command, CommandOutcome};
@@ -14,8 +14,9 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use super::{
-    ApiError, ApiResult, ErrorCode, Subscription, Topic, access::CurrentToken, caller::Caller,
-    commands, demo::Demo,
+    ApiError, ApiResult, CommandEntry, ConfirmationLevel, ErrorCode, Extension, ExtensionState,
+    Subscription, Topic, access::CurrentToken, caller::Caller, command::Execution, commands_with,
+    demo::Demo,
 };
 use crate::{
     NodeHandle, Views,
@@ -35,12 +36,23 @@ pub struct Control {
     pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
     /// Becomes `true` when a person asks this node to stop.
     stop: Arc<watch::Sender<bool>>,
+    extensions: &'static [Extension],
+    states: Arc<[ExtensionState]>,
 }
 
 impl Control {
-    /// Creates the control interface of `node`, and keeps the node running.
+    /// Creates the control interface of a `node` without extensions, and keeps the node running.
     #[must_use]
     pub fn new(node: NodeHandle) -> Self {
+        Self::with_extensions(node, &[], Vec::new())
+    }
+
+    /// Creates the control interface of a node whose `extensions` have started with `states`.
+    pub(crate) fn with_extensions(
+        node: NodeHandle,
+        extensions: &'static [Extension],
+        states: Vec<ExtensionState>,
+    ) -> Self {
         let caller = Caller::user(&node);
         Self {
             node,
@@ -50,7 +62,42 @@ impl Control {
             demo: Demo::default(),
             token: Arc::default(),
             stop: Arc::new(watch::Sender::new(false)),
+            extensions,
+            states: states.into(),
         }
+    }
+
+    /// Returns the node.
+    #[must_use]
+    pub fn node(&self) -> &NodeHandle {
+        &self.node
+    }
+
+    /// Returns the state of type `T` with which an extension has started.
+    ///
+    /// # Errors
+    ///
+    /// [`ErrorCode::Unavailable`] if the node was started without that extension.
+    pub fn state<T: Any>(&self) -> ApiResult<&T> {
+        self.states
+            .iter()
+            .find_map(|state| state.downcast_ref())
+            .ok_or_else(|| {
+                let reason = "this node was started without that feature".to_owned();
+                ErrorCode::Unavailable { reason }.into()
+            })
+    }
+
+    /// Looks up a command of the node or of one of its extensions.
+    pub(super) fn entry(&self, command: &str) -> ApiResult<&'static CommandEntry> {
+        commands_with(self.extensions)
+            .find(|entry| entry.name == command)
+            .ok_or_else(|| ErrorCode::UnknownCommand { command: command.to_owned() }.into())
+    }
+
+    /// Checks that the caller, if it is a program, may execute `command`.
+    pub(crate) async fn check_command(&self, command: &str) -> ApiResult<()> {
+        self.caller.check_command(self.entry(command)?).await
     }
 
     /// Returns the control interface with the rights of the running program that holds `token`.
@@ -64,16 +111,18 @@ impl Control {
     /// # Errors
     ///
     /// See [`ErrorCode`].
-    pub async fn call(&self, command: &str, arguments: Value) -> ApiResult<Value> {
-        self.caller.check_command(command).await?;
+    pub fn call<'a>(&'a self, command: &'a str, arguments: Value) -> Execution<'a, Value> {
+        Box::pin(async move {
+            let entry = self.entry(command)?;
+            self.caller.check_command(entry).await?;
 
-        match commands::dispatch(self, command, arguments).await {
-            Ok(reply) => Ok(reply),
-            Err(error) => {
-                let error = error.for_command(command);
-                Err(self.name_computers(error).await)
-            }
-        }
+            let error = match entry.execute(self, arguments).await {
+                Ok(reply) => return Ok(reply),
+                Err(error) if entry.tier == ConfirmationLevel::Read => error.for_read(),
+                Err(error) => error,
+            };
+            Err(self.name_computers(error).await)
+        })
     }
 
     /// Replaces the ids of members in the sentences of `error` with their names.

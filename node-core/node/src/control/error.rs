@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use self::sentences::Sentences;
-use super::{COMMANDS, ConfirmationLevel, SnapshotError};
+use super::SnapshotError;
 use crate::wake_on_lan::WakeError;
 
 /// Outcome of a command.
@@ -291,13 +291,10 @@ impl ErrorCode {
 }
 
 impl ApiError {
-    /// Adapts the sentences to the failed command. After a timeout they normally warn that the
-    /// outcome is unknown, which would be misleading for a command that only reads.
-    pub(super) fn for_command(mut self, command: &str) -> Self {
-        let is_read = COMMANDS
-            .iter()
-            .any(|entry| entry.name == command && entry.tier == ConfirmationLevel::Read);
-        if is_read && matches!(self.cause, ErrorCode::NoAnswer | ErrorCode::Stopping) {
+    /// Adapts the sentences to a command that only reads. After a timeout they normally warn that
+    /// the outcome is unknown, which would be misleading.
+    pub(super) fn for_read(mut self) -> Self {
+        if matches!(self.cause, ErrorCode::NoAnswer | ErrorCode::Stopping) {
             self.what = "Nothing was read.".into();
             self.next = "Try again.".into();
         }
@@ -335,10 +332,10 @@ mod tests {
 
     #[test]
     fn only_a_change_has_an_unknown_outcome_after_a_timeout() {
-        let what = |command| ApiError::from(ErrorCode::NoAnswer).for_command(command).what;
+        let error = ApiError::from(ErrorCode::NoAnswer);
 
-        assert_eq!(&*what("agent.list"), "Nothing was read.");
-        assert_eq!(&*what("agent.stop"), "The outcome is unknown.");
+        assert_eq!(&*error.clone().for_read().what, "Nothing was read.");
+        assert_eq!(&*error.what, "The outcome is unknown.");
     }
 
     #[test]

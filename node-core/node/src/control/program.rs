@@ -14,10 +14,9 @@ use covey_types::{
 use serde_json::Map;
 
 use super::{
-    ApiError, ApiResult, COMMANDS, ConfirmationLevel, ErrorCode,
+    ApiError, ApiResult, CommandEntry, ConfirmationLevel, ErrorCode,
     caller::Caller,
     command::ProgramAccess,
-    commands::program_access,
     event::{AppendEvents, NewEvent, append},
 };
 
@@ -25,10 +24,10 @@ use super::{
 const REFUSAL_EVENT: &str = "program.refused";
 
 impl Caller {
-    /// Checks that the caller may execute `command`. If a program is refused a command that would
+    /// Checks that the caller may execute a command. If a program is refused a command that would
     /// have changed something, the attempt is recorded as an event.
-    pub(crate) async fn check_command(&self, command: &str) -> ApiResult<()> {
-        let is_permitted = match (&self.program, program_access(command)) {
+    pub(crate) async fn check_command(&self, entry: &CommandEntry) -> ApiResult<()> {
+        let is_permitted = match (&self.program, entry.programs) {
             (Some(ProgramIdentity::Job(job)), _) if job.has_ended() => {
                 return Err(ErrorCode::Unauthorized.into());
             }
@@ -43,9 +42,7 @@ impl Caller {
             return Ok(());
         }
 
-        let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
-            return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
-        };
+        let command = entry.name;
         if entry.tier != ConfirmationLevel::Read {
             self.record_refusal(command).await;
         }

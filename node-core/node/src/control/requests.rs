@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 /// Declares several requests with the same fields.
+#[macro_export]
 macro_rules! requests_with {
     ($fields:tt $($(#[$doc:meta])* $request:ident)*) => {$(
         $(#[$doc])*
@@ -15,7 +16,7 @@ macro_rules! requests_with {
         pub struct $request $fields
     )*};
 }
-pub(super) use requests_with;
+pub(super) use crate::requests_with;
 
 requests_with! {
     {}

@@ -146,7 +146,7 @@ pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
 
 /// Failure reported by the called node; part of a frame.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum RpcFault {
+pub enum RpcFault {
     /// The instance does not run on the called node; the call was not executed.
     NotHere,
     /// Too many calls are pending; the call was not executed.

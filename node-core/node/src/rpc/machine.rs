@@ -42,7 +42,7 @@ use crate::{base::handlers::Handlers, call_limits::Guard};
 
 /// RPC layer of one node, which sends and serves the messages of agents; cheap to clone.
 #[derive(Debug)]
-pub(crate) struct Rpc<A, W> {
+pub struct Rpc<A, W> {
     pub(super) shared: Arc<RpcShared<A, W>>,
 }
 

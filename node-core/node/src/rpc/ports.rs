@@ -24,7 +24,7 @@ use crate::base::requests::RequestQueue;
 
 /// Message to an agent.
 #[derive(Clone, Debug)]
-pub(crate) struct AgentMessage {
+pub struct AgentMessage {
     pub(crate) method: Arc<str>,
     /// Parameters as JSON.
     pub(crate) params: Bytes,
@@ -42,7 +42,7 @@ pub(crate) struct AgentMessage {
 }
 
 /// Agents on this node.
-pub(crate) trait Agents: Clone + Send + Sync + 'static {
+pub trait Agents: Clone + Send + Sync + 'static {
     /// Delivers a message to an instance of an agent, and waits for the response until `deadline`.
     fn call(
         &self,
@@ -68,20 +68,24 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
 /// Agents of a real node, as opposed to those of tests. `host` runs them, and `requests` asks the
 /// event loop what their owners allow.
 #[derive(Clone, Debug)]
-pub(crate) struct HostedAgents {
+pub struct HostedAgents {
     pub(crate) host: Host,
     pub(crate) requests: RequestQueue,
 }
 
 /// Transport of frames to other nodes, batched and ordered per peer.
-pub(crate) trait FrameTransport: Clone + Send + Sync + 'static {
+pub trait FrameTransport: Clone + Send + Sync + 'static {
     /// Queues a frame for sending.
+    ///
+    /// # Errors
+    ///
+    /// See [`UnsentReason`].
     fn send(&self, to: NodeId, frame: Bytes) -> Result<(), UnsentReason>;
 }
 
 /// Reason why a frame was not sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum UnsentReason {
+pub enum UnsentReason {
     /// The queue of the peer is full.
     Busy,
     /// The peer is not connected.

@@ -20,7 +20,7 @@ use super::{Agents, FrameTransport, Rpc};
 use crate::base::handlers;
 
 /// Request to a member itself, not to one of its agents.
-pub(crate) trait PeerQuery: Serialize + DeserializeOwned + Sync {
+pub trait PeerQuery: Serialize + DeserializeOwned + Sync {
     /// Name by which the other member finds the handler.
     const NAME: &'static str;
     /// Lowest role that may send the query; checked by the receiver. Only a query that changes
@@ -37,7 +37,7 @@ pub(crate) trait PeerQuery: Serialize + DeserializeOwned + Sync {
 
 /// Timing of a query, on the clock of this node.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RoundTrip {
+pub struct RoundTrip {
     /// Wall clock when the query was sent, in microseconds.
     pub(crate) sent_us: u64,
     /// Time until the response arrived.
@@ -53,7 +53,7 @@ pub(super) type QueryHandler = dyn Fn(NodeId, &[u8]) -> Option<ResponseFuture> +
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Registers the handler for queries of the type `Q`. The handler also gets the id of the
     /// querying member, and returns `None` to refuse.
-    pub(crate) fn register<Q, F>(&self, handler: impl Fn(NodeId, Q) -> F + Send + Sync + 'static)
+    pub fn register<Q, F>(&self, handler: impl Fn(NodeId, Q) -> F + Send + Sync + 'static)
     where
         Q: PeerQuery,
         F: Future<Output = Option<Q::Response>> + Send + 'static,
@@ -70,7 +70,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     /// Asks a member, which may be this node; `None` if it is unreachable, refuses, or times out.
-    pub(crate) async fn query<Q: PeerQuery>(&self, node: NodeId, query: &Q) -> Option<Q::Response> {
+    pub async fn query<Q: PeerQuery>(&self, node: NodeId, query: &Q) -> Option<Q::Response> {
         let request = handlers::encode(Q::NAME, query).ok()?;
         if node == self.shared.id {
             let response = self.answer_query(node, &request).await?;
@@ -88,7 +88,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     /// Asks several members at once, and returns their responses in the order of `nodes`.
-    pub(crate) async fn query_all<Q: PeerQuery>(
+    pub async fn query_all<Q: PeerQuery>(
         &self,
         nodes: &[NodeId],
         query: &Q,

@@ -9,11 +9,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{
-    TEST_TIMEOUT,
-    endpoints::{exchange, open},
-    eventually, lone_node, start, until,
-};
+use super::{TEST_TIMEOUT, eventually, exchange, lone_node, open, start, until};
 use crate::{control::Control, endpoints::http::HttpEndpoint};
 
 #[tokio::test]

@@ -18,7 +18,7 @@ use tokio_tungstenite::{
 };
 
 use super::{
-    Site, eventually, join, lone_node,
+    Site, TOKEN, eventually, exchange, join, lone_node, open, parse_body, post,
     views::{FakeViews, agent},
 };
 use crate::{
@@ -32,8 +32,6 @@ use crate::{
         pipe::{PipeEndpoint, Report, Request},
     },
 };
-
-const TOKEN: [u8; 32] = [0xab; 32];
 
 /// The app's end of a [`PipeEndpoint`].
 struct App {
@@ -633,12 +631,6 @@ fn local_address() -> std::net::SocketAddr {
     "127.0.0.1:0".parse().unwrap()
 }
 
-pub(super) async fn open(control: &Control) -> HttpEndpoint {
-    HttpEndpoint::open(control.clone(), local_address(), Token::new(TOKEN))
-        .await
-        .unwrap()
-}
-
 /// Starts a lone node with its HTTP endpoint.
 async fn node_with_endpoint() -> (Site, Control, HttpEndpoint) {
     let (site, control) = lone_node().await;
@@ -661,39 +653,6 @@ fn without_times(mut frame: Frame) -> Frame {
         rows.at = Wall(0);
     }
     frame
-}
-
-pub(super) async fn post(
-    endpoint: &HttpEndpoint,
-    command: &str,
-    arguments: &Value,
-) -> (u16, Value) {
-    let head = format!(
-        "POST /api/command/{command} HTTP/1.1\r\nHost: {}\r\nAuthorization: Bearer {}\r\n",
-        endpoint.address(),
-        Token::new(TOKEN).reveal()
-    );
-    let (status, response) = exchange(endpoint, &head, &arguments.to_string()).await;
-    (status, parse_body(&response))
-}
-
-/// Sends a raw request, and returns the status and the whole response.
-pub(super) async fn exchange(endpoint: &HttpEndpoint, head: &str, body: &str) -> (u16, String) {
-    let mut stream = TcpStream::connect(endpoint.address()).await.unwrap();
-    let request =
-        format!("{head}Content-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
-    // The server may respond and close before it has read the whole request.
-    drop(stream.write_all(request.as_bytes()).await);
-    let mut response = Vec::new();
-    drop(stream.read_to_end(&mut response).await);
-    let response = String::from_utf8_lossy(&response).into_owned();
-    let status = response.split(' ').nth(1).unwrap_or("0").parse().unwrap();
-    (status, response)
-}
-
-fn parse_body(response: &str) -> Value {
-    let body = response.split_once("\r\n\r\n").unwrap().1;
-    serde_json::from_str(body).unwrap()
 }
 
 async fn subscribe_socket(endpoint: &HttpEndpoint, topic: &str) -> Socket {

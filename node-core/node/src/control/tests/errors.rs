@@ -7,7 +7,7 @@ use std::{
 
 use serde_json::{Map, Value, json};
 
-use crate::control::{ApiError, bindings::generate};
+use crate::control::ApiError;
 
 /// Declarations of the types in TypeScript, by name, as tokens.
 type Types = BTreeMap<String, Vec<String>>;
@@ -44,7 +44,8 @@ fn errors_round_trip() {
 }
 
 fn types() -> Types {
-    let text = generate();
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../ui/src/lib/ipc/bindings.ts");
+    let text = std::fs::read_to_string(path).unwrap();
     let declarations = text.split("export type ").skip(1).filter_map(|declaration| {
         let (name, rest) = declaration.split_once(" = ")?;
         let (tokens, _) = rest.split_once(";\n\n")?;

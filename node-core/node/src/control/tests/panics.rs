@@ -7,7 +7,7 @@ use covey_types::Name;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use super::{TEST_TIMEOUT, builtin, endpoints, eventually, lone_node, start, until};
+use super::{TEST_TIMEOUT, builtin, eventually, lone_node, open, start, until};
 use crate::{
     Views,
     control::Control,
@@ -126,7 +126,7 @@ async fn panic_of_a_lease_stops_the_node() {
 #[tokio::test]
 async fn panic_of_the_http_endpoint_stops_the_node() {
     let (_site, control) = lone_node().await;
-    let _endpoint = endpoints::open(&control).await;
+    let _endpoint = open(&control).await;
 
     control.node.parts.supervisor.faults.plant_panic("HTTP endpoint");
 

@@ -140,7 +140,7 @@ pub(super) async fn get(
 /// Checks that the caller may exchange files. An agent or job needs files only to run jobs of its
 /// own, so we require the same permission as for `job.run`.
 async fn authorise(control: &Control) -> ApiResult<()> {
-    control.caller.check_command("job.run").await?;
+    control.check_command("job.run").await?;
     control.authorise(REQUIRED_ROLE).await
 }
 

@@ -79,7 +79,7 @@ pub(super) async fn open(
     request: Request,
 ) -> ApiResult<Response> {
     let control = socket::authenticate(&shared, request.headers())?;
-    control.caller.check_command("job.run").await?;
+    control.check_command("job.run").await?;
 
     socket::accept(shared, request, MAX_MESSAGE_LEN, move |shared, socket| {
         serve(shared, control, socket)

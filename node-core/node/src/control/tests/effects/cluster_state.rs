@@ -9,7 +9,7 @@ use futures::future::join;
 use serde_json::{Value, json};
 
 use super::Person;
-use crate::control::{ErrorCode, caller::Caller, commands};
+use crate::control::{ErrorCode, caller::Caller, command};
 
 pub(super) async fn coordination(person: &Person<'_>) {
     leases(person).await;
@@ -157,7 +157,7 @@ fn trader(person: &Person<'_>) -> Caller {
 }
 
 async fn call_as(agent: &Caller, command: &str, arguments: Value) -> Value {
-    commands::dispatch_for(agent, command, arguments)
+    command::dispatch_for(agent, command, arguments)
         .await
         .unwrap()
         .unwrap()

@@ -81,7 +81,7 @@ impl AttachedMap {
         jobs: Vec<(usize, Option<JobSpec>)>,
     ) -> ApiResult<()> {
         // A job that runs a map may have ended, or lost its rights, since the start of the map.
-        control.caller.check_command("job.run").await?;
+        control.check_command("job.run").await?;
         control.caller.check_submitter().await?;
 
         for (index, spec) in jobs {
@@ -115,7 +115,7 @@ impl MapUpload {
     pub(super) async fn begin(control: &Control, request: RunMap) -> ApiResult<Self> {
         // A detached map runs on after its client has gone, when the client's rights can no longer
         // be checked. The permission to run jobs is therefore not enough.
-        control.caller.check_command("map.start").await?;
+        control.check_command("map.start").await?;
         control.authorise(Role::Operator).await?;
         control.node.primitives().wait_for_group().await?;
 
@@ -227,7 +227,7 @@ async fn try_send_results(
     id: u64,
     messages: &mpsc::Sender<Message>,
 ) -> ApiResult<()> {
-    control.caller.check_command("map.items").await?;
+    control.check_command("map.items").await?;
     let maps = &control.node.parts.maps;
 
     for index in 0..maps.detached_size(id)? {

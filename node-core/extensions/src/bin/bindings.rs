@@ -1,13 +1,11 @@
 //! Generates the TypeScript bindings of the control interface.
 //!
-//! The panel imports the types of all commands and topics from a single file. `covey bindings`
-//! prints that file in a debug build, and the result is committed to the repository.
+//! The panel imports the types of all commands and topics from a single file. `cargo xtask
+//! bindings` runs this program to write that file, which is committed to the repository.
 
-use std::{
-    any::TypeId,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::io::{self, Write as _};
 
+use covey_node::control::{ApiError, CommandEntry, Frame, to_json};
 use covey_node_logic::{
     name_registry::ChangeView,
     node::{AgentView, NodeView, StatusView},
@@ -17,16 +15,7 @@ use covey_types::{
     agent::{AgentSpec, LogLine},
     event::{EventKind, EventRecord, Repeats},
 };
-use ts_rs::{Config, TS, TypeVisitor};
-
-use super::{ApiError, COMMANDS, CommandEntry, Frame, command::CommandSignature, commands};
-use crate::base::json::to_json;
-
-/// Path of the generated file in the repository.
-pub const FILE: &str = "ui/src/lib/ipc/bindings.ts";
-
-/// Command that generates the file.
-pub const GENERATE: &str = "cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts";
+use ts_rs::{Declarations, TypeVisitor as _};
 
 /// Name of a topic, with the TypeScript types of its parameters and its rows.
 struct TopicSignature {
@@ -50,28 +39,32 @@ const TOPICS: [TopicSignature; 8] = [
     },
 ];
 
+fn main() -> io::Result<()> {
+    io::stdout().write_all(generate().as_bytes())
+}
+
 /// Returns the content of the file.
-#[must_use]
-pub fn generate() -> String {
-    let config = Config::new().with_large_int("number");
-    let declarations = type_declarations(&config);
+fn generate() -> String {
+    let mut types = Declarations::default();
 
     let mut commands = Vec::new();
-    for CommandSignature { name, arguments, reply } in commands::signatures(&config) {
+    for entry in covey_extensions::commands() {
+        let name = entry.name;
+        let arguments = types.add(entry.arguments);
+        let reply = types.add(entry.reply);
         commands.push(format!("  {name:?}: {{ args: {arguments}; reply: {reply} }};"));
     }
+    declare_shared_types(&mut types);
 
     let topics = TOPICS.map(|TopicSignature { name, params, row }| {
         format!("  {name}: {{ params: {params}; row: {row} & {{ id: string }} }};")
     });
-    let table: Vec<String> = COMMANDS
-        .iter()
+    let table: Vec<String> = covey_extensions::commands()
         .map(|entry| format!("  {},", to_json(entry)))
         .collect();
 
     format!(
-        "// Generated from the list of commands in node-core/node/src/control. Do not edit; run
-// {GENERATE}
+        "// Generated from the tables of commands. Do not edit; run `cargo xtask bindings`.
 
 {}
 
@@ -96,20 +89,15 @@ export const COMMANDS = [
 {}
 ] as const satisfies readonly CommandEntry[];
 ",
-        declarations.join("\n\n"),
+        types.into_text(),
         commands.join("\n"),
         topics.join("\n"),
         table.join("\n"),
     )
 }
 
-/// Returns the declaration of every type that the panel needs, ordered by name.
-fn type_declarations(config: &Config) -> Vec<String> {
-    let mut types =
-        Types { config, declarations_by_name: BTreeMap::new(), seen_std_types: BTreeSet::new() };
-    commands::visit_types(&mut types);
-
-    // The panel needs these types whether or not a command refers to them.
+/// Declares the types that the panel needs whether or not a command refers to them.
+fn declare_shared_types(types: &mut Declarations) {
     types.visit::<AgentSpec>();
     types.visit::<Frame>();
     types.visit::<ApiError>();
@@ -123,40 +111,4 @@ fn type_declarations(config: &Config) -> Vec<String> {
     types.visit::<Repeats>();
     types.visit::<LogLine>();
     types.visit::<ChangeView>();
-
-    types.declarations_by_name.into_values().collect()
-}
-
-/// Collects the declaration of every visited type once, by name.
-struct Types<'a> {
-    config: &'a Config,
-    declarations_by_name: BTreeMap<String, String>,
-    /// Types of the standard library that were visited. Prevents endless recursion through `Box`.
-    seen_std_types: BTreeSet<TypeId>,
-}
-
-impl TypeVisitor for Types<'_> {
-    fn visit<T: TS + 'static + ?Sized>(&mut self) {
-        if T::output_path().is_none() {
-            // Types of the standard library need no declaration, but their parameters may be types
-            // of Covey.
-            if self.seen_std_types.insert(TypeId::of::<T>()) {
-                T::visit_generics(self);
-                T::visit_dependencies(self);
-            }
-            return;
-        }
-
-        let name = T::ident(self.config);
-        if self.declarations_by_name.contains_key(&name) {
-            return;
-        }
-
-        let docs = T::docs().unwrap_or_default();
-        let declaration = format!("{docs}export {}", T::decl(self.config));
-        self.declarations_by_name.insert(name, declaration);
-
-        T::visit_dependencies(self);
-        T::visit_generics(self);
-    }
 }

@@ -1,0 +1,30 @@
+//! The whole of Covey: the node, and the extensions that are built on it.
+//!
+//! An [`Extension`] is a crate above `covey-node` with its own commands, errors and background
+//! tasks. This is the only list of them.
+
+#[cfg(test)]
+mod tests;
+
+use covey_node::{
+    StartOptions,
+    control::{self, CommandEntry, Control, Extension},
+    driver::StartError,
+};
+
+/// Every extension, in the order in which they start.
+pub const ALL: &[Extension] = &[];
+
+/// Starts a node with every extension, on the current runtime.
+///
+/// # Errors
+///
+/// See [`StartError`].
+pub async fn start(options: StartOptions) -> Result<Control, StartError> {
+    covey_node::start_with(options, ALL).await
+}
+
+/// Returns the commands of the node and of every extension, in display order.
+pub fn commands() -> impl Iterator<Item = &'static CommandEntry> {
+    control::commands_with(ALL)
+}

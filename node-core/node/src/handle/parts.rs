@@ -1,0 +1,61 @@
+//! The parts of a node that extensions use. All other parts stay private to this crate.
+
+use std::path::Path;
+
+use covey_net::Net;
+use covey_os::task::TaskSet;
+use covey_raft::ConsensusHandle;
+use covey_runner::Host;
+
+use super::NodeHandle;
+use crate::{blob_transfer::Content, power::Workload, rpc::NodeRpc};
+
+impl NodeHandle {
+    /// Returns the connections to other members.
+    #[must_use]
+    pub fn net(&self) -> &Net {
+        &self.parts.net
+    }
+
+    /// Returns the runner of the agents on this node.
+    #[must_use]
+    pub fn host(&self) -> &Host {
+        &self.parts.host
+    }
+
+    /// Returns the calls to agents, and the queries to other members.
+    #[must_use]
+    pub fn rpc(&self) -> &NodeRpc {
+        &self.parts.rpc
+    }
+
+    /// Returns the stored files.
+    #[must_use]
+    pub fn content(&self) -> &Content {
+        &self.parts.content
+    }
+
+    /// Returns the Raft group.
+    #[must_use]
+    pub fn consensus(&self) -> &ConsensusHandle {
+        &self.parts.consensus
+    }
+
+    /// Returns the owner of the tasks of single requests.
+    #[must_use]
+    pub fn tasks(&self) -> &TaskSet {
+        &self.parts.tasks
+    }
+
+    /// Returns the folder in which the node keeps its own files.
+    #[must_use]
+    pub fn data_dir(&self) -> &Path {
+        &self.parts.data_dir
+    }
+
+    /// Returns the work for which the computer stays awake.
+    #[must_use]
+    pub fn workload(&self) -> &Workload {
+        &self.parts.workload
+    }
+}
