@@ -8,7 +8,6 @@ use std::env;
 use covey_node::{
     StartOptions,
     base::logging,
-    control::Control,
     driver::{StartError, StopCause},
     endpoints::{
         http::HttpEndpoint,

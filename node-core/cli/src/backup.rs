@@ -13,7 +13,7 @@ mod tests;
 
 use std::io::{self, IsTerminal as _};
 
-use covey_node::control::{
+use covey_backup::{
     BackupOptionChanges, CancelBackup, CancelRestore, CheckBackup, EditBackup, ForgetBackups,
     GetBackup, GetRecoverySheet, GetRestoreStatus, SetUpBackup, StartBackup, TurnOffBackup,
 };

@@ -14,10 +14,11 @@ use std::{
     path::{self, Path},
 };
 
+use covey_backup::GetBackup;
 use covey_node::control::{
     AcceptDataLoss, CommandRequest, DataHistory, DiffData, DiscardData, DownloadData, EventQuery,
-    GetBackup, GetDataHistory, ListAgents, ListData, ListDataFiles, ListLeftovers,
-    MAX_LISTED_FILES, PutData, RestoreData, SnapshotStanding, SnapshotView, StartWithData,
+    GetDataHistory, ListAgents, ListData, ListDataFiles, ListLeftovers, MAX_LISTED_FILES, PutData,
+    RestoreData, SnapshotStanding, SnapshotView, StartWithData,
 };
 use covey_os::clock;
 use covey_types::{

@@ -15,9 +15,10 @@ mod versions;
 
 use std::time::Duration;
 
+use covey_backup::GetBackup;
 use covey_node::control::{
-    FreezePlacement, GetBackup, GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode,
-    ReplaceToken, RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
+    FreezePlacement, GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken,
+    RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
 };
 use covey_node_logic::{
     node::{FreezeView, NetworkView, NodeView, StatusView},

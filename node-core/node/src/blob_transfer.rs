@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{io::AsyncWriteExt as _, task::spawn_blocking, time::Instant};
 
-pub(crate) use self::pinned::PinnedTree;
+pub use self::pinned::PinnedTree;
 use crate::base::{
     Base,
     requests::RequestQueue,
@@ -127,6 +127,10 @@ impl Content {
     }
 
     /// Runs `work` on a thread that may block.
+    ///
+    /// # Errors
+    ///
+    /// The error of `work`.
     pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce(&ContentStore) -> Result<T, ContentError> + Send + 'static,
@@ -153,7 +157,7 @@ impl Content {
     }
 
     /// Announces this node as a holder of a tree.
-    pub(crate) fn provide(&self, id: ContentId) {
+    pub fn provide(&self, id: ContentId) {
         self.net.provide(id);
     }
 

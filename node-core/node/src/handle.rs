@@ -141,7 +141,15 @@ impl NodeHandle {
     }
 
     /// Executes a command on behalf of this node's user. Use it only for commands that return no
-    /// data: any outcome other than `Done` is a bug, and panics.
+    /// data.
+    ///
+    /// # Panics
+    ///
+    /// If the outcome is not `Done`.
+    ///
+    /// # Errors
+    ///
+    /// See [`AskError`].
     pub async fn execute(&self, command: Command) -> Result<(), AskError> {
         let outcome = self.command(self.id, command).await?;
         assert!(matches!(outcome, CommandOutcome::Done), "C1: unexpected outcome: {outcome:?}");

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::copies::ImageCopyRequest;
-pub(crate) use self::copies::open_copy;
+pub use self::copies::open_copy;
 pub(crate) use self::query::{ImageAction, ImageQuery, ask_host};
 use crate::{base::Base, rpc::NodeRpc};
 

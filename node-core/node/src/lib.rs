@@ -23,6 +23,10 @@ mod call_limits;
 mod client_keys;
 mod clock_sync;
 pub mod control;
+#[cfg(test)]
+#[expect(unreachable_pub, reason = "the file is shared with `covey-harness`")]
+#[path = "../../../tests/harness/src/corpus.rs"]
+mod corpus;
 mod data_folders;
 mod domain;
 pub mod driver;
@@ -34,7 +38,7 @@ pub mod fuzz;
 mod gateway;
 pub mod handle;
 pub mod https;
-mod images;
+pub mod images;
 mod jobs;
 pub mod maps;
 pub mod mcp;
@@ -43,19 +47,19 @@ mod model_copies;
 pub mod models;
 mod notifications;
 pub mod observe;
-mod operations;
+pub mod operations;
 pub mod power;
 mod preflight;
 mod questions;
 mod reservations;
 mod retirement;
 pub mod rpc;
-mod schedules;
+pub mod schedules;
 mod scrape;
 mod sessions;
 pub mod settings;
 mod stack_services;
-mod stacks;
+pub mod stacks;
 mod start;
 mod tasks;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Multi-step operations on a running node: [`backup`], [`apply`] and [`retire`].
+//! Multi-step operations on a running node: [`apply`], [`data`] and `retire`.
 //!
 //! An operation keeps its progress in the memory of the node that runs it.
 //!
@@ -7,8 +7,7 @@
 //! [`control`](crate::control) parses the requests, checks the caller's rights, and turns errors
 //! into advice for the user.
 
-pub(crate) mod apply;
-pub(crate) mod backup;
-pub(crate) mod data;
+pub mod apply;
+pub mod data;
 pub(crate) mod mounts;
 pub(crate) mod retire;

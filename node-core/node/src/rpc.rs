@@ -49,6 +49,8 @@ mod serve;
 mod tests;
 mod window;
 
+#[cfg(test)]
+pub(crate) use crate::corpus::check_query as check_corpus;
 pub(crate) use async_calls::AsyncCalls;
 pub use async_calls::{AsyncHandle, AsyncHandleError, AsyncResult, MAX_ASYNC_CALLS, RESULT_TTL};
 pub use call::{CallReply, RpcCall};
@@ -59,8 +61,6 @@ pub use machine::Rpc;
 pub use ports::{AgentMessage, Agents, FrameTransport, HostedAgents, UnsentReason};
 pub(crate) use ports::{PreviousAttempt, RouteError, RouteRequest};
 pub use queries::{PeerQuery, RoundTrip};
-#[cfg(test)]
-pub(crate) use queries::check_corpus;
 pub use routes::Routes;
 
 /// Maximum length of parameters and of a result, in bytes; the same within and across nodes.

@@ -9,6 +9,6 @@ mod calendar;
 mod tests;
 mod trigger;
 
-pub(crate) use calendar::Calendar;
 use calendar::Due;
+pub use calendar::{Calendar, CalendarError};
 pub(crate) use trigger::start;

@@ -22,8 +22,8 @@ mod watch;
 
 use std::path::PathBuf;
 
-pub(crate) use self::operation::{StackOperation, Stacks};
-pub use self::operation::{StackProgress, StackStep};
+pub(crate) use self::operation::StackOperation;
+pub use self::operation::{StackProgress, StackStep, Stacks};
 use crate::{base::Base, rpc::NodeRpc};
 
 /// Starts to answer queries for Compose projects, and to finish the operations that are recorded in

@@ -43,7 +43,6 @@ use crate::{
     observe::{
         availability, change_events, doctor::DoctorConfig, inspect, log_copies, metrics, traces,
     },
-    operations::backup,
     power, preflight, questions, retirement,
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
     schedules, scrape, sessions,
@@ -191,7 +190,6 @@ async fn start_node(
         stopped: stopped_receiver,
     };
     agent_api.open(&handle);
-    backup::start(&base, &handle);
     discard_join_key_after_use(&base, &options, &handle);
 
     // Members are served only once every feature has registered its queries and tunnels.
@@ -308,9 +306,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         tasks,
         archives: Archives::new(options.path("archive")),
         data_dir: options.data_dir.clone(),
-        is_restore_pending: Arc::new(
-            backup::restore::journal::is_pending(&options.data_dir).into(),
-        ),
+        is_restore_pending: Arc::default(),
         name_lease: NameLeaseClock::default(),
         sealed_bids,
         monitor,

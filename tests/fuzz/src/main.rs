@@ -37,6 +37,7 @@ fn parsers_of(target: &str) -> Option<Vec<Parser>> {
             covey_runner::fuzz::PARSERS,
             covey_net::fuzz::PARSERS,
             covey_node::fuzz::PARSERS,
+            covey_backup::fuzz::PARSERS,
             covey_raft::fuzz::PARSERS,
             covey_database::fuzz::PARSERS,
         ]

@@ -11,6 +11,7 @@
     reason = "a panic fails the test"
 )]
 
+pub mod corpus;
 mod person;
 mod site;
 

@@ -6,6 +6,7 @@ use covey_node::{
     StartOptions, Views,
     control::{Control, ErrorCode, Extension},
 };
+use covey_node_logic::{Command, node::DomainCommand};
 use covey_raft::Freshness;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -107,6 +108,27 @@ pub async fn start(control: &Control, name: &str, agent: &str) {
     control.call("agent.start", builtin(name, agent)).await.unwrap();
     control
         .call("name.wait", json!({ "name": name, "timeout_ms": 30_000 }))
+        .await
+        .unwrap();
+}
+
+/// Sets a domain that gets no certificate, because nothing listens on port 1.
+pub async fn set_domain(control: &Control, name: &str) {
+    let settings = json!({
+        "name": name,
+        "provider": "rfc2136",
+        "options": { "server": "127.0.0.1:1", "key-name": "covey" },
+        "acme_url": "https://127.0.0.1:1/dir",
+    });
+    let access = json!({ "secrets": { "secret": "dG9rZW4=" }, "account_key": "a2V5" });
+
+    let command = DomainCommand::Configure {
+        settings: serde_json::from_value(settings).unwrap(),
+        access: serde_json::from_value(access).unwrap(),
+    };
+    control
+        .node()
+        .execute(Command::Domain(Box::new(command)))
         .await
         .unwrap();
 }

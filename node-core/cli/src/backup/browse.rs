@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use covey_node::control::{
+use covey_backup::{
     GetBackup, GetBackupFiles, ListBackupAgents, ListBackupFiles, OpenBackup, OpenedBackup,
     StoredAgent, StoredRun,
 };

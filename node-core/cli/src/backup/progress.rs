@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_node::control::{GetBackup, GetRestoreStatus, RestoreTransfer};
+use covey_backup::{GetBackup, GetRestoreStatus, RestoreTransfer};
 use covey_types::backup::{BackupProgress, BackupStep, BackupView};
 use indicatif::{ProgressBar, ProgressFinish};
 use tokio::time::sleep;

@@ -3,7 +3,7 @@
 //! A restore creates stopped agents, and leaves existing agents alone, so that a rehearsal is
 //! harmless. Only `--path` and `--replace` change the files of an agent that exists.
 
-use covey_node::control::{
+use covey_backup::{
     ConfirmRestore, DiscardRestore, GetRestoreStatus, PendingRestore, PlanRestore, PlannedRestore,
     PutBackupFiles, RestoreAction, RestoreOutcome, RestorePlan, RestoreStatus, StartRestore,
 };

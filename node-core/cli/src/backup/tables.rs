@@ -1,6 +1,6 @@
 //! Formats the state of the backup and the recovery sheet.
 
-use covey_node::control::RecoverySheet;
+use covey_backup::RecoverySheet;
 use covey_types::{
     Wall,
     backup::{

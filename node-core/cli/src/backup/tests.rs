@@ -1,7 +1,7 @@
 //! Arguments, exit codes and ages of `covey backup`.
 
 use clap::Parser as _;
-use covey_node::control::StoredRun;
+use covey_backup::StoredRun;
 use covey_types::{NodeId, Wall};
 use serde_json::json;
 

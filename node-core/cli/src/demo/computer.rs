@@ -13,7 +13,7 @@ use std::{
 use covey_node::{
     StartOptions,
     base::logging,
-    control::{CommandRequest, Control, GetStatus, Token, endpoint::Endpoint},
+    control::{CommandRequest, GetStatus, Token, endpoint::Endpoint},
     endpoints::http::HttpEndpoint,
 };
 use covey_types::{NodeId, account::Account, agent::ProgramPolicy};

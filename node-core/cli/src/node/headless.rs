@@ -8,7 +8,7 @@ use std::env;
 use covey_node::{
     StartOptions,
     base::{invite::InviteLink, logging, options},
-    control::{Control, endpoint::Endpoint},
+    control::endpoint::Endpoint,
     driver::StopCause,
     endpoints::http::HttpEndpoint,
 };

@@ -16,6 +16,8 @@ use tokio::{
 };
 
 use super::handlers::{self, Handlers};
+#[cfg(test)]
+pub(crate) use crate::corpus::check_tunnel as check_corpus;
 
 /// First message of a tunnel.
 pub trait TunnelRequest: Serialize + DeserializeOwned {
@@ -142,15 +144,6 @@ async fn read_bytes(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>
     let mut bytes = vec![0; usize::from(length)];
     reader.read_exact(&mut bytes).await?;
     Ok(bytes)
-}
-
-/// Checks a request against the recorded sample encodings, to catch changes of the wire format.
-#[cfg(test)]
-pub(crate) fn check_corpus<R: TunnelRequest + std::fmt::Debug>() {
-    let write = |request: &R| wire::to_bytes(request).unwrap();
-    let read = |bytes| wire::from_bytes(bytes).ok();
-    let name = format!("{}_tunnel", R::NAME);
-    covey_simulator::corpus::check(&name, |from| R::deserialize(from), write, read);
 }
 
 #[cfg(test)]

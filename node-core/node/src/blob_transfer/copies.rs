@@ -31,7 +31,11 @@ const OWNER_PREFIX: &str = "agent/";
 impl Content {
     /// Pins the program files of `spec` and flushes them to disk. Call this before storing the
     /// specification. Does nothing unless this node has all of the files.
-    pub(crate) async fn sync_program(&self, spec: &AgentSpec) -> Result<(), ContentError> {
+    ///
+    /// # Errors
+    ///
+    /// If the files cannot be flushed.
+    pub async fn sync_program(&self, spec: &AgentSpec) -> Result<(), ContentError> {
         let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else {
             return Ok(());
         };

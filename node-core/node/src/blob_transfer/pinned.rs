@@ -52,7 +52,8 @@ impl TunnelRequest for PinRequest {
 }
 
 /// Tree that its holders keep until this value is dropped.
-pub(crate) struct PinnedTree {
+#[expect(missing_debug_implementations, reason = "a tunnel has none")]
+pub struct PinnedTree {
     content: Content,
     id: ContentId,
     local_pin: Option<TreePin>,
@@ -97,7 +98,7 @@ pub(super) async fn serve(
 
 impl PinnedTree {
     /// Pins a tree on this node and on each of `members` that has it.
-    pub(crate) async fn new(content: Content, id: ContentId, members: Vec<NodeId>) -> Self {
+    pub async fn new(content: Content, id: ContentId, members: Vec<NodeId>) -> Self {
         let local_pin = content.run(move |store| store.pin(id)).await.ok();
 
         let mut members: Vec<_> = members
@@ -115,12 +116,16 @@ impl PinnedTree {
     }
 
     /// Returns `true` if this node is among the holders.
-    pub(crate) fn is_local(&self) -> bool {
+    pub fn is_local(&self) -> bool {
         self.local_pin.is_some()
     }
 
     /// Returns the verified bytes of each object from the other members, in order.
-    pub(crate) async fn objects(&mut self, ids: Vec<ObjectId>) -> io::Result<Vec<Vec<u8>>> {
+    ///
+    /// # Errors
+    ///
+    /// If no member delivers one of the objects.
+    pub async fn objects(&mut self, ids: Vec<ObjectId>) -> io::Result<Vec<Vec<u8>>> {
         let wanted: BTreeSet<ObjectId> = ids.iter().copied().collect();
         let mut found = Objects::new();
 

@@ -18,10 +18,7 @@ use super::{
     Subscription, Topic, access::CurrentToken, caller::Caller, command::Execution, commands_with,
     demo::Demo,
 };
-use crate::{
-    NodeHandle, Views,
-    operations::{backup::restore::Restores, data::DataOperations},
-};
+use crate::{NodeHandle, Views, operations::data::DataOperations};
 
 /// Control interface of a node; cheap to clone.
 #[derive(Clone, Debug)]
@@ -30,7 +27,6 @@ pub struct Control {
     /// On whose behalf commands run: the node's user, or a program (see [`Self::for_token`]).
     pub(crate) caller: Caller,
     pub(super) data: DataOperations,
-    pub(super) restores: Restores,
     pub(super) demo: Demo,
     /// Token of the HTTP endpoint; `None` until the endpoint is open. All clones share this slot.
     pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
@@ -58,7 +54,6 @@ impl Control {
             node,
             caller,
             data: DataOperations::default(),
-            restores: Restores::default(),
             demo: Demo::default(),
             token: Arc::default(),
             stop: Arc::new(watch::Sender::new(false)),
@@ -71,6 +66,12 @@ impl Control {
     #[must_use]
     pub fn node(&self) -> &NodeHandle {
         &self.node
+    }
+
+    /// Returns the operations that are changing the data of agents.
+    #[must_use]
+    pub fn data_operations(&self) -> &DataOperations {
+        &self.data
     }
 
     /// Returns the state of type `T` with which an extension has started.

@@ -1,8 +1,6 @@
 //! Tests of the control interface against real nodes, which run in this process on loopback.
 
 mod assistants;
-#[cfg(unix)]
-mod backup_contents;
 mod commands;
 mod content;
 mod devices;

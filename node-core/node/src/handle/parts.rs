@@ -1,6 +1,6 @@
 //! The parts of a node that extensions use. All other parts stay private to this crate.
 
-use std::path::Path;
+use std::{path::Path, sync::atomic::Ordering};
 
 use covey_net::Net;
 use covey_os::task::TaskSet;
@@ -8,7 +8,10 @@ use covey_raft::ConsensusHandle;
 use covey_runner::Host;
 
 use super::NodeHandle;
-use crate::{blob_transfer::Content, power::Workload, rpc::NodeRpc};
+use crate::{
+    base::requests::RequestQueue, blob_transfer::Content, power::Workload, rpc::NodeRpc,
+    stacks::Stacks,
+};
 
 impl NodeHandle {
     /// Returns the connections to other members.
@@ -57,5 +60,22 @@ impl NodeHandle {
     #[must_use]
     pub fn workload(&self) -> &Workload {
         &self.parts.workload
+    }
+
+    /// Returns the queue of the event loop, which does not keep the node running.
+    #[must_use]
+    pub fn request_queue(&self) -> &RequestQueue {
+        self.messages.request_queue()
+    }
+
+    /// Returns the adoptions and releases of stacks on this computer.
+    #[must_use]
+    pub fn stacks(&self) -> &Stacks {
+        &self.parts.stacks
+    }
+
+    /// Shows or hides the notice that a restore from a backup waits for its confirmation.
+    pub fn set_restore_pending(&self, is_pending: bool) {
+        self.parts.is_restore_pending.store(is_pending, Ordering::Relaxed);
     }
 }

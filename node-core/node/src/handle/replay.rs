@@ -160,11 +160,11 @@ impl NodeHandle {
     }
 
     /// Restores what this cluster lacks of the state that an archive or a backup saved at `time`.
-    pub(crate) async fn replay(
-        &self,
-        time: Wall,
-        group: &ArchivedGroup,
-    ) -> Result<Replayed, ReplayError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`ReplayError`].
+    pub async fn replay(&self, time: Wall, group: &ArchivedGroup) -> Result<Replayed, ReplayError> {
         let mut replayed = Replayed::default();
         self.replay_settings(&group.settings, &mut replayed).await?;
 

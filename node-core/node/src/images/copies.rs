@@ -172,7 +172,11 @@ impl NodeImages {
 }
 
 /// Asks a member for an image of `agent`, and returns the stream of its archive.
-pub(crate) async fn open_copy(
+///
+/// # Errors
+///
+/// If the member is unreachable, or refuses.
+pub async fn open_copy(
     net: &Net,
     peer: NodeId,
     agent: &Name,

@@ -5,13 +5,13 @@
 //! `covey_import` makes the plan, and this module carries it out for `covey apply` and the panel.
 //! Everything that could prevent a step is checked before the first step is taken.
 
-pub(crate) mod contents;
+pub mod contents;
 mod error;
 mod grants;
 mod mount_classes;
 mod mount_facts;
-pub(crate) mod stack_text;
-pub(crate) mod stacks;
+pub mod stack_text;
+pub mod stacks;
 mod steps;
 
 use covey_import::{ImportAction, ImportComparison, ImportPlan, ImportSubject};
@@ -20,9 +20,9 @@ use serde::{Deserialize, Serialize};
 use tokio::fs;
 use ts_rs::TS;
 
-pub(crate) use self::{
+pub(crate) use self::mount_classes::classify;
+pub use self::{
     error::PlanError,
-    mount_classes::classify,
     steps::{StepCommands, StepFuture},
 };
 use super::data::{DataOperations, paths::local_folder};

@@ -6,15 +6,17 @@
 
 pub(crate) mod edits;
 mod error;
-pub(crate) mod files;
-pub(crate) mod history;
-pub(crate) mod paths;
+pub mod files;
+pub mod history;
+pub mod paths;
 pub(crate) mod protection;
-pub(crate) mod refresh;
-pub(crate) mod replace;
+pub mod refresh;
+pub mod replace;
 mod running;
 mod selector;
-pub(crate) mod view;
+pub mod view;
 
-pub use self::error::SnapshotError;
-pub(crate) use self::{error::DataOperationError, running::DataOperations};
+pub use self::{
+    error::{DataOperationError, SnapshotError},
+    running::DataOperations,
+};

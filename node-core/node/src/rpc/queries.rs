@@ -105,17 +105,3 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         handler(from, fields)?.await
     }
 }
-
-/// Checks a query and its response against the corpus of encoded messages.
-#[cfg(test)]
-pub(crate) fn check_corpus<Q>()
-where
-    Q: PeerQuery<Response: std::fmt::Debug> + std::fmt::Debug,
-{
-    covey_simulator::corpus::check(
-        &format!("{}_query", Q::NAME),
-        |from| serde::Deserialize::deserialize(from),
-        |exchange: &(Q, Q::Response)| wire::to_bytes(exchange).unwrap(),
-        |bytes| wire::from_bytes(bytes).ok(),
-    );
-}

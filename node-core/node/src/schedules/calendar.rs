@@ -34,14 +34,14 @@ const MAX_MISSED_COUNT: usize = 1_000;
 /// 02:30 starts right after the change. If 02:30 occurs twice, the run starts only once. Lines with
 /// `*` or `/` in the time of day get no such treatment, and simply follow the clock.
 #[derive(Debug)]
-pub(crate) struct Calendar {
+pub struct Calendar {
     cron: Cron,
     zone: Tz,
 }
 
 /// Error of a cron line or a time zone.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum CalendarError {
+pub enum CalendarError {
     /// The cron line is invalid.
     #[error(
         "{}; expected minute, hour, day of the month, month and day of the week, such as \
@@ -75,7 +75,11 @@ fn needs_both_days(line: &str) -> bool {
 
 impl Calendar {
     /// Parses a cron line and the name of a time zone.
-    pub(crate) fn new(line: &str, zone: &str) -> Result<Self, CalendarError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`CalendarError`].
+    pub fn new(line: &str, zone: &str) -> Result<Self, CalendarError> {
         let zone = zone.parse::<Tz>().map_err(|_| CalendarError::Zone(zone.to_owned()))?;
 
         let parser = CronParser::builder()
@@ -89,7 +93,7 @@ impl Calendar {
     }
 
     /// Describes the cron line for use within a sentence, such as `at 02:00`.
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let mut text = self.cron.describe().replace("At every", "Every");
         if let Some(first) = text.get_mut(..1) {
             first.make_ascii_lowercase();
@@ -102,7 +106,7 @@ impl Calendar {
     /// # Errors
     ///
     /// [`CalendarError::Never`].
-    pub(crate) fn next(&self, time: Wall) -> Result<Wall, CalendarError> {
+    pub fn next(&self, time: Wall) -> Result<Wall, CalendarError> {
         let local_time = self.to_local(time).ok_or(CalendarError::Never)?;
         let inclusive = false;
         let next = self

@@ -15,7 +15,7 @@ use super::Stacks;
 impl Stacks {
     /// Protects a stack's offers from being withdrawn until the returned guard is dropped. Unused
     /// offers from earlier requests are withdrawn first.
-    pub(crate) async fn hold_offers(&self, name: &Name) -> OwnedRwLockReadGuard<()> {
+    pub async fn hold_offers(&self, name: &Name) -> OwnedRwLockReadGuard<()> {
         self.withdraw_unused_offers(name).await;
         self.offer_lock(name).read_owned().await
     }

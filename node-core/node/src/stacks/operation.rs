@@ -63,7 +63,7 @@ pub struct StackProgress {
 
 /// Operations and problems of this node's stacks; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Stacks {
+pub struct Stacks {
     pub(super) base: Arc<Base>,
     pub(super) journal: Journal,
     /// Per-stack locks that keep folder permissions from being withdrawn while the request that

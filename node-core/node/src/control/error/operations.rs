@@ -1,12 +1,11 @@
 //! Causes, effects and remedies for the errors of operations.
 //!
-//! Operations are the procedures of several steps in `crate::operations`: backing up and restoring
+//! Operations are the procedures of several steps in `crate::operations`: restoring
 //! data, applying an import plan, and retiring a member.
 
 use super::{ApiError, ErrorCode};
 use crate::operations::{
     apply::PlanError,
-    backup::BackupError,
     data::{DataOperationError, SnapshotError},
     retire::RetireError,
 };
@@ -83,15 +82,6 @@ impl From<DataOperationError> for ApiError {
             DataOperationError::Content(error) => error.into(),
             DataOperationError::Fetch(error) => error.into(),
             DataOperationError::Ask(error) => error.into(),
-        }
-    }
-}
-
-impl From<BackupError> for ApiError {
-    fn from(error: BackupError) -> Self {
-        match error {
-            BackupError::Ask(error) => error.into(),
-            error => ErrorCode::BackupRejected { reason: error.to_string() }.into(),
         }
     }
 }

@@ -1,13 +1,10 @@
 //! Devices that are paired for the domain, between two admins.
 
-use covey_node_logic::{
-    Command,
-    node::{DeviceCommand, DomainCommand},
-};
+use covey_node_logic::{Command, node::DeviceCommand};
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::{Control, Site, TEST_TIMEOUT, eventually, join};
+use super::{Control, Site, TEST_TIMEOUT, eventually, join, set_domain};
 use crate::{
     control::{
         ErrorCode,
@@ -73,21 +70,4 @@ async fn pair_phone(site: &Site) -> (Control, Control, AdmittedDevice) {
     let key = finish_pairing(&heron, panel, CODE.to_owned()).await.unwrap();
     let phone = panel.admit(&heron, &key).await.unwrap();
     (otter, heron, phone)
-}
-
-/// Sets a domain that gets no certificate, because nothing listens on port 1.
-pub(super) async fn set_domain(control: &Control, name: &str) {
-    let settings = json!({
-        "name": name,
-        "provider": "rfc2136",
-        "options": { "server": "127.0.0.1:1", "key-name": "covey" },
-        "acme_url": "https://127.0.0.1:1/dir",
-    });
-    let access = json!({ "secrets": { "secret": "dG9rZW4=" }, "account_key": "a2V5" });
-
-    let command = DomainCommand::Configure {
-        settings: serde_json::from_value(settings).unwrap(),
-        access: serde_json::from_value(access).unwrap(),
-    };
-    control.execute(Command::Domain(Box::new(command))).await.unwrap();
 }

@@ -2,8 +2,6 @@
 
 mod address;
 mod agents;
-mod backup;
-mod backup_restore;
 mod cluster;
 mod cluster_state;
 mod data;
@@ -52,7 +50,6 @@ async fn every_command_has_its_documented_effect() {
     import::hand_overs(&otter).await;
     Box::pin(stack_text::stack_text(&otter)).await;
     data::data(&otter).await;
-    Box::pin(backup::backup(&person("finch").await)).await;
     cluster_state::coordination(&otter).await;
     cluster_state::settings(&otter).await;
     cluster_state::rates(&otter).await;
@@ -67,7 +64,6 @@ async fn every_command_has_its_documented_effect() {
     cluster::problems(&otter).await;
     cluster::nodes(&otter).await;
     cluster::members([&otter, &heron, &wren]).await;
-    Box::pin(backup_restore::backup_restore(&person("owl").await)).await;
     otter.run("agent.remove", json!({ "name": "adder" })).await;
     otter.await_no_row("agent.list", "id", "adder").await;
     for command in ["demo.start", "demo.end"] {

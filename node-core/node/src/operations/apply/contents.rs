@@ -252,7 +252,11 @@ pub(crate) async fn read_all(handle: &NodeHandle) -> Result<ClusterContents, Pla
 }
 
 /// Reads the schedules.
-pub(crate) async fn schedules(handle: &NodeHandle) -> Result<Vec<ImportedSchedule>, PlanError> {
+///
+/// # Errors
+///
+/// If the state of the cluster cannot be read.
+pub async fn schedules(handle: &NodeHandle) -> Result<Vec<ImportedSchedule>, PlanError> {
     let group = handle.primitives().wait_for_group().await?;
     let views = handle.view_now().await?;
 

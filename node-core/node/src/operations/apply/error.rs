@@ -9,7 +9,7 @@ use crate::{base::requests::AskError, operations::data::SnapshotError};
 
 /// Reason why a plan was not compared or applied. No step was taken, unless the node is stopping.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum PlanError {
+pub enum PlanError {
     /// An agent of this name exists, but did not come from this file: allow its replacement.
     #[error("an agent named {name} already exists")]
     AgentExists { name: Name },

@@ -14,13 +14,13 @@ mod error;
 mod file;
 mod storage;
 
-pub use self::draft::{DraftBase, StackDraft};
 pub(crate) use self::{
     draft::plan,
-    error::StackTextError,
     file::{compare_file, read as read_file, save_file},
-    storage::{
-        StoredStack, load, outside_changes, secrets_for_rollback, store, update_readers,
-        write_parts,
-    },
+    storage::{StoredStack, outside_changes, secrets_for_rollback, store, update_readers},
+};
+pub use self::{
+    draft::{DraftBase, StackDraft},
+    error::StackTextError,
+    storage::{load, write_parts},
 };

@@ -13,9 +13,9 @@ mod plan;
 mod release;
 mod release_plan;
 
-pub use self::release_plan::ReleasePreview;
+pub use self::{adopt::with_sources, release_plan::ReleasePreview};
 pub(crate) use self::{
-    adopt::{adopt, grant, with_sources},
+    adopt::{adopt, grant},
     plan::{examine, plan_file},
     release::release,
     release_plan::ReleasePlan,

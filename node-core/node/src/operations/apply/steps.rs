@@ -33,7 +33,7 @@ use crate::{
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Commands that the steps use. People use the same commands, so that both pass the same checks.
-pub(crate) trait StepCommands: Send + Sync {
+pub trait StepCommands: Send + Sync {
     /// Returns the node that takes the steps.
     fn node(&self) -> &NodeHandle;
 
@@ -65,7 +65,7 @@ pub(crate) trait StepCommands: Send + Sync {
 }
 
 /// Command in progress. Its error is the sentence for [`ImportOutcome::error`].
-pub(crate) type StepFuture<'a> = BoxFuture<'a, Result<(), String>>;
+pub type StepFuture<'a> = BoxFuture<'a, Result<(), String>>;
 
 /// Takes the steps up to the first failure.
 pub(super) async fn take(

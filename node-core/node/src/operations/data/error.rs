@@ -93,7 +93,7 @@ fn latest_hint(latest: Option<&str>) -> String {
 /// Reason why an operation on data failed. The former files of the agent are in its history, or
 /// still in its folder.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum DataOperationError {
+pub enum DataOperationError {
     #[error(transparent)]
     Refused(#[from] SnapshotError),
     /// The name of a new agent is taken: choose another.

@@ -282,7 +282,11 @@ fn children(folder: &Path, descendants: Vec<FileInfo>) -> Vec<ListedFile> {
 }
 
 /// Checks that the target of a download is empty or missing.
-pub(crate) fn check_empty(folder: &Path) -> io::Result<()> {
+///
+/// # Errors
+///
+/// If the folder has an entry, or cannot be read.
+pub fn check_empty(folder: &Path) -> io::Result<()> {
     match fs::read_dir(folder).map(|mut entries| entries.next()) {
         Ok(None) => Ok(()),
         Ok(Some(_)) => {

@@ -31,17 +31,17 @@ use crate::{NodeHandle, Views, base::requests::AskError, data_folders::snapshot_
 
 /// An agent's snapshots, together with their description for the user.
 #[derive(Debug)]
-pub(crate) struct History {
-    pub(crate) view: DataHistory,
+pub struct History {
+    pub view: DataHistory,
     /// Snapshots by their ids.
     snapshots: BTreeMap<String, StoredSnapshot>,
 }
 
 /// Snapshot that a person selected.
 #[derive(Clone, Debug)]
-pub(crate) struct SelectedSnapshot {
-    pub(crate) snapshot: DataSnapshot,
-    pub(crate) view: SnapshotView,
+pub struct SelectedSnapshot {
+    pub snapshot: DataSnapshot,
+    pub view: SnapshotView,
 }
 
 /// State of the data of one agent name, as this node knows it without querying other members.
@@ -134,7 +134,7 @@ impl KnownData {
 
 impl History {
     /// The argument with which [`Self::select`] returns the newest snapshot.
-    pub(crate) const NEWEST: Option<&'static str> = None;
+    pub const NEWEST: Option<&'static str> = None;
 
     /// Returns [`Self::tips`] for every agent name that has data.
     pub(crate) async fn all_tips(node: &NodeHandle) -> Result<Vec<Self>, AskError> {
@@ -150,7 +150,11 @@ impl History {
 
     /// Returns a history of only the tips: the newest snapshot, any conflicts, and the data of
     /// removed agents of this name. Asks no other member.
-    pub(crate) async fn tips(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
+    ///
+    /// # Errors
+    ///
+    /// If the node has stopped.
+    pub async fn tips(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
         let name = name.clone();
         let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
         let views = node.view_now().await?;
@@ -233,7 +237,11 @@ impl History {
     }
 
     /// Returns the snapshot that the selector `text` names; by default the newest.
-    pub(crate) fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, SnapshotError> {
+    ///
+    /// # Errors
+    ///
+    /// If `text` is malformed, or matches no snapshot or several.
+    pub fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, SnapshotError> {
         let selector = match text {
             Some(text) => SnapshotSelector::parse_local(text, clock::wall())?,
             None => SnapshotSelector::Newest,
@@ -291,11 +299,11 @@ impl History {
 }
 
 /// Deletes the other side of a conflict, or the data of a removed agent.
-pub(crate) async fn discard(
-    node: &NodeHandle,
-    name: Name,
-    id: String,
-) -> Result<(), DataOperationError> {
+///
+/// # Errors
+///
+/// If the snapshot is unknown, or may not be discarded.
+pub async fn discard(node: &NodeHandle, name: Name, id: String) -> Result<(), DataOperationError> {
     let history = History::collect(node, &name).await?;
     if id.is_empty() {
         return Err(SnapshotError::Selector { text: id }.into());

@@ -16,7 +16,11 @@ use crate::NodeHandle;
 const ESCAPE: &str = "\\x";
 
 /// Parses a local folder path that the user has typed. It must be absolute, or start with `~`.
-pub(crate) fn local_folder(text: &str) -> Result<PathBuf, SnapshotError> {
+///
+/// # Errors
+///
+/// [`SnapshotError::Folder`] for any other path.
+pub fn local_folder(text: &str) -> Result<PathBuf, SnapshotError> {
     let path = Path::new(text);
     let path = match (path.strip_prefix("~"), env::home_dir()) {
         (Ok(rest), Some(home)) => home.join(rest),
@@ -31,7 +35,7 @@ pub(crate) fn local_folder(text: &str) -> Result<PathBuf, SnapshotError> {
 }
 
 /// Returns the error for a folder of this computer that cannot be used.
-pub(crate) fn unusable_folder(folder: &Path, reason: impl Display) -> SnapshotError {
+pub fn unusable_folder(folder: &Path, reason: impl Display) -> SnapshotError {
     SnapshotError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
 }
 
@@ -67,7 +71,11 @@ fn path_in_mount(project: &Project, text: &str) -> Option<String> {
 }
 
 /// Parses a path relative to the root of a snapshot; `None` for the root.
-pub(crate) fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, SnapshotError> {
+///
+/// # Errors
+///
+/// If the path leads out of the snapshot.
+pub fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, SnapshotError> {
     let text = text.unwrap_or_default();
 
     let mut relative_path = PathBuf::new();
@@ -89,7 +97,7 @@ pub(crate) fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>,
 }
 
 /// Returns a path in a snapshot as a text, with `\xNN` for each byte that is not UTF-8.
-pub(crate) fn escape(path: &Path) -> String {
+pub fn escape(path: &Path) -> String {
     let mut text = String::new();
     for chunk in path.as_os_str().as_encoded_bytes().utf8_chunks() {
         // A literal `\x` gets its backslash escaped, so that it is not read back as an escape.

@@ -14,7 +14,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Asks `member` for a new snapshot of an agent's folder, and waits until this node knows of it.
 /// Returns `None` on success, and otherwise the reason for the failure.
-pub(crate) async fn refresh(
+///
+/// # Errors
+///
+/// If the node has stopped.
+pub async fn refresh(
     handle: &NodeHandle,
     name: &Name,
     member: NodeId,

@@ -205,7 +205,11 @@ pub(crate) async fn roll_back(
 
 /// Builds a request to replace all of an agent's files with the tree `content`. Only this node is
 /// listed as a source of the tree; the caller may add others.
-pub(crate) fn whole_tree(
+///
+/// # Errors
+///
+/// See [`random_id`].
+pub fn whole_tree(
     node: &NodeHandle,
     content: ContentId,
     cause: SnapshotCause,
@@ -223,7 +227,11 @@ pub(crate) fn whole_tree(
 }
 
 /// Submits a replacement to the cluster, and waits for its outcome.
-pub(crate) async fn replace(
+///
+/// # Errors
+///
+/// If the cluster refuses the replacement, or does not confirm it in time.
+pub async fn replace(
     node: &NodeHandle,
     name: Name,
     replacement: Replacement,
@@ -264,7 +272,11 @@ async fn await_outcome(
 
 /// Passes an outcome to the client that has waited for it. The client shows a failure itself, so
 /// the problem that the cluster has opened for it is dismissed.
-pub(crate) async fn deliver(
+///
+/// # Errors
+///
+/// The failure that the outcome states.
+pub async fn deliver(
     node: &NodeHandle,
     name: Name,
     outcome: ReplacementResult,
@@ -329,10 +341,11 @@ async fn prepare_start(node: &NodeHandle, spec: &AgentSpec) -> Result<(), DataOp
 }
 
 /// Checks that the names of a new agent and of its replicas are free.
-pub(crate) async fn check_names(
-    node: &NodeHandle,
-    spec: &AgentSpec,
-) -> Result<(), DataOperationError> {
+///
+/// # Errors
+///
+/// [`DataOperationError::AgentExists`].
+pub async fn check_names(node: &NodeHandle, spec: &AgentSpec) -> Result<(), DataOperationError> {
     let names: Vec<Name> = [spec.name.clone()].into_iter().chain(spec.instances()).collect();
     let taken = node
         .read(move |node| names.into_iter().find(|name| node.spec(name).is_some()))
@@ -344,7 +357,11 @@ pub(crate) async fn check_names(
 }
 
 /// Records a stored tree as the first snapshot of a data set, and waits until the node knows it.
-pub(crate) async fn begin_data_set(
+///
+/// # Errors
+///
+/// If the snapshot cannot be recorded.
+pub async fn begin_data_set(
     node: &NodeHandle,
     name: &Name,
     set: DataSetId,
@@ -358,10 +375,11 @@ pub(crate) async fn begin_data_set(
 }
 
 /// Waits until the node knows the snapshots that its runner has of an agent.
-pub(crate) async fn await_catalog(
-    node: &NodeHandle,
-    name: &Name,
-) -> Result<(), DataOperationError> {
+///
+/// # Errors
+///
+/// If the node has stopped.
+pub async fn await_catalog(node: &NodeHandle, name: &Name) -> Result<(), DataOperationError> {
     // The runner reports the new snapshot to the event loop through one queue, and the start
     // command goes through another. Wait for the report, or the command could arrive before it.
     let revision = node.parts.host.catalog(name).revision;
@@ -374,10 +392,11 @@ pub(crate) async fn await_catalog(
 }
 
 /// Returns the specification of an agent, or of a replica, with a data folder.
-pub(crate) async fn data_spec(
-    node: &NodeHandle,
-    name: &Name,
-) -> Result<AgentSpec, DataOperationError> {
+///
+/// # Errors
+///
+/// If no agent with a data folder has this name.
+pub async fn data_spec(node: &NodeHandle, name: &Name) -> Result<AgentSpec, DataOperationError> {
     let agent = name.clone();
     let spec = node.read(move |node| node.spec(&agent).cloned()).await?;
 
@@ -421,7 +440,11 @@ async fn store_folder(
 }
 
 /// Returns a random number other than zero.
-pub(crate) fn random_id() -> Result<u64, DataOperationError> {
+///
+/// # Errors
+///
+/// If the system provides no randomness.
+pub fn random_id() -> Result<u64, DataOperationError> {
     let bytes = entropy::bytes()
         .map_err(io::Error::other)
         .map_err(DataOperationError::Record)?;

@@ -17,7 +17,7 @@ use crate::{NodeHandle, base::requests::AskError};
 /// Running operations, at most one for each agent; cheap to clone. Dropping the last clone aborts
 /// the operations.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct DataOperations {
+pub struct DataOperations {
     tasks: Arc<Mutex<JoinSet<()>>>,
     /// Agents that an operation is working on.
     names: Arc<Mutex<BTreeSet<Name>>>,
@@ -40,7 +40,11 @@ impl Drop for ClaimedNames {
 impl DataOperations {
     /// Runs `work` on the data of the agents `names` to its end, even if this future is dropped.
     /// In that case, a failure becomes a problem of each agent.
-    pub(crate) async fn run<T, E>(
+    ///
+    /// # Errors
+    ///
+    /// The error of `work`, or a refusal while another operation uses the same data.
+    pub async fn run<T, E>(
         &self,
         node: &NodeHandle,
         names: impl IntoIterator<Item = Name>,

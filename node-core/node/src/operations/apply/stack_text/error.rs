@@ -11,7 +11,7 @@ use crate::{base::requests::AskError, operations::apply::PlanError};
 ///
 /// The comment on each variant says what the user can do about it.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum StackTextError {
+pub enum StackTextError {
     /// Apply a compose file under this name.
     #[error("{0} is not a stack with compose text")]
     NoText(Name),

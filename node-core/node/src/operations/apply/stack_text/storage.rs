@@ -73,10 +73,11 @@ impl StoredStack {
 }
 
 /// Returns the text of a stack; `None` if it has none, or if this node cannot read it.
-pub(crate) async fn load(
-    node: &NodeHandle,
-    spec: &AgentSpec,
-) -> Result<Option<StackSources>, AskError> {
+///
+/// # Errors
+///
+/// If the node has stopped.
+pub async fn load(node: &NodeHandle, spec: &AgentSpec) -> Result<Option<StackSources>, AskError> {
     let Some(document) = spec.document().cloned() else {
         return Ok(None);
     };
@@ -125,7 +126,11 @@ pub(crate) async fn store(
 }
 
 /// Stores `text` as secrets under a new random revision, and returns their names in order.
-pub(crate) async fn write_parts(
+///
+/// # Errors
+///
+/// If a secret cannot be stored.
+pub async fn write_parts(
     node: &NodeHandle,
     spec: &AgentSpec,
     mut text: &str,

@@ -164,7 +164,7 @@ pub(super) fn own_volumes(node: &NodeHandle, spec: &AgentSpec, project: &Project
 }
 
 /// Returns a copy of `project` with only the mounts for which `is_kept(source)` is `true`.
-pub(crate) fn with_sources(project: &Project, is_kept: impl Fn(&str) -> bool) -> Project {
+pub fn with_sources(project: &Project, is_kept: impl Fn(&str) -> bool) -> Project {
     let mut project = project.clone();
     project.mounts.retain(|source, _| is_kept(source));
     for service in project.services.values_mut() {
