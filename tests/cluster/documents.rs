@@ -121,7 +121,6 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("-- mail-mcp", "-- python3 examples/agents/mcp/server.py", "a server that is there"),
     ("--mcp --url", "--mcp --wait 0s --url", "the test has no internet"),
     ("covey start search", "secrets SEARCH_KEY MAPS_KEY; covey start search", "the user set them"),
-    ("covey model copy", ": covey model copy", REASON_NO_MODELS),
     ("covey apply --running --yes", ": covey apply --running --yes", "neither computer has Ollama"),
     (
         "1795855512000",
@@ -135,7 +134,6 @@ const REASON_ENDLESS: &str = "it goes on until it is stopped";
 const REASON_INSTALLS: &str = "it would install Covey on the machine of the test";
 const REASON_LOAD: &str = "delegates reject on a busy machine";
 const REASON_NEW_CLUSTER: &str = "it has its own test, with a second cluster to restore into";
-const REASON_NO_MODELS: &str = "the tests of copies have models";
 const REASON_PRINTED_NUMBER: &str = "a number that was printed before";
 const REASON_STACK: &str = "it needs Compose and a registry, which the tests of stacks have";
 const REASON_STOPPED: &str = "the tests of versions have stopped nodes";

@@ -149,8 +149,6 @@ mod questions;
 #[cfg(test)]
 mod real_clients;
 #[cfg(test)]
-mod real_copies;
-#[cfg(test)]
 mod real_mcp;
 #[cfg(test)]
 mod real_sessions;

@@ -79,7 +79,7 @@ pub(super) use import::{ImportArgs, ImportConsent};
 pub(super) use job::{JobArgs, JobVerb, MapArgs, MapVerb, RunArgs};
 pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
 pub(super) use metric::{MetricVerb, WindowArgs, export_format};
-pub(super) use model::{ModelCopyArgs, ModelVerb};
+pub(super) use model::ModelVerb;
 pub(super) use model_key::ModelKeyVerb;
 pub(super) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
 pub(super) use node::{
@@ -383,7 +383,7 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: Option<BalancerVerb>,
     },
-    /// List, copy and chat with your language models
+    /// List and chat with your language models
     Model {
         #[command(subcommand)]
         verb: ModelVerb,

@@ -36,7 +36,6 @@ mod job;
 mod mcp;
 mod metric;
 mod model;
-mod model_copy;
 mod moves;
 mod name;
 mod node;

@@ -17,7 +17,7 @@ use super::{
     CliResult,
     args::ModelVerb,
     client::{Client, MAX_TIMEOUT},
-    model_copy, node,
+    node,
     out::{Out, table},
     reserved,
     text::{NodeNameTable, or_dash},
@@ -33,9 +33,6 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResul
                 .show(out, &ListModels {}, |catalog| catalog_text(catalog, &reserved, &names))
                 .await
         }
-        ModelVerb::Copy(args) => Box::pin(model_copy::copy(client, out, args)).await,
-        ModelVerb::Copies => model_copy::list(client, out).await,
-        ModelVerb::Cancel { model, to } => model_copy::cancel(client, out, model, to).await,
         ModelVerb::Chat { model, prompt } => {
             let messages = vec![ChatMessage { role: "user".to_owned(), content: prompt }];
             let request = ChatWithModel { model, messages };

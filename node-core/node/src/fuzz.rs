@@ -25,10 +25,6 @@ use crate::{
     jobs::output::JobOutputRequest,
     maps::MapCommand,
     mcp,
-    model_copies::{
-        self, CancelCopyQuery, CopiesQuery, FileRequest, ListingResponse, ModelFilesRequest,
-        StartCopyQuery,
-    },
     models::{ModelQuery, ModelReport, replace_model},
     observe::{
         inspect::{
@@ -59,12 +55,8 @@ pub const PARSERS: &[Parser] = &[
     Parser::wire::<ExecOutput>("exec-output"),
     Parser::wire::<JobOutputRequest>("output-request"),
     Parser::wire::<SnapshotCopy>("snapshot-copy"),
-    Parser::wire::<(ModelFilesRequest, ListingResponse, FileRequest)>("model-files"),
-    Parser::new("model-names", model_copies::check_parsers, || seeds_of(model_copies::SEEDS)),
     Parser::wire::<ModelReport>("model-report"),
     Parser::wire::<StoredSettings>("stored-settings"),
-    query::<CancelCopyQuery>(),
-    query::<CopiesQuery>(),
     query::<ImageQuery>(),
     query::<LinksQuery>(),
     query::<MethodsQuery>(),
@@ -78,7 +70,6 @@ pub const PARSERS: &[Parser] = &[
     query::<ScrapeQuery>(),
     query::<ServicesQuery>(),
     query::<SpansQuery>(),
-    query::<StartCopyQuery>(),
     query::<StateQuery>(),
     query::<TracesQuery>(),
     query::<TrafficReport>(),

@@ -43,7 +43,6 @@ mod jobs;
 pub mod maps;
 pub mod mcp;
 pub mod messages;
-mod model_copies;
 pub mod models;
 mod notifications;
 pub mod observe;

@@ -39,7 +39,7 @@ use crate::{
     former_cluster::Archives,
     gateway, https, images, jobs, maps, mcp,
     messages::Messages,
-    model_copies, models, notifications,
+    models, notifications,
     observe::{
         availability, change_events, doctor::DoctorConfig, inspect, log_copies, metrics, traces,
     },
@@ -243,7 +243,6 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 
     // Features that serve people and their programs.
     let models = models::start(&base, rpc.clone(), settings.clone(), options.path("models.json"));
-    let model_copies = model_copies::start(&base, &rpc, &options.data_dir);
     scrape::start(&base, &rpc, monitor.clone(), models.clone());
     let wake = WakeOnLan::new(base.requests.clone());
     let addresses = address::start(&base, &options.data_dir);
@@ -324,7 +323,6 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         mcp,
         mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),
         messages,
-        model_copies,
         models,
         listen: options.listen.as_slice().into(),
         is_isolated: options.is_isolated,

@@ -71,8 +71,7 @@ impl ModelSoftware {
     }
 
     /// Returns the chat model as a GGUF file of 145 MB, which a test must not change.
-    #[must_use]
-    pub fn gguf(&self) -> PathBuf {
+    fn gguf(&self) -> PathBuf {
         self.folder.join("smol.gguf")
     }
 
@@ -90,17 +89,14 @@ impl ModelSoftware {
             .arg(self.folder.join("store"))
             .arg(folder.path().join("models"));
         assert!(copy.status().is_ok_and(|status| status.success()), "cannot copy the models");
-        self.start_ollama(node, folder)
-    }
 
-    /// Starts Ollama like [`Self::ollama`], but without any model.
-    ///
-    /// # Panics
-    ///
-    /// If the server does not start.
-    #[must_use]
-    pub fn empty_ollama(&self, node: &Node) -> RealServer {
-        self.start_ollama(node, self.server_folder())
+        let mut command = Command::new(self.ollama_program());
+        command.arg("serve").env_remove("OLLAMA_HOST");
+        command.env("OLLAMA_MODELS", folder.path().join("models"));
+        command
+            .env("OLLAMA_NO_CLOUD", "1")
+            .env("OLLAMA_CONTEXT_LENGTH", "2048");
+        RealServer::start(node, command, folder, 11_434, "/api/version")
     }
 
     /// Starts `llama-server` at port 8080 of a node's host, and waits until it has loaded the chat
@@ -122,16 +118,6 @@ impl ModelSoftware {
         command.args(["--jinja", "--no-warmup", "-t", "1", "-c", "2048", "-np", "1"]);
         command.args(arguments);
         RealServer::start(node, command, self.server_folder(), 8_080, "/health")
-    }
-
-    fn start_ollama(&self, node: &Node, folder: TempDir) -> RealServer {
-        let mut command = Command::new(self.ollama_program());
-        command.arg("serve").env_remove("OLLAMA_HOST");
-        command.env("OLLAMA_MODELS", folder.path().join("models"));
-        command
-            .env("OLLAMA_NO_CLOUD", "1")
-            .env("OLLAMA_CONTEXT_LENGTH", "2048");
-        RealServer::start(node, command, folder, 11_434, "/api/version")
     }
 
     /// Creates the home folder of a server, on the file system of the models.

@@ -1,8 +1,6 @@
-// Tests shared models, their keys and their files on real nodes.
+// Tests shared models and their keys on real nodes.
 
 import assert from "node:assert/strict";
-import { readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
 import { test } from "node:test";
 
 import { expect } from "../support/expect.mjs";
@@ -103,31 +101,5 @@ test("key for the models gets a budget, and is revoked", async () => {
       .getByRole("button", { name: "Revoke the key of phone-of-ann" })
       .click();
     await keys.waitFor({ state: "detached" });
-  });
-});
-
-test("model file is copied to another computer", async () => {
-  await real(TWO_ADMINS, async ({ page, other, cluster, openWindow }) => {
-    const kitchen = await openWindow(other);
-    const file = join(cluster.home, "tiny.gguf");
-    await writeFile(file, "GGUF weights");
-    await go(page, "#/models");
-    await page.getByRole("button", { name: "Copy a model" }).click();
-    const dialog = page.getByRole("dialog");
-    const select = (name) =>
-      dialog.getByRole("combobox", { name, exact: true });
-    await select("Model").selectOption("A GGUF file of this computer");
-    await dialog.getByRole("textbox", { name: "File" }).fill(file);
-    await select("To").selectOption("kitchen");
-    await dialog.getByRole("button", { name: "Copy model" }).click();
-
-    await go(kitchen.page, "#/models");
-    const copies = kitchen.page.getByRole("region", { name: "Copies" });
-    const copy = await copies.locator("code").innerText();
-    await expectAccessible(kitchen.page);
-    await copies.getByRole("button", { name: "Dismiss" }).click();
-    await copies.waitFor({ state: "detached" });
-
-    assert.equal(await readFile(copy, "utf8"), "GGUF weights");
   });
 });

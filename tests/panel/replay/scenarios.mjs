@@ -47,7 +47,7 @@ const READS = [
   ...["rebalance.preview", "schedule.list", "session.list", "session.records"],
   ...["address.status", "allowance.list", "reservation.list"],
   ...["backup.status", "backup.restore_status"],
-  ...["assistant.keys", "model.copies", "model.keys", "secret.list"],
+  ...["assistant.keys", "model.keys", "secret.list"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],
   ["agent.availability", { span_s: 604_800 }],
   "workflow.list",

@@ -10,11 +10,9 @@
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import AddModelKey from "$features/models/AddModelKey.svelte";
-  import CopyModel from "$features/models/CopyModel.svelte";
   import HostedApi from "$features/models/HostedApi.svelte";
   import ModelAliases from "$features/models/ModelAliases.svelte";
   import ModelChat from "$features/models/ModelChat.svelte";
-  import ModelCopies from "$features/models/ModelCopies.svelte";
   import ModelKeys from "$features/models/ModelKeys.svelte";
   import ModelServers from "$features/models/ModelServers.svelte";
   import ModelTable from "$features/models/ModelTable.svelte";
@@ -30,14 +28,13 @@
   import { chat } from "$lib/state/chat.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { copies } from "$lib/state/copies.svelte";
   import { models } from "$lib/state/models.svelte";
   import { takeIntent } from "$lib/state/route.svelte";
   import { openSheet } from "$lib/state/ui.svelte";
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | "remote" | "copy" | "assistant" | "key" | null>(null);
+  let form = $state<"share" | "hosted" | "remote" | "assistant" | "key" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const aliases = $derived(models.catalog?.aliases ?? []);
@@ -51,10 +48,8 @@
   $effect(() => {
     if (takeIntent("share")) form = "share";
     else if (takeIntent("hosted")) form = "hosted";
-    else if (takeIntent("copy")) form = "copy";
   });
   $effect(() => (hasToolServers ? models.followTools() : undefined));
-  $effect(() => copies.start());
   $effect(() => assistants.followCalls());
 </script>
 
@@ -66,25 +61,10 @@
     <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "hosted")}>
       Add a hosted API
     </Button>
-    {#if !cluster.alone}
-      <Button reason={operatorReason()} aria-haspopup="dialog" onclick={() => (form = "copy")}>
-        Copy a model
-      </Button>
-    {/if}
   {/snippet}
 
   {#if models.fault !== null}<p role="alert">{models.fault}</p>{/if}
   <FoundModels />
-  {#if copies.rows.length > 0}
-    <Section title="Copies" card>
-      <ModelCopies
-        copies={copies.rows}
-        {nodeName}
-        reason={operatorReason()}
-        oncancel={(copy) => copies.cancel(copy)}
-      />
-    </Section>
-  {/if}
   {#if usable.choices.length > 0 || chat.entries.length > 0}
     <ModelChat models={usable.choices} preset={usable.preset} reason={workerReason()} {nodeName} />
   {:else if models.catalog}
@@ -192,8 +172,6 @@
   <HostedApi onclose={() => (form = null)} />
 {:else if form === "remote"}
   <RemoteTools onclose={() => (form = null)} />
-{:else if form === "copy"}
-  <CopyModel models={modelRows.filter((row) => !row.is_hosted)} onclose={() => (form = null)} />
 {:else if form === "assistant"}
   <Modal title="Connect an assistant" onclose={() => (form = null)}><ConnectAssistant /></Modal>
 {/if}

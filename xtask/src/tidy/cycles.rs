@@ -25,7 +25,6 @@ const LAYERS: &[&str] = &[
     "reservations",
     "wake_on_lan",
     "models",
-    "model_copies",
     "gateway",
     "https",
     "domain",

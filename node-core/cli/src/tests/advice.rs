@@ -95,7 +95,6 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
         Remedy::view_network(),
         Remedy::view_load(),
         Remedy::check_notifications(),
-        Remedy::view_model_copies(),
         Remedy::view_logs(&name),
         Remedy::view_placement(&name),
         Remedy::restart_agent(&name),

@@ -181,12 +181,6 @@ impl Remedy {
         Self::open("View backup", "backup", "backup")
     }
 
-    /// Shows the copies of models.
-    #[must_use]
-    pub fn view_model_copies() -> Self {
-        Self::open("View copies", "model copies", "models")
-    }
-
     /// Shows the load of the computers.
     #[must_use]
     pub fn view_load() -> Self {

@@ -847,18 +847,6 @@ crate::commands! {
     "model.list" model::list: ListModels => ModelCatalog,
         Observer Read "List models" "List the models of the cluster, and the model servers that this \
         computer could share." ["ai", "llm", "chat", "ollama", "openai"] => Programs;
-    "model.copy" model_copy::copy: CopyModel => ModelCopyView,
-        Operator T0 "Copy a model" "Bring a model of Ollama or llama.cpp to a further computer, \
-        without a download from the internet." ["ollama", "gguf", "pull", "transfer"];
-    "model.copy_file" model_copy::copy_file: CopyModelFile => ModelCopyView,
-        Operator T0 "Copy a model file" "Bring a GGUF file of this computer to a further computer."
-        ["gguf", "llama", "send", "transfer"];
-    "model.copies" model_copy::list: ListModelCopies => ModelCopyList,
-        Observer Read "List the copies of models" "List the copies between computers, with their \
-        progress." ["transfer", "download"];
-    "model.cancel_copy" model_copy::cancel: CancelModelCopy => (),
-        Operator T1 "Cancel the copy of a model" "End a copy, and remove it from the list; a \
-        complete model stays." ["abort", "dismiss", "transfer"];
     "model.chat" model::chat: ChatWithModel => ModelAnswer,
         Worker T0 "Chat with a model" "Send a chat to a model, and wait for the answer."
         ["ai", "llm", "ask", "ollama", "openai"] => Programs;

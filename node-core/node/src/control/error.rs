@@ -273,8 +273,6 @@ pub enum ErrorCode {
     },
     /// No command was started in the agent.
     ExecRejected { reason: String },
-    /// The copy of a model was not started, or not cancelled.
-    CopyRejected { reason: String },
     /// No wake-up signal was sent.
     WakeRejected { reason: WakeError },
     /// A command about the data of an agent failed.

@@ -81,8 +81,6 @@ requests_with! {
     ListLinks
     /// Lists the models of the cluster, and the model servers that this computer could share.
     ListModels
-    /// Lists the copies of models to all reachable computers.
-    ListModelCopies
     /// Withdraws the join request of this node.
     Withdraw
     /// Accepts an offer to join a cluster, by confirming that both nodes show the same code.

@@ -30,7 +30,6 @@ use crate::{
     maps::Maps,
     mcp::{McpKeys, McpServers},
     messages::Messages,
-    model_copies::CopyQueue,
     models::Models,
     observe::{availability::Availability, metrics::Monitor},
     power::Workload,
@@ -80,7 +79,6 @@ pub(crate) struct NodeParts {
     pub(crate) mcp: McpServers,
     pub(crate) mcp_keys: McpKeys,
     pub(crate) messages: Messages,
-    pub(crate) model_copies: CopyQueue,
     pub(crate) models: Models,
     /// Addresses at which the node listens.
     pub(crate) listen: Arc<[IpAddr]>,

@@ -61,12 +61,12 @@ impl ShellProblems {
         problems.extend(parts.stacks.problems());
         problems.extend(restore::notice(me, parts));
         problems.extend(https::problem(me, &parts.https.faults()));
-        problems.extend(models::failed_copies(me, &parts.model_copies.views()));
-        problems.extend(models::unsaved_files(
-            me,
-            parts.models.save_error(),
-            parts.model_copies.save_error(),
-        ));
+        problems.extend(
+            parts
+                .models
+                .save_error()
+                .map(|error| models::unsaved_names(me, &error)),
+        );
         problems.extend(self.duplicate_problem(me));
         if let Some(group) = parts.consensus.group() {
             problems.extend(self.group_problems(node, &group));

@@ -503,7 +503,6 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::CannotPlace { .. }
         | ErrorCode::OutputMasked
         | ErrorCode::ExecRejected { .. }
-        | ErrorCode::CopyRejected { .. }
         | ErrorCode::WakeRejected { .. }
         | ErrorCode::BackupRejected { .. }
         | ErrorCode::DataRejected { .. }

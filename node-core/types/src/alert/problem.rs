@@ -135,9 +135,7 @@ kinds! {
     HttpsFailing "https_failing" Warning;
     /// The other nodes lack the program, a folder or an image of an agent.
     NoFailover "no_failover" Notice;
-    /// The copy of a model to this node has failed.
-    ModelCopyFailed "model_copy_failed" Warning;
-    /// This node cannot write the names of local models, or its copies of models.
+    /// This node cannot write the names of local models.
     ModelsNotSaved "models_not_saved" Warning;
     /// An agent runs on a node that has restarted. Its standby node has not answered since, and may
     /// have taken over and written newer data in the meantime.

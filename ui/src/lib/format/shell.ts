@@ -157,9 +157,6 @@ const LINES = {
   "assistant.add_key": `covey assistant add NAME AGENT`,
   "assistant.replace_key": `covey assistant replace NAME`,
   "assistant.revoke_key": `covey assistant rm NAME`,
-  "model.copy": `covey model copy MODEL --to NODE`,
-  "model.copy_file": `covey model copy FILE --to NODE`,
-  "model.cancel_copy": `covey model cancel MODEL --to NODE`,
   "model.chat": `covey model chat MODEL PROMPT`,
 } as const;
 

@@ -12693,10 +12693,6 @@ export type Commands = {
   "person.answer": { args: AnswerQuestion; reply: null };
   "person.questions": { args: ListQuestions; reply: Array<QuestionView> };
   "model.list": { args: ListModels; reply: ModelCatalog };
-  "model.copy": { args: CopyModel; reply: ModelCopyView };
-  "model.copy_file": { args: CopyModelFile; reply: ModelCopyView };
-  "model.copies": { args: ListModelCopies; reply: ModelCopyList };
-  "model.cancel_copy": { args: CancelModelCopy; reply: null };
   "model.chat": { args: ChatWithModel; reply: ModelAnswer };
   "assistant.keys": { args: ListAssistantKeys; reply: Array<AssistantKeyView> };
   "assistant.add_key": { args: AddAssistantKey; reply: NewAssistantKey };
@@ -13024,10 +13020,6 @@ export const COMMANDS = [
   {"description":"Answer a question of an agent or a program; the first answer counts.","keywords":["approve","reject","choose","form"],"name":"person.answer","role":"worker","tier":"t0","title":"Answer a question"},
   {"description":"List open and recent questions with their answers.","keywords":["approval","waiting","human"],"name":"person.questions","role":"observer","tier":"read","title":"List questions to people"},
   {"description":"List the models of the cluster, and the model servers that this computer could share.","keywords":["ai","llm","chat","ollama","openai"],"name":"model.list","role":"observer","tier":"read","title":"List models"},
-  {"description":"Bring a model of Ollama or llama.cpp to a further computer, without a download from the internet.","keywords":["ollama","gguf","pull","transfer"],"name":"model.copy","role":"operator","tier":"t0","title":"Copy a model"},
-  {"description":"Bring a GGUF file of this computer to a further computer.","keywords":["gguf","llama","send","transfer"],"name":"model.copy_file","role":"operator","tier":"t0","title":"Copy a model file"},
-  {"description":"List the copies between computers, with their progress.","keywords":["transfer","download"],"name":"model.copies","role":"observer","tier":"read","title":"List the copies of models"},
-  {"description":"End a copy, and remove it from the list; a complete model stays.","keywords":["abort","dismiss","transfer"],"name":"model.cancel_copy","role":"operator","tier":"t1","title":"Cancel the copy of a model"},
   {"description":"Send a chat to a model, and wait for the answer.","keywords":["ai","llm","ask","ollama","openai"],"name":"model.chat","role":"worker","tier":"t0","title":"Chat with a model"},
   {"description":"List the assistants that have a key for this computer, with their tools.","keywords":["mcp","token","access"],"name":"assistant.keys","role":"observer","tier":"read","title":"List the keys of assistants"},
   {"description":"Create a key that opens chosen servers and tools on this computer.","keywords":["mcp","token","connect","http"],"name":"assistant.add_key","role":"operator","tier":"t0","title":"Create a key for an assistant"},

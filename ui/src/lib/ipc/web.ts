@@ -83,8 +83,6 @@ const LONG_COMMANDS: readonly CommandName[] = [
   "lease.watch",
   "member.revoke",
   "model.chat",
-  "model.copy",
-  "model.copy_file",
   "name.wait",
   "node.retire",
   "node.stop",

@@ -165,13 +165,6 @@ export const OFFERS: readonly Offer[] = [
     commands: ["model.chat", "assistant.add_key", "assistant.replace_key", "assistant.revoke_key"],
   },
   {
-    group: "Models",
-    page: "models",
-    query: { do: "copy" },
-    commands: ["model.copy", "model.copy_file"],
-  },
-  { group: "Models", page: "models", commands: ["model.cancel_copy"] },
-  {
     group: "Agents",
     page: "settings",
     query: { tab: "secrets" },

@@ -201,7 +201,6 @@ fn kind_ending(kind: ProblemKind, name: &str) -> String {
         ProblemKind::TlsKeyExposed => "an exposed certificate key",
         ProblemKind::HttpsFailing => "failing HTTPS",
         ProblemKind::NoFailover => "a missing second computer",
-        ProblemKind::ModelCopyFailed => "a failed copy of a model",
         ProblemKind::ModelsNotSaved => "unsaved models",
         ProblemKind::DataUnconfirmed => "unconfirmed data",
         ProblemKind::OperationFailed => "an unfinished data operation",

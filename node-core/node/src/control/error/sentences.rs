@@ -329,11 +329,6 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             why: format!("{}.", risks.join(". ")),
             next: "Fix the cause first, or accept the risk.",
         },
-        ErrorCode::CopyRejected { reason } => Sentences {
-            what: "The request to copy the model failed.",
-            why: sentence(reason),
-            next: "Check both computers, and try again.",
-        },
         ErrorCode::ExecRejected { reason } => Sentences {
             what: "The command was not started.",
             why: sentence(reason),

@@ -34,7 +34,6 @@ async fn every_command_has_its_documented_effect() {
     agents::jobs(&otter).await;
     agents::schedules(&otter).await;
     agents::models(&otter).await;
-    agents::model_copies(&otter).await;
     agents::assistants(&otter).await;
     agents::workflows(&otter).await;
     agents::sessions(&otter).await;

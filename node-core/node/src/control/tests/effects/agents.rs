@@ -226,23 +226,6 @@ pub(super) async fn models(person: &Person<'_>) {
     assert!(reason.contains("`llama`"), "{reason}");
 }
 
-/// Tests the commands for copies of models on a single computer.
-pub(super) async fn model_copies(person: &Person<'_>) {
-    let file = std::env::temp_dir().join("llama.gguf");
-    for (command, arguments, cause) in [
-        ("model.copy", json!({ "model": "llama" }), "no reachable server"),
-        ("model.copy_file", json!({ "path": file, "to": person.control.node.id() }), "already"),
-        ("model.cancel_copy", json!({ "model": "llama" }), "no copy of llama"),
-    ] {
-        let refusal = person.expect_error(command, arguments).await;
-        let ErrorCode::CopyRejected { reason } = refusal else {
-            panic!("{refusal:?}")
-        };
-        assert!(reason.contains(cause), "{reason}");
-    }
-    assert_eq!(person.run("model.copies", json!({})).await["copies"], json!([]));
-}
-
 /// Tests the commands for the keys of assistants.
 pub(super) async fn assistants(person: &Person<'_>) {
     let name = || json!({ "name": "editor" });
