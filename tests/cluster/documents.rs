@@ -119,8 +119,6 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("claude ", ": claude ", "neither computer has Claude Code"),
     ("open-webui serve", ": open-webui serve", "neither computer has Open WebUI"),
     ("-- mail-mcp", "-- python3 examples/agents/mcp/server.py", "a server that is there"),
-    ("--mcp --url", "--mcp --wait 0s --url", "the test has no internet"),
-    ("covey start search", "secrets SEARCH_KEY MAPS_KEY; covey start search", "the user set them"),
     ("covey apply --running --yes", ": covey apply --running --yes", "neither computer has Ollama"),
     (
         "1795855512000",
@@ -171,7 +169,6 @@ thrice() {
 auction() { covey auction ls | awk -v kind="$1" '$0 ~ kind { print $1 }' | sort -n | tail -n 1; }
 version() { covey setting history | awk '/^[0-9]/ { print $1; exit }'; }
 question() { until covey question ls | awk '/ open / { print $1 }' | grep .; do :; done; }
-secrets() { for name; do covey secret set "$name" <<< 0123456789; done; }
 certificate() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=shop \
         -addext subjectAltName=DNS:shop.example.org -keyout privkey.pem -out fullchain.pem

@@ -103,8 +103,7 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
         .iter()
         .filter(|question| question.state == QuestionState::Open)
     {
-        let mut texts: Vec<String> =
-            question.link.iter().chain(&question.details).cloned().collect();
+        let mut texts: Vec<String> = question.details.iter().cloned().collect();
 
         // A question that belongs to a session, such as a vote, comes with the others' answers.
         if let Some(session) = question.session

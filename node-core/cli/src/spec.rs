@@ -63,9 +63,8 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
     spec.placement.arch.extend(args.arch.iter().cloned());
     spec.placement.labels.extend(args.label.iter().cloned());
 
-    let mcp = McpOptions { approve: args.reach.approve.clone(), header: args.reach.header.clone() };
-    if (args.reach.mcp && args.url.is_some()) || mcp != McpOptions::default() {
-        spec.mcp = Some(mcp);
+    if !args.reach.approve.is_empty() {
+        spec.mcp = Some(McpOptions { approve: args.reach.approve.clone() });
     }
 
     args.place.apply(&mut spec);

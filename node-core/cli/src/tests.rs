@@ -470,16 +470,13 @@ fn named_volume_is_the_data_of_a_container() {
 }
 
 #[test]
-fn mcp_server_gets_a_minute_to_start_and_may_be_remote() {
+fn mcp_server_gets_a_minute_to_start() {
     let spec = |args: &[&str]| spec::from_args(&start(args));
 
     let local = spec(&["--mcp", "--approve", "delete_*", "--", "server"]).unwrap();
-    let remote = spec(&["--mcp", "--url", "https://a.example/mcp"]).unwrap();
 
     assert_eq!(local.limits.start_ms, 60_000);
     assert!(local.mcp.unwrap().needs_approval("delete_file"));
-    assert!(remote.is_remote_mcp() && !remote.serves_models());
-    assert!(spec(&["--mcp", "--header", "X-Key", "--", "server"]).is_err());
 }
 
 /// Tests run in the folder of their package.

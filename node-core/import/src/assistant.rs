@@ -1,10 +1,7 @@
 //! Import of the configurations of AI assistants, such as `.mcp.json`.
 //!
-//! Each MCP server in such a file becomes an agent: a server with a command becomes a program, and
-//! a server with a URL becomes an endpoint. A server that cannot be imported is left out, and a
-//! note in the plan gives the reason.
-
-mod remote;
+//! Each MCP server with a command becomes an agent. A server that cannot be imported, such as one
+//! at a URL, is left out, and a note in the plan gives the reason.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -45,8 +42,6 @@ struct ConfiguredServer {
     cwd: Option<String>,
     #[serde(alias = "serverUrl", alias = "httpUrl")]
     url: Option<String>,
-    #[serde(default, deserialize_with = "texts_by_name")]
-    headers: BTreeMap<String, String>,
     #[serde(default)]
     disabled: bool,
     /// All remaining keys. Except for `type`, the plan reports them as unsupported.
@@ -88,7 +83,8 @@ fn omission(server: &ConfiguredServer) -> Option<String> {
         return Some("it is disabled in the configuration".to_owned());
     }
     if server.url.is_some() {
-        return remote::omission(server).map(str::to_owned);
+        let reason = "Covey does not share remote MCP servers; keep this entry in your assistant";
+        return Some(reason.to_owned());
     }
 
     if server.command.is_empty() {
@@ -128,11 +124,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
         }
 
-        let agent = match &server.url {
-            Some(url) => remote::agent(source, &name, url, &server, &mut variables, &mut notes)?,
-            None => local_agent(source, name, server, &mut variables, &mut notes)?,
-        };
-        agents.push(agent);
+        agents.push(server_agent(source, name, server, &mut variables, &mut notes)?);
     }
 
     notes.add_unset(variables.unset());
@@ -167,7 +159,7 @@ fn known_variables(source: &ImportSource<'_>) -> Result<Variables, String> {
 
 /// Returns the agent of a server that is started by a command. `service` is the name of the server
 /// in the configuration.
-fn local_agent(
+fn server_agent(
     source: &ImportSource<'_>,
     service: String,
     mut server: ConfiguredServer,

@@ -428,24 +428,18 @@ fn credentials_become_secrets_of_their_agent() {
 }
 
 #[test]
-fn header_of_a_remote_server_becomes_a_secret() {
+fn remote_server_is_left_out_with_advice_and_without_its_key() {
     let text = r#"{ "mcpServers": {
-        "a": { "url": "https://a.example/mcp", "headers": { "Authorization": "Bearer horse" } },
-        "b": { "url": "https://b.example/mcp", "headers": { "X-Key": "${input:key}" } },
-        "c": { "url": "https://c.example/mcp" }
+        "far": { "url": "https://a.example/mcp", "headers": { "Authorization": "Bearer horse" } }
     } }"#;
 
     let plan =
         plan_text(Path::new("mcp.json"), text.to_owned(), &ImportOptions::default()).unwrap();
 
-    let [bearer, asked, open] = &*plan.agents else {
-        panic!("{plan:?}")
-    };
-    assert!(plan.agents.iter().all(|agent| agent.spec.is_remote_mcp()));
-    assert_eq!(bearer.secrets[0].value.reveal(), "horse");
-    assert_eq!(asked.spec.mcp.as_ref().unwrap().header.as_deref(), Some("X-Key"));
-    assert_eq!(asked.spec.secrets[0].as_str(), "b/KEY");
-    assert!(asked.secrets.is_empty() && open.spec.secrets.is_empty());
+    let notes = format!("{:?}", plan.notes);
+    assert!(plan.agents.is_empty());
+    assert!(notes.contains("does not share remote MCP servers"), "{notes}");
+    assert!(!notes.contains("horse"), "{notes}");
 }
 
 #[test]

@@ -436,8 +436,7 @@ impl Host {
         let agent = self.active_agent(name, epoch)?;
 
         let ports = match &agent.runtime {
-            InstanceRuntime::Builtin(_)
-            | InstanceRuntime::Endpoint(EndpointServer::Api(_) | EndpointServer::Mcp(_)) => {
+            InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(EndpointServer::Api(_)) => {
                 Vec::new()
             }
             InstanceRuntime::Endpoint(EndpointServer::Port(port)) => {
@@ -615,8 +614,7 @@ impl Host {
             InstanceRuntime::Endpoint(server) => {
                 let log = self.inner.logs.open(&name);
                 let on_started = || start_event.report_ready(&agent.instance);
-                let reason =
-                    launch::follow_endpoint(&agent, server, &mut orders, &log, on_started).await;
+                let reason = launch::follow_endpoint(server, &mut orders, &log, on_started).await;
                 AgentExit { reason, tail: Vec::new(), handling: false }
             }
         };

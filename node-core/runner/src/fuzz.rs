@@ -5,11 +5,7 @@ use futures::FutureExt as _;
 
 use crate::{
     machine_load::gpu,
-    runtime::{
-        json_rpc,
-        lines::Lines,
-        mcp::{http::ResponseMessages, oauth::challenge_parameter},
-    },
+    runtime::{json_rpc, lines::Lines, mcp::http::ResponseMessages},
 };
 
 /// Parsers of this crate.
@@ -17,9 +13,6 @@ pub const PARSERS: &[Parser] = &[
     Parser::new("program-output", check_output, || seeds_of(OUTPUTS)),
     Parser::new("event-stream", check_stream, || {
         seeds_of(&[": hello\r\n\r\nevent: message\r\ndata: {\"a\":\r\ndata: 1}\n\n"])
-    }),
-    Parser::new("www-authenticate", check_challenge, || {
-        seeds_of(&[r#"Bearer realm=a, scope="read write""#])
     }),
     Parser::new("nvidia-smi", check_gpus, || seeds_of(&["0, RTX 3060, 41, 512, 12288, [N/A]\n"])),
 ];
@@ -57,10 +50,6 @@ fn decode_stream(bytes: &[u8], packet_len: usize) -> Vec<Vec<u8>> {
         .chunks(packet_len)
         .flat_map(|packet| must(decoder.add(packet)))
         .collect()
-}
-
-fn check_challenge(bytes: &[u8]) {
-    consume(challenge_parameter(&String::from_utf8_lossy(bytes), "scope"));
 }
 
 fn check_gpus(bytes: &[u8]) {

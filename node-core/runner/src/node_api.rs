@@ -87,12 +87,6 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// Asks people in the name of an agent. Returns the answer as JSON; `None` if nobody answered
     /// in time. Dropping the future withdraws the question.
     fn ask(&self, question: HostQuestion) -> BoxFuture<'_, Result<Option<String>, String>>;
-
-    /// Returns the tokens that [`Self::store_sign_in`] has stored for an agent on this node.
-    fn sign_in(&self, agent: Name) -> BoxFuture<'_, Option<SecretValue>>;
-
-    /// Stores the OAuth tokens of an agent as a secret of this node. The error names the cause.
-    fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>>;
 }
 
 /// TCP port at which the node accepts the clients of a container.
@@ -118,8 +112,6 @@ pub struct HostQuestion {
     pub form: AnswerForm,
     /// Long text that people read before they answer.
     pub details: Option<String>,
-    /// URL of a page that people open before they answer.
-    pub link: Option<String>,
     /// Time for an answer in milliseconds.
     pub timeout_ms: u64,
 }

@@ -5,7 +5,7 @@
 //! | [`builtin`] | agents inside the node |
 //! | [`program`] | programs, each in a separate process group |
 //! | [`container`] | containers, through Docker or Podman |
-//! | [`mcp`] | one session with an MCP server, which all clients share; approvals; remote servers |
+//! | [`mcp`] | one session with an MCP server, which all clients share; approvals |
 //! | [`hosted_api`] | requests to an API at a URL, with the key of the agent |
 //! | [`local_port`] | checks of a server that runs on the node already |
 //!

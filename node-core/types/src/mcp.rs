@@ -23,12 +23,6 @@ pub const STATELESS_REVISION: &str = "2026-07-28";
 /// more.
 pub const MAX_PAGES: usize = 100;
 
-/// Address to which a browser returns after the sign-in to a remote server. The port is the default
-/// of the control interface.
-pub const SIGN_IN_CALLBACK: &str = "http://localhost:4702/oauth/callback";
-/// Name of the field that completes a sign-in. It holds the full URL to which the browser returned.
-pub const SIGN_IN_FIELD: &str = "address";
-
 /// Key under which a request's parameters hold its metadata.
 pub const META: &str = "_meta";
 /// Metadata key for the request's revision.

@@ -1,4 +1,4 @@
-// Remote MCP server of a real node, whose tool waits for an approval.
+// MCP server of a real node, whose tool waits for an approval.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -17,12 +17,10 @@ const RESULTS = {
 
 const { real } = setUpPanel();
 
-test("tool of a remote server runs once a person has allowed its arguments", async (t) => {
+test("tool of a server runs once a person has allowed its arguments", async (t) => {
   const methods = [];
   const server = createServer(async (request, response) => {
     const { id, method } = await json(request);
-    if (request.headers["x-key"] !== "horse")
-      return response.writeHead(401).end();
     methods.push(method);
     response.end(
       JSON.stringify({ jsonrpc: "2.0", id, result: RESULTS[method] }),
@@ -32,17 +30,16 @@ test("tool of a remote server runs once a person has allowed its arguments", asy
   t.after(() => server.close().closeAllConnections());
 
   await real({}, async ({ page, node }) => {
+    await node.call("agent.start", {
+      spec: {
+        name: "mail",
+        runtime: { kind: "endpoint", port: server.address().port },
+        ports: [{ protocol: "mcp" }],
+        placement: { strategy: "pinned" },
+        mcp: { approve: ["send"] },
+      },
+    });
     await go(page, "#/models");
-    await page.getByRole("button", { name: "Remote server…" }).click();
-    const form = page.getByRole("dialog");
-    await form
-      .getByLabel("Address")
-      .fill(`http://127.0.0.1:${server.address().port}/mcp`);
-    await form.getByLabel("Name", { exact: true }).fill("mail");
-    await form.getByLabel("Key (optional)").fill("horse");
-    await form.getByLabel("Header of the key").fill("X-Key");
-    await form.getByLabel("Tools that need approval").fill("send");
-    await form.getByRole("button", { name: "Add server" }).click();
     await page.getByRole("list", { name: "Tools of mail" }).waitFor();
     await go(page, "#/");
 

@@ -18,7 +18,6 @@
   import ModelTable from "$features/models/ModelTable.svelte";
   import ModelTools from "$features/models/ModelTools.svelte";
   import ModelUses from "$features/models/ModelUses.svelte";
-  import RemoteTools from "$features/models/RemoteTools.svelte";
   import ShareServer from "$features/models/ShareServer.svelte";
   import { servesMcp } from "$lib/format/agent";
   import { foldOf } from "$lib/format/fold";
@@ -34,7 +33,7 @@
 
   import FoundModels from "./FoundModels.svelte";
 
-  let form = $state<"share" | "hosted" | "remote" | "assistant" | "key" | null>(null);
+  let form = $state<"share" | "hosted" | "assistant" | "key" | null>(null);
 
   const modelRows = $derived(models.catalog?.models ?? []);
   const aliases = $derived(models.catalog?.aliases ?? []);
@@ -105,12 +104,6 @@
     <Section title="Tools" card>
       {#snippet tools()}
         <Button small reason={operatorReason()} onclick={() => openSheet("create")}>Add…</Button>
-        <Button
-          small
-          reason={operatorReason()}
-          aria-haspopup="dialog"
-          onclick={() => (form = "remote")}>Remote server…</Button
-        >
       {/snippet}
       {#if !hasToolServers}
         <p class="quiet">
@@ -170,8 +163,6 @@
   <AddModelKey onclose={() => (form = null)} />
 {:else if form === "hosted"}
   <HostedApi onclose={() => (form = null)} />
-{:else if form === "remote"}
-  <RemoteTools onclose={() => (form = null)} />
 {:else if form === "assistant"}
   <Modal title="Connect an assistant" onclose={() => (form = null)}><ConnectAssistant /></Modal>
 {/if}

@@ -191,8 +191,8 @@ pub(crate) struct StartArgs {
     /// Read the agent's settings from a JSON file. File paths in it are relative to that file
     #[arg(long, value_name = "FILE", group = "what")]
     pub(crate) spec: Option<PathBuf>,
-    /// Share a hosted model API, such as `https://api.example.com/v1`, or a remote MCP server (add
-    /// `--mcp`). Pass its key with `--secret`
+    /// Share a hosted model API, such as `https://api.example.com/v1`. Pass its key with
+    /// `--secret`
     #[arg(
         long,
         group = "what",
@@ -408,15 +408,11 @@ pub(crate) struct ReachArgs {
     pub(crate) models: bool,
     /// Share an MCP server. Covey talks to it on standard input and output, at `/mcp` on its
     /// `--port`, or at its `--url`. A container needs `--port`
-    #[arg(long, conflicts_with_all = ["builtin", "spec", "messages", "models"])]
+    #[arg(long, conflicts_with_all = ["builtin", "spec", "messages", "models", "url"])]
     pub(crate) mcp: bool,
     /// Ask a person before each call to this tool. The name may end in `*`
     #[arg(long, value_name = "TOOL", requires = "mcp")]
     pub(crate) approve: Vec<String>,
-    /// HTTP header that carries the secret to a remote MCP server. Default: `Authorization: Bearer
-    /// SECRET`
-    #[arg(long, value_name = "NAME", requires = "mcp")]
-    pub(crate) header: Option<String>,
     /// Allow browser requests from another site: an agent's name, or an origin such as
     /// `http://localhost:3000`
     #[arg(long, value_name = "PAGE", conflicts_with_all = ["builtin", "spec"])]

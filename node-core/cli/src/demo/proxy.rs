@@ -57,7 +57,7 @@ const REFUSED_COMMANDS: [&str; 15] = [
     "token.replace",
 ];
 /// Prefixes of the paths that a node answers. All other paths are files of the panel.
-const NODE_PATHS: [&str; 6] = ["/api/", "/login/", "/mcp", "/metrics", "/oauth/", "/v1/"];
+const NODE_PATHS: [&str; 5] = ["/api/", "/login/", "/mcp", "/metrics", "/v1/"];
 
 /// Stage in the life of the demo. The demo only ever advances to a later phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -178,8 +178,8 @@ impl Questions {
         debug_assert!(entry.end.is_none(), "Q1: question {question} ends twice");
 
         let in_time = matches!(end, QuestionEnd::Answered { .. });
-        // The details and the link were only needed for answering, and can be large.
-        let plan = QuestionPlan { details: None, link: None, ..entry.plan };
+        // The details were only needed for answering, and can be large.
+        let plan = QuestionPlan { details: None, ..entry.plan };
         let entry = PersonQuestion { plan, end: Some(end), ..entry };
 
         // Every node stores events for a month, and a form may ask for personal data, so the event

@@ -35,9 +35,6 @@ pub struct QuestionPlan {
     /// the question ends.
     #[serde(default)]
     pub details: Option<String>,
-    /// HTTP URL of a page that people open before they answer; deleted when the question ends.
-    #[serde(default)]
-    pub link: Option<String>,
     /// Session, such as a vote, that has asked this question, if any.
     #[serde(default)]
     pub session: Option<u64>,
@@ -161,14 +158,6 @@ impl QuestionPlan {
             && details.len() > Self::MAX_DETAILS_BYTES
         {
             return invalid(format!("its details have at most {} bytes", Self::MAX_DETAILS_BYTES));
-        }
-
-        if let Some(link) = &self.link {
-            let max = Self::MAX_FORM_BYTES;
-            let is_http = link.starts_with("https://") || link.starts_with("http://");
-            if !is_http || link.len() > max {
-                return invalid(format!("its link is an HTTP URL of at most {max} bytes"));
-            }
         }
 
         if let Some(answer) = &self.default

@@ -151,7 +151,6 @@ fn invalid_questions_and_too_many_are_refused() {
         choice(&["red"]),
         choice(&["red", "blue", "red"]),
         QuestionPlan { timeout_ms: 1, ..plan() },
-        QuestionPlan { link: Some("javascript:alert(1)".to_owned()), ..plan() },
         QuestionPlan { details: Some("a".repeat(QuestionPlan::MAX_DETAILS_BYTES + 1)), ..plan() },
         QuestionPlan { default: Some("1".to_owned()), ..plan() },
     ] {
@@ -267,7 +266,6 @@ fn plan() -> QuestionPlan {
         timeout_ms: 1_000,
         default: Some("false".to_owned()),
         details: None,
-        link: None,
         session: None,
     }
 }

@@ -80,10 +80,6 @@ pub struct QuestionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub details: Option<String>,
-    /// URL of a page to open before answering; only while the question is open.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    pub link: Option<String>,
     /// Session that awaits the answer; `None` for a question on its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -133,7 +129,6 @@ impl From<&PersonQuestion> for QuestionView {
             answered_by,
             answered_on,
             details: plan.details.clone(),
-            link: plan.link.clone(),
             session: plan.session,
         }
     }

@@ -207,7 +207,6 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
         } else {
             Some(details.join("\n\n"))
         },
-        link: None,
         session: Some(session.id),
     })
 }

@@ -17,10 +17,7 @@ use covey_runner::{
     NodeApiResult, PortRelay,
 };
 use covey_types::{
-    ContentId, Name, NodeId,
-    address::AddressUse,
-    agent::DataStart,
-    secret::{SecretName, SecretValue},
+    ContentId, Name, NodeId, address::AddressUse, agent::DataStart, secret::SecretName,
     trace::TraceContext,
 };
 use futures::future::BoxFuture;
@@ -168,22 +165,6 @@ impl NodeApi for AgentApi {
         Box::pin(async move {
             let user = self.user.get().ok_or("the node is starting")?;
             people::ask(user, &self.tasks, question)
-                .await
-                .map_err(|error| error.to_string())
-        })
-    }
-
-    fn sign_in(&self, agent: Name) -> BoxFuture<'_, Option<SecretValue>> {
-        Box::pin(async move {
-            let user = self.user.get()?;
-            people::sign_in(user, &agent).await.ok()?
-        })
-    }
-
-    fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(async move {
-            let user = self.user.get().ok_or("the node is starting")?;
-            people::store_sign_in(user, &agent, tokens)
                 .await
                 .map_err(|error| error.to_string())
         })

@@ -273,7 +273,6 @@ async fn build_plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPl
         timeout_ms: timeout_ms.unwrap_or(ANSWER_TIMEOUT_MS),
         default: default.map(|answer| answer.to_string()),
         details: None,
-        link: None,
         session: None,
     })
 }

@@ -14,7 +14,6 @@ mod jobs;
 mod login;
 mod mcp;
 mod panel;
-mod sign_in;
 mod socket;
 
 pub use content::StoredTree;
@@ -349,7 +348,6 @@ fn router(shared: Arc<HttpState>) -> Router {
         // AI assistants have their own keys instead of a token, which this handler checks.
         .route("/mcp", any(mcp::serve))
         .route("/login/{code}", get(login::open))
-        .route("/oauth/callback", get(sign_in::finish))
         .fallback(serve_panel)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::until_replaced))

@@ -146,7 +146,6 @@ mod tests {
                 answered_by: None,
                 answered_on: None,
                 details: None,
-                link: None,
                 session,
             };
             panels.question_link(&question, |member| {

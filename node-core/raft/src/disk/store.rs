@@ -33,7 +33,7 @@ use crate::{
 
 /// Store formats that we can read; we write the last one. Add a format whenever Covey begins to
 /// store data that older versions must not read, such as a new kind of entry.
-const FORMATS: RangeInclusive<u32> = 16..=16;
+const FORMATS: RangeInclusive<u32> = 17..=17;
 /// Memory for unsorted data and for cached blocks. It can be small, because the content is read
 /// only once, when the store opens.
 const MEMTABLE_BYTES: u64 = 4 * 1024 * 1024;

@@ -9,13 +9,8 @@ use std::sync::Arc;
 use covey_types::agent::{AgentSpec, Runtime, Stdio};
 
 use super::{
-    builtin::Builtins,
-    data::InstanceFolder,
-    hosted_api::HostedApi,
-    instance::Instance,
-    local_port::LocalPort,
-    mailbox::Mailbox,
-    mcp::{McpServer, http::HttpTarget, remote::RemoteServer},
+    builtin::Builtins, data::InstanceFolder, hosted_api::HostedApi, instance::Instance,
+    local_port::LocalPort, mailbox::Mailbox, mcp::McpServer,
 };
 use crate::node_api::NodeApi;
 
@@ -48,8 +43,6 @@ pub(crate) enum EndpointServer {
     Port(LocalPort),
     /// API at a URL.
     Api(Arc<HostedApi>),
-    /// MCP server at a URL.
-    Mcp(Arc<RemoteServer>),
 }
 
 impl RunningAgent {
@@ -63,7 +56,7 @@ impl RunningAgent {
     pub(crate) fn api(&self) -> Option<&Arc<HostedApi>> {
         match &self.runtime {
             InstanceRuntime::Endpoint(EndpointServer::Api(api)) => Some(api),
-            InstanceRuntime::Endpoint(EndpointServer::Port(_) | EndpointServer::Mcp(_))
+            InstanceRuntime::Endpoint(EndpointServer::Port(_))
             | InstanceRuntime::Builtin(_)
             | InstanceRuntime::Process(_) => None,
         }
@@ -78,10 +71,6 @@ impl InstanceRuntime {
                 let spec_port = spec.ports.first().cloned().unwrap_or_default();
                 Self::Endpoint(EndpointServer::Port(LocalPort::new(&spec_port, *port)))
             }
-            Runtime::Endpoint { url: Some(url), .. } if spec.is_remote_mcp() => {
-                let server = RemoteServer::new(url, spec, Arc::clone(node));
-                Self::Endpoint(EndpointServer::Mcp(Arc::new(server)))
-            }
             Runtime::Endpoint { url: Some(url), .. } => {
                 let api = HostedApi::new(url, &spec.secrets, Arc::clone(node));
                 Self::Endpoint(EndpointServer::Api(Arc::new(api)))
@@ -92,19 +81,16 @@ impl InstanceRuntime {
 
     /// Creates the MCP server of an instance; `None` if the agent is not an MCP server.
     fn mcp_server(&self, spec: &AgentSpec) -> Option<McpServer> {
-        let endpoint = match self {
+        let port = match self {
             Self::Process(mailbox) if spec.runtime.stdio() == Stdio::Mcp => {
                 return Some(McpServer::on_stdio(spec, mailbox.clone()));
             }
-            Self::Endpoint(EndpointServer::Port(port)) => Some(HttpTarget::Port(port.number)),
-            Self::Endpoint(EndpointServer::Mcp(server)) => {
-                Some(HttpTarget::Remote(Arc::clone(server)))
-            }
+            Self::Endpoint(EndpointServer::Port(port)) => Some(port.number),
             Self::Endpoint(EndpointServer::Api(_)) | Self::Builtin(_) | Self::Process(_) => None,
         };
 
         if spec.serves_mcp() {
-            Some(McpServer::on_http(spec, endpoint))
+            Some(McpServer::on_http(spec, port))
         } else {
             None
         }

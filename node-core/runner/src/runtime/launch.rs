@@ -185,7 +185,6 @@ async fn stop_unless_detaching(host: &HostInner, context: RunContext<'_>) {
 /// Monitors an endpoint's server until it is unusable, or an order ends the instance. Calls
 /// `started` once the server answers.
 pub(crate) async fn follow_endpoint(
-    agent: &RunningAgent,
     server: &EndpointServer,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     log: &InstanceLog,
@@ -194,13 +193,5 @@ pub(crate) async fn follow_endpoint(
     match server {
         EndpointServer::Port(port) => port.run_to_end(orders, log, started).await,
         EndpointServer::Api(api) => api.run_to_end(orders, log, started).await,
-        EndpointServer::Mcp(remote) => {
-            let Some(mcp) = &agent.mcp else {
-                return ExitReason::NotStarted { error: "it is not an MCP server".to_owned() };
-            };
-
-            // Without the box, this large future would enlarge the future of every instance.
-            Box::pin(remote.run_to_end(mcp, &agent.instance, orders, log, started)).await
-        }
     }
 }

@@ -5,8 +5,6 @@
 
 mod approval;
 pub(crate) mod http;
-pub(crate) mod oauth;
-pub(crate) mod remote;
 mod stdio;
 
 use std::{io, pin::pin, sync::Arc};
@@ -24,11 +22,7 @@ use tokio::{
     time::timeout_at,
 };
 
-use self::{
-    approval::Approvals,
-    http::{HttpSession, HttpTarget},
-    stdio::StdioSession,
-};
+use self::{approval::Approvals, http::HttpSession, stdio::StdioSession};
 use super::{
     instance::Instance,
     json_rpc::{self, ProgramMessage},
@@ -56,8 +50,8 @@ pub(crate) struct McpServer {
 enum McpTransport {
     /// Standard streams of the program.
     Stdio { session: StdioSession, mailbox: Mailbox },
-    /// Streamable HTTP, at `endpoint` or else at the agent's first port whose protocol is MCP.
-    Http { session: HttpSession, endpoint: Option<HttpTarget> },
+    /// Streamable HTTP, at `port` or else at the agent's first port whose protocol is MCP.
+    Http { session: HttpSession, port: Option<u16> },
 }
 
 /// Request of a client.
@@ -104,9 +98,9 @@ impl McpServer {
         Self::new(spec, McpTransport::Stdio { session: StdioSession::default(), mailbox })
     }
 
-    /// Creates a server that is reached over HTTP: at `endpoint`, or else at the agent's own port.
-    pub(crate) fn on_http(spec: &AgentSpec, endpoint: Option<HttpTarget>) -> Self {
-        Self::new(spec, McpTransport::Http { session: HttpSession::default(), endpoint })
+    /// Creates a server that is reached over HTTP: at `port`, or else at the agent's own port.
+    pub(crate) fn on_http(spec: &AgentSpec, port: Option<u16>) -> Self {
+        Self::new(spec, McpTransport::Http { session: HttpSession::default(), port })
     }
 
     fn new(spec: &AgentSpec, transport: McpTransport) -> Self {
@@ -118,8 +112,8 @@ impl McpServer {
     async fn describe(&self, instance: &Instance) -> NodeApiResult {
         match &self.transport {
             McpTransport::Stdio { session, .. } => session.description(),
-            McpTransport::Http { session, endpoint } => {
-                session.description(&target(endpoint.as_ref(), instance)?).await
+            McpTransport::Http { session, port } => {
+                session.description(http_port(*port, instance)?).await
             }
         }
     }
@@ -138,8 +132,8 @@ impl McpServer {
 
         match &self.transport {
             McpTransport::Stdio { session, mailbox } => session.request(mailbox, request).await,
-            McpTransport::Http { session, endpoint } => {
-                session.request(&target(endpoint.as_ref(), instance)?, request).await
+            McpTransport::Http { session, port } => {
+                session.request(http_port(*port, instance)?, request).await
             }
         }
     }
@@ -340,10 +334,10 @@ fn parse_tool_json<T: DeserializeOwned>(json: &[u8]) -> Result<T, LocalCallError
     })
 }
 
-/// Returns the address of an HTTP server.
-fn target(endpoint: Option<&HttpTarget>, instance: &Instance) -> Result<HttpTarget, NodeApiError> {
-    if let Some(endpoint) = endpoint {
-        return Ok(endpoint.clone());
+/// Returns the port of an HTTP server.
+fn http_port(fixed_port: Option<u16>, instance: &Instance) -> Result<u16, NodeApiError> {
+    if let Some(port) = fixed_port {
+        return Ok(port);
     }
 
     match instance
@@ -351,7 +345,7 @@ fn target(endpoint: Option<&HttpTarget>, instance: &Instance) -> Result<HttpTarg
         .iter()
         .find(|port| port.local.protocol == PortProtocol::Mcp)
     {
-        Some(port) => Ok(HttpTarget::Port(port.local.number)),
+        Some(port) => Ok(port.local.number),
         // An instance gets its ports when its program starts.
         None => Err(starting_error()),
     }

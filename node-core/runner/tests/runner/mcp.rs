@@ -70,7 +70,7 @@ async fn client_that_leaves_cancels_only_its_own_request() {
 #[tokio::test]
 async fn rejected_call_reaches_the_server_by_no_route() {
     let mut world = World::new();
-    let mcp = Some(McpOptions { approve: vec!["ec*".to_owned()], header: None });
+    let mcp = Some(McpOptions { approve: vec!["ec*".to_owned()] });
     world.run(&AgentSpec { mcp, ..server_spec() }).await;
     let mut client = connect(&world).await;
 

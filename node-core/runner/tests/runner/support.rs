@@ -166,14 +166,6 @@ impl NodeApi for Echo {
         Box::pin(async { Ok(Some("false".to_owned())) })
     }
 
-    fn sign_in(&self, _: Name) -> BoxFuture<'_, Option<SecretValue>> {
-        Box::pin(async { None })
-    }
-
-    fn store_sign_in(&self, _: Name, _: SecretValue) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(async { Ok(()) })
-    }
-
     /// Provides only the secret `API_TOKEN`.
     fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>> {
         let value = |name: SecretName| {

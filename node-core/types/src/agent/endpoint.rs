@@ -11,8 +11,7 @@ impl AgentSpec {
     /// Returns `true` if the agent serves language models.
     #[must_use]
     pub fn serves_models(&self) -> bool {
-        let is_hosted_api =
-            matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. }) && !self.is_remote_mcp();
+        let is_hosted_api = matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. });
         is_hosted_api || self.ports.iter().any(|port| port.protocol == PortProtocol::Openai)
     }
 

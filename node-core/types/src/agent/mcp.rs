@@ -1,22 +1,19 @@
 //! Options of an agent that is an MCP server.
 //!
 //! A server of the Model Context Protocol offers tools to language models. The options name the
-//! tools that need a person's approval, and the way to authenticate to a remote server.
+//! tools that need a person's approval.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::agent::{AgentSpec, Runtime, SpecError, spec::require};
+use crate::agent::{AgentSpec, SpecError, spec::require};
 
-/// Options of an MCP server. An endpoint at a URL with these options is a remote MCP server.
+/// Options of an MCP server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default)]
 pub struct McpOptions {
     /// Tools whose calls wait for the approval of a person. A `*` at the end stands for any text.
     pub approve: Vec<String>,
-    /// HTTP header in which the agent's secret is sent to a remote server. `None` sends it as
-    /// `Authorization: Bearer SECRET`.
-    pub header: Option<String>,
 }
 
 impl McpOptions {
@@ -37,25 +34,19 @@ impl McpOptions {
 }
 
 impl AgentSpec {
-    /// Returns `true` for a server of the Model Context Protocol: on the standard streams, at a
-    /// port, or at a URL.
+    /// Returns `true` for a server of the Model Context Protocol: on the standard streams, or at a
+    /// port.
     #[must_use]
     pub fn serves_mcp(&self) -> bool {
-        self.runtime.serves_mcp(&self.ports) || self.is_remote_mcp()
-    }
-
-    /// Returns `true` for an MCP server at a URL.
-    #[must_use]
-    pub fn is_remote_mcp(&self) -> bool {
-        self.mcp.is_some() && matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. })
+        self.runtime.serves_mcp(&self.ports)
     }
 
     pub(super) fn check_mcp(&self) -> Result<(), SpecError> {
-        let Some(McpOptions { approve, header }) = &self.mcp else {
+        let Some(McpOptions { approve }) = &self.mcp else {
             return Ok(());
         };
 
-        require(self.serves_mcp(), "mcp", "an MCP server")?;
+        require(self.serves_mcp(), "mcp", "an MCP server on one of your computers")?;
         require(
             !self.name.as_str().contains('/'),
             "mcp",
@@ -67,15 +58,6 @@ impl AgentSpec {
             "names of tools, which may end in `*`",
         )?;
 
-        if let Some(header) = header {
-            require(
-                self.is_remote_mcp() && !self.secrets.is_empty(),
-                "mcp.header",
-                "a server at runtime.url, and a secret with the value of the header",
-            )?;
-            require(is_header_name(header), "mcp.header", "a name such as X-API-Key")?;
-        }
-
         Ok(())
     }
 }
@@ -86,15 +68,11 @@ fn is_tool_pattern(pattern: &str) -> bool {
     !pattern.is_empty() && !name.contains('*') && pattern.trim() == pattern
 }
 
-fn is_header_name(name: &str) -> bool {
-    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{
-        agent::{AgentKind, Builtin},
+        agent::{Builtin, Program, Runtime, Stdio},
         ids::Name,
     };
 
@@ -108,19 +86,20 @@ mod tests {
     }
 
     #[test]
-    fn endpoint_with_options_is_a_remote_server_and_no_model_api() {
-        let runtime = Runtime::Endpoint { port: 0, url: Some("https://a.example/mcp".to_owned()) };
-        let spec = |mcp| AgentSpec {
-            mcp: Some(mcp),
-            ..AgentSpec::new(Name::new("far").unwrap(), runtime.clone())
+    fn options_need_a_local_server_and_valid_patterns() {
+        let spec = |runtime, pattern| AgentSpec {
+            mcp: Some(approving(&[pattern])),
+            ..AgentSpec::new(Name::new("tools").unwrap(), runtime)
         };
-        let remote = spec(McpOptions::default());
+        let command = vec!["server".to_owned()];
+        let local = Runtime::Program(Program { command, stdio: Stdio::Mcp, ..Program::default() });
+        let remote = Runtime::Endpoint { port: 0, url: Some("https://a.example/mcp".to_owned()) };
 
-        assert_eq!((remote.check(), remote.kind()), (Ok(()), AgentKind::Mcp));
+        assert_eq!(spec(local.clone(), "write_*").check(), Ok(()));
         for invalid_spec in [
-            spec(approving(&["*_file"])),
-            spec(McpOptions { header: Some("X-Key".to_owned()), ..McpOptions::default() }),
-            AgentSpec { runtime: Runtime::Builtin { agent: Builtin::Echo }, ..remote },
+            spec(local, "*_file"),
+            spec(remote, "write_*"),
+            spec(Runtime::Builtin { agent: Builtin::Echo }, "write_*"),
         ] {
             assert!(invalid_spec.check().is_err(), "{invalid_spec:?}");
         }
@@ -128,6 +107,6 @@ mod tests {
 
     fn approving(patterns: &[&str]) -> McpOptions {
         let approve = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
-        McpOptions { approve, header: None }
+        McpOptions { approve }
     }
 }

@@ -6,7 +6,7 @@
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import PathField from "$features/files/PathField.svelte";
-  import { APPROVAL_HINT, KEY_HEADER_HINT } from "$lib/format/assistant";
+  import { APPROVAL_HINT } from "$lib/format/assistant";
   import { FILE_SERVER } from "$lib/format/program";
   import type { PortProtocol, Stdio } from "$lib/ipc/bindings";
 
@@ -75,19 +75,7 @@
 
 {#if draft.template === "endpoint"}
   {#if draft.endpointPort === 0}
-    <TextField
-      label="Address of the {draft.isRemoteMcp ? 'server' : 'API'}"
-      code
-      bind:value={draft.url}
-    />
-    {#if draft.isRemoteMcp}
-      <TextField
-        label="Header of the key"
-        hint={KEY_HEADER_HINT}
-        code
-        bind:value={draft.keyHeader}
-      />
-    {/if}
+    <TextField label="Address of the API" code bind:value={draft.url} />
   {:else}
     <NumberField label="Port of the server" min={1} max={65_535} bind:value={draft.endpointPort} />
   {/if}

@@ -37,8 +37,6 @@ export function draftOf(spec: AgentSpec): Draft {
     ...emptyDraft(templateOf(spec)),
     ...runtimeDraft(runtime),
     name: spec.name,
-    isRemoteMcp: runtime.kind === "endpoint" && runtime.url !== undefined && Boolean(spec.mcp),
-    keyHeader: spec.mcp?.header ?? "",
     approve: joinList(spec.mcp?.approve ?? []),
     protocol: port?.protocol ?? "",
     port: port?.number ?? null,

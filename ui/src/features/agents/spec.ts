@@ -56,10 +56,6 @@ export type Draft = {
   /** URL of a hosted API; empty for a server at `endpointPort`. */
   url: string;
   endpointPort: number;
-  /** True if `url` is the address of an MCP server. */
-  isRemoteMcp: boolean;
-  /** Header with the key of a remote MCP server; empty for a bearer token. */
-  keyHeader: string;
   /** Tools whose calls wait for the approval of a person, as a list. */
   approve: string;
   /** Protocol of the port; empty: the program has no port. */
@@ -149,8 +145,6 @@ export function emptyDraft(template: Template): Draft {
     volumes: [],
     url: "",
     endpointPort: 0,
-    isRemoteMcp: false,
-    keyHeader: "",
     approve: "",
     protocol,
     port: null,
@@ -294,13 +288,13 @@ export function hasLocalFiles({ template, volumes, folder }: Draft): boolean {
 const keepsData = (draft: Draft): boolean => draft.data || hasDataVolumes(draft);
 
 /** Returns `true` if the form describes an MCP server. */
-export const hasTools = ({ stdio, protocol, isRemoteMcp, morePorts }: Draft): boolean =>
-  isRemoteMcp || [stdio, protocol, ...morePorts.map((port) => port.protocol)].includes("mcp");
+export const hasTools = ({ stdio, protocol, morePorts }: Draft): boolean =>
+  [stdio, protocol, ...morePorts.map((port) => port.protocol)].includes("mcp");
 
 function mcpField(draft: Draft): Pick<SpecDraft, "mcp"> {
   const approve = hasTools(draft) ? splitList(draft.approve) : [];
-  if (approve.length === 0 && !draft.isRemoteMcp) return {};
-  return { mcp: { approve, header: draft.keyHeader.trim() || null } };
+  if (approve.length === 0) return {};
+  return { mcp: { approve } };
 }
 
 /** Returns `true` if the agent exports its state. Only agents that accept messages can. */

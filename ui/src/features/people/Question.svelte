@@ -7,7 +7,7 @@
   import type { Snippet } from "svelte";
 
   import Button from "$design/Button.svelte";
-  import { formatAnswer, describeAsker, describeDeadline, hostOf } from "$lib/format/question";
+  import { formatAnswer, describeAsker, describeDeadline } from "$lib/format/question";
   import { toTitle } from "$lib/format/text";
   import { formatDateTime } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
@@ -55,11 +55,6 @@
     </p>
   </div>
   {#if question.details !== undefined}<pre>{question.details}</pre>{/if}
-  {#if question.link !== undefined}
-    <a href={question.link} target="_blank" rel="noopener noreferrer">
-      Open {hostOf(question.link)}
-    </a>
-  {/if}
   {@render children()}
   {#if question.form === "approval"}
     <div class="answers">{@render choice(true)}{@render choice(false)}</div>

@@ -42,8 +42,6 @@ export const ADVISERS = {
 
 export const APPROVAL_HINT =
   "Each call to these tools waits until you allow it, on any computer or paired device. Enter * for all tools.";
-export const KEY_HEADER_HINT =
-  "Only if the provider asks for a specific header, such as X-API-Key.";
 
 /** Returns the address for assistants that connect by HTTP. */
 export const mcpUrl = (): string => modelsUrl().replace(/v1$/u, "mcp");

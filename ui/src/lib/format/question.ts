@@ -60,15 +60,6 @@ export function formatAnswer(answer: unknown): string {
   return JSON.stringify(answer);
 }
 
-/** Returns the host that a link really opens. */
-export function hostOf(link: string): string {
-  try {
-    return new URL(link).host;
-  } catch {
-    return link;
-  }
-}
-
 /** Names the agent that asks, or else the computer. */
 export function describeAsker(
   { agent, by }: QuestionView,

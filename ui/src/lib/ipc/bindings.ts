@@ -6042,12 +6042,7 @@ export type McpOptions = {
 /**
  * Tools whose calls wait for the approval of a person. A `*` at the end stands for any text.
  */
-approve: Array<string>, 
-/**
- * HTTP header in which the agent's secret is sent to a remote server. `None` sends it as
- * `Authorization: Bearer SECRET`.
- */
-header: string | null, };
+approve: Array<string>, };
 
 /**
  * Servers and tools that an assistant may use. The default permits nothing.

@@ -1,14 +1,7 @@
 // Models, polled while a page shows them.
 
 import { type ApiAddress, isLoopback } from "$lib/format/model";
-import type {
-  McpOptions,
-  ModelCatalog,
-  ModelOffer,
-  Port,
-  SpecDraft,
-  ToolView,
-} from "$lib/ipc/bindings";
+import type { ModelCatalog, ModelOffer, Port, SpecDraft, ToolView } from "$lib/ipc/bindings";
 
 import { tryCommand, runCommand, type Result } from "./commands";
 import { expiring } from "./expiry";
@@ -91,26 +84,8 @@ class Models {
     return result.ok ? null : result.text;
   }
 
-  /** Adds a remote MCP server, with a key unless that is empty. Returns the error message, or null. */
-  async addRemoteTools(
-    name: string,
-    url: string,
-    key: string,
-    mcp: McpOptions,
-  ): Promise<string | null> {
-    if (key !== "") return this.addHosted(name, url, key, { mcp });
-    const result = await tryCommand("agent.start", { spec: { ...apiSpec(name, url), mcp } });
-    if (result.ok) reportAddition(name);
-    return result.ok ? null : result.text;
-  }
-
   /** Adds a hosted API, with its key as a new secret. Returns the error message, or null. */
-  async addHosted(
-    name: string,
-    url: string,
-    key: string,
-    fields: Pick<SpecDraft, "mcp"> = {},
-  ): Promise<string | null> {
+  async addHosted(name: string, url: string, key: string): Promise<string | null> {
     const secrets = await tryCommand("secret.list", {});
     if (!secrets.ok) return secrets.text;
     // A secret's name begins neither with a digit nor with the prefix of Covey's own variables.
@@ -126,7 +101,7 @@ class Models {
     const stored = await tryCommand("secret.set", { name: secret, value: key });
     if (!stored.ok) return stored.text;
     const started = await tryCommand("agent.start", {
-      spec: { ...apiSpec(name, url), ...fields, secrets: [secret] },
+      spec: { ...apiSpec(name, url), secrets: [secret] },
     });
     if (started.ok) reportAddition(name);
     // Without an answer, the agent may have started, and then needs its key.

@@ -17,7 +17,7 @@ Examples:
   covey start journal --keep-data -- python3 journal.py
   covey start greeter --messages -- python3 greeter.py
   covey start hosted --url https://api.example.com/v1 --secret API_TOKEN
-  covey start issues --mcp --url https://example.com/mcp --approve 'delete_*'
+  covey start mail --mcp --approve 'delete_*' -- mail-mcp
   covey start adder --builtin counter
   covey start sorter --spec sorter.json --on kitchen";
 
@@ -38,7 +38,7 @@ const HEADINGS: &[(&str, &[&str])] = &[
         ],
     ),
     ("What to run", &["builtin", "spec", "file", "folder", "secret", "messages", "cap"]),
-    ("Models and MCP", &["url", "models", "mcp", "approve", "header"]),
+    ("Models and MCP", &["url", "models", "mcp", "approve"]),
     (
         "Data",
         &[

@@ -219,7 +219,6 @@ async fn ask_person(server: &ClusterServer, arguments: AdviceArguments) -> ApiRe
         timeout_ms: person::ANSWER_TIMEOUT_MS,
         default: None,
         details: if details.is_empty() { None } else { Some(details) },
-        link: None,
         session: None,
     };
 

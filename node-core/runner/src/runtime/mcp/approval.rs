@@ -145,7 +145,6 @@ impl Approvals {
             text: format!("Allow {} to run the tool {tool:?} with these arguments?", self.agent),
             form: AnswerForm::Approval,
             details: Some(details),
-            link: None,
             timeout_ms: ANSWER_TIMEOUT_MS,
         }))
     }
@@ -238,10 +237,10 @@ mod tests {
     async fn answer_to_a_cancelled_call_counts_for_one_equal_call() {
         let (approvals, node) = (approvals(), Arc::new(FakeNode::default()));
         assert_eq!(check(&approvals, &node, DELETE).now_or_never(), None);
-        let question = node.answer(|_| "true".to_owned()).await;
+        let question = node.answer("true").await;
 
         let other_path = DELETE.replace(r#""a""#, r#""b""#);
-        let rejection = || node.answer(|_| "false".to_owned());
+        let rejection = || node.answer("false");
         let (different, _) = tokio::join!(check(&approvals, &node, &other_path), rejection());
         let repeated = check(&approvals, &node, DELETE).await;
         let (third, _) = tokio::join!(check(&approvals, &node, DELETE), rejection());
@@ -270,7 +269,7 @@ mod tests {
     }
 
     fn approvals() -> Approvals {
-        let mcp = Some(McpOptions { approve: vec!["delete".to_owned()], header: None });
+        let mcp = Some(McpOptions { approve: vec!["delete".to_owned()] });
         let spec =
             AgentSpec::new(Name::new("files").unwrap(), Runtime::Program(Program::default()));
         Approvals::new(&AgentSpec { mcp, ..spec })

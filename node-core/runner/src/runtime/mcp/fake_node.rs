@@ -4,12 +4,9 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use covey_types::{
-    ContentId, Name, NodeId,
-    agent::DataStart,
-    secret::{SecretName, SecretValue},
-    trace::TraceContext,
+    ContentId, Name, NodeId, agent::DataStart, secret::SecretName, trace::TraceContext,
 };
-use futures::future::{BoxFuture, pending, ready};
+use futures::future::{BoxFuture, pending};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
@@ -17,22 +14,20 @@ use crate::node_api::{
     AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiResult,
 };
 
-/// Node whose secrets all have the value `horse`.
+/// Node that only asks questions.
 #[derive(Debug, Default)]
 pub(super) struct FakeNode {
     /// Open questions, the oldest first, each with the channel for its answer.
     questions: Mutex<Vec<(HostQuestion, oneshot::Sender<String>)>>,
     asked: Notify,
-    /// Stored OAuth sign-in.
-    pub(super) tokens: Mutex<Option<SecretValue>>,
 }
 
 impl FakeNode {
     /// Waits for a question, answers it, and returns the question.
-    pub(super) async fn answer(&self, reply: impl FnOnce(&HostQuestion) -> String) -> HostQuestion {
+    pub(super) async fn answer(&self, reply: &str) -> HostQuestion {
         self.asked.notified().await;
         let (question, sender) = self.questions.lock().remove(0);
-        sender.send(reply(&question)).unwrap();
+        sender.send(reply.to_owned()).unwrap();
         question
     }
 }
@@ -48,12 +43,8 @@ impl NodeApi for FakeNode {
         Box::pin(pending())
     }
 
-    fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>> {
-        let secrets: AgentSecrets = names
-            .into_iter()
-            .map(|name| (name, SecretValue::new("horse".to_owned()).unwrap()))
-            .collect();
-        Box::pin(ready(Ok(secrets)))
+    fn secrets(&self, _: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>> {
+        Box::pin(pending())
     }
 
     fn stopped_services(&self, _: Name) -> BoxFuture<'_, Vec<String>> {
@@ -77,14 +68,5 @@ impl NodeApi for FakeNode {
         self.questions.lock().push((question, sender));
         self.asked.notify_one();
         Box::pin(async move { Ok(answer.await.ok()) })
-    }
-
-    fn sign_in(&self, _: Name) -> BoxFuture<'_, Option<SecretValue>> {
-        Box::pin(ready(self.tokens.lock().clone()))
-    }
-
-    fn store_sign_in(&self, _: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>> {
-        *self.tokens.lock() = Some(tokens);
-        Box::pin(ready(Ok(())))
     }
 }

@@ -1,4 +1,4 @@
-//! Session with an MCP server at a port of its program or at a URL (Streamable HTTP).
+//! Session with an MCP server at a port of this computer (Streamable HTTP).
 //!
 //! Each request is one HTTP POST. Its response is either a single message, or a stream of
 //! server-sent events that carries progress notifications before the result. A server is either
@@ -31,7 +31,6 @@ use tokio::{runtime::Handle, sync::Mutex, time::timeout};
 
 use super::{
     MAX_MESSAGE_LEN, McpRequest, ProgressClient, SERVER_LOST, answer_as_client, api_error, failure,
-    remote::RemoteServer,
 };
 use crate::{
     http_client::{self, HttpClientError},
@@ -53,15 +52,6 @@ const OWN_REQUEST_ID: u64 = 0;
 const REVISION_HEADER: HeaderName = HeaderName::from_static("mcp-protocol-version");
 const SESSION_HEADER: HeaderName = HeaderName::from_static("mcp-session-id");
 
-/// Address of a server.
-#[derive(Clone, Debug)]
-pub(crate) enum HttpTarget {
-    /// Port on loopback.
-    Port(u16),
-    /// URL, with its credentials.
-    Remote(Arc<RemoteServer>),
-}
-
 /// Session with a server over HTTP; opened by the first request.
 #[derive(Debug, Default)]
 pub(super) struct HttpSession {
@@ -74,7 +64,8 @@ pub(super) struct HttpSession {
 /// Settings that were agreed with the server, and that every request needs.
 #[derive(Clone, Debug)]
 struct OpenSession {
-    target: HttpTarget,
+    /// Port of the server on loopback.
+    port: u16,
     /// The server's response to `initialize` or `server/discover`, as JSON.
     description: Bytes,
     lifecycle: McpLifecycle,
@@ -136,23 +127,19 @@ pub(crate) struct ResponseMessages {
 }
 
 impl HttpSession {
-    pub(super) async fn description(&self, target: &HttpTarget) -> NodeApiResult {
-        Ok(self.open(target).await?.description.clone())
+    pub(super) async fn description(&self, port: u16) -> NodeApiResult {
+        Ok(self.open(port).await?.description.clone())
     }
 
     /// Sends a request, and waits for the response; see [`McpServer::request`](super::McpServer).
-    pub(super) async fn request(
-        &self,
-        target: &HttpTarget,
-        request: McpRequest<'_>,
-    ) -> NodeApiResult {
-        let result = self.attempt(target, &request).await;
+    pub(super) async fn request(&self, port: u16, request: McpRequest<'_>) -> NodeApiResult {
+        let result = self.attempt(port, &request).await;
         let lacks_header = matches!(&result, Err(error) if error.code == headers::MISMATCH);
         if !lacks_header {
             return result;
         }
 
-        let session = self.open(target).await?;
+        let session = self.open(port).await?;
         // A server with sessions may use this code for any failure of a tool. The request is not
         // retried, because the tool must not run twice.
         if session.lifecycle == McpLifecycle::Session {
@@ -167,15 +154,14 @@ impl HttpSession {
 
         let session = OpenSession { schemas, ..OpenSession::clone(&session) };
         *self.open.lock().await = Some(Arc::new(session));
-        self.attempt(target, &request).await
+        self.attempt(port, &request).await
     }
 
     /// Sends a request and reads its result, opening a new session if the server has lost ours.
-    async fn attempt(&self, target: &HttpTarget, request: &McpRequest<'_>) -> NodeApiResult {
+    async fn attempt(&self, port: u16, request: &McpRequest<'_>) -> NodeApiResult {
         let McpRequest { method, params, progress } = request;
         let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-        let mut in_flight =
-            HttpRequest { session: self.open(target).await?, id, is_answered: false };
+        let mut in_flight = HttpRequest { session: self.open(port).await?, id, is_answered: false };
 
         let (mut response, mut token) = in_flight.session.send(method, params, id).await?;
         if in_flight.session.is_session_lost(response.status()) {
@@ -187,7 +173,7 @@ impl HttpSession {
                 .lock()
                 .await
                 .take_if(|current| Arc::ptr_eq(current, &in_flight.session));
-            in_flight.session = self.open(target).await?;
+            in_flight.session = self.open(port).await?;
             (response, token) = in_flight.session.send(method, params, id).await?;
         }
 
@@ -198,13 +184,13 @@ impl HttpSession {
     }
 
     /// Returns the current session, and opens a session first if there is none.
-    async fn open(&self, target: &HttpTarget) -> Result<Arc<OpenSession>, NodeApiError> {
+    async fn open(&self, port: u16) -> Result<Arc<OpenSession>, NodeApiError> {
         let mut cached_session = self.open.lock().await;
         if let Some(session) = &*cached_session {
             return Ok(Arc::clone(session));
         }
 
-        let session = Arc::new(OpenSession::begin(target).await?);
+        let session = Arc::new(OpenSession::begin(port).await?);
         *cached_session = Some(Arc::clone(&session));
         Ok(session)
     }
@@ -213,9 +199,9 @@ impl HttpSession {
 impl OpenSession {
     /// Opens a session. First tries `server/discover`, which a stateless server supports, and falls
     /// back to `initialize`.
-    async fn begin(target: &HttpTarget) -> Result<Self, NodeApiError> {
+    async fn begin(port: u16) -> Result<Self, NodeApiError> {
         let stateless = Self {
-            target: target.clone(),
+            port,
             description: Bytes::new(),
             lifecycle: McpLifecycle::Stateless,
             revision: Some(HeaderValue::from_static(mcp::STATELESS_REVISION)),
@@ -352,16 +338,11 @@ impl OpenSession {
             headers.append(SESSION_HEADER, id.clone());
         }
 
-        match &self.target {
-            HttpTarget::Port(port) => {
-                let host = HeaderValue::try_from(format!("localhost:{port}"));
-                headers.insert(HOST, host.map_err(connection_lost)?);
-                let url = format!("http://{}:{port}{PATH}", Ipv4Addr::LOCALHOST);
-                post_to(&url, headers, body.into()).await
-            }
-            // Without the box, this large future would enlarge the future of every call.
-            HttpTarget::Remote(server) => Box::pin(server.post(headers, body.into())).await,
-        }
+        let port = self.port;
+        let host = HeaderValue::try_from(format!("localhost:{port}"));
+        headers.insert(HOST, host.map_err(connection_lost)?);
+        let url = format!("http://{}:{port}{PATH}", Ipv4Addr::LOCALHOST);
+        post_to(&url, headers, body.into()).await
     }
 
     /// Reads the messages in an HTTP response until the result of the request `id` arrives, and
@@ -461,7 +442,7 @@ impl Drop for HttpRequest {
 
 /// Posts a message. The error has the code `SERVER_LOST` only if the server may have received the
 /// message.
-pub(super) async fn post_to(
+async fn post_to(
     url: &str,
     headers: HeaderMap,
     body: Bytes,
@@ -551,7 +532,7 @@ mod tests {
     async fn ping_within_a_response_is_answered() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let session = OpenSession {
-            target: HttpTarget::Port(server.local_addr().unwrap().port()),
+            port: server.local_addr().unwrap().port(),
             description: Bytes::new(),
             lifecycle: McpLifecycle::Session,
             revision: None,
@@ -599,7 +580,7 @@ mod tests {
     #[tokio::test]
     async fn refused_call_is_repeated_with_the_header_of_its_argument() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let target = HttpTarget::Port(server.local_addr().unwrap().port());
+        let port = server.local_addr().unwrap().port();
         let tools = r#"[{"name":"a","inputSchema":{"properties":{"b":{"x-mcp-header":"B"}}}}]"#;
         let responses = [
             r#""id":0,"result":{}"#,
@@ -617,7 +598,7 @@ mod tests {
         let session = HttpSession::default();
         let progress = mpsc::channel(1).0;
         let params = br#"{"name":"a","arguments":{"b":7}}"#;
-        let call = session.request(&target, McpRequest { method: "tools/call", params, progress });
+        let call = session.request(port, McpRequest { method: "tools/call", params, progress });
 
         let (response, last_request) = tokio::join!(call, serve);
 
@@ -628,7 +609,7 @@ mod tests {
     #[tokio::test]
     async fn failed_call_of_a_server_with_sessions_is_not_repeated() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let target = HttpTarget::Port(server.local_addr().unwrap().port());
+        let port = server.local_addr().unwrap().port();
         let serve = async {
             for response in [
                 r#""id":0,"error":{"code":-32601,"message":"there is no such method"}"#,
@@ -645,7 +626,7 @@ mod tests {
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
         let response = tokio::select! {
-            response = session.request(&target, request) => response,
+            response = session.request(port, request) => response,
             extra_request = serve => panic!("a further request: {extra_request}"),
         };
 
@@ -655,7 +636,7 @@ mod tests {
     #[tokio::test]
     async fn server_that_closes_the_connection_within_a_call_is_lost() {
         let server = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
-        let target = HttpTarget::Port(server.local_addr().unwrap().port());
+        let port = server.local_addr().unwrap().port();
         let serve = async {
             drop(reply(&server, r#""id":0,"result":{}"#).await);
             let (mut stream, _) = server.accept().await.unwrap();
@@ -665,7 +646,7 @@ mod tests {
         let progress = mpsc::channel(1).0;
         let request = McpRequest { method: "tools/call", params: br#"{"name":"a"}"#, progress };
 
-        let (response, ()) = tokio::join!(session.request(&target, request), serve);
+        let (response, ()) = tokio::join!(session.request(port, request), serve);
 
         assert_eq!(response.unwrap_err().code, SERVER_LOST);
     }
