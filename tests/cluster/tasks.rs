@@ -101,7 +101,6 @@ fn numbered_task(number: u64) -> NewTaskRequest {
         timeout_ms: Some(20_000),
         key: IdempotencyKey::new(&format!("t-{number}")),
         pay: is_paid.then(|| Credits::new(MAX_PRICE).unwrap()),
-        check: is_paid.then(|| json!({ "required": ["did"] })),
         ..task_for(if is_paid { "paid" } else { "unpaid" }, json!(number))
     }
 }

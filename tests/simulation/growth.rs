@@ -116,7 +116,6 @@ fn life_of_task(task: u64) -> [TaskCommand; 3] {
         key: None,
         session: None,
         pay: None,
-        check: None,
         trace: None,
         map: None,
         signature: None,

@@ -143,7 +143,6 @@ fn parse_task(capabilities: Vec<String>, words: &[String]) -> CliResult<NewTaskR
         attempts: None,
         key: None,
         pay: None,
-        check: None,
     })
 }
 

@@ -55,7 +55,6 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         attempts,
         key: key_text,
         pay,
-        check,
         times,
         wait: should_wait,
         session,
@@ -77,7 +76,6 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         attempts,
         key,
         pay,
-        check,
     };
 
     let count = usize::try_from(times).unwrap_or(usize::MAX);

@@ -318,8 +318,8 @@ fn stringify_text_fields(value: &mut Value) {
     let Value::Object(fields) = value else { return };
 
     for (key, field) in fields {
-        // The parameters of a task and their schema are the user's own JSON.
-        if matches!(key.as_str(), "params" | "check") {
+        // The parameters of a task are the user's own JSON.
+        if key == "params" {
             continue;
         }
 

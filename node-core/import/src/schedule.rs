@@ -50,9 +50,6 @@ pub struct ImportedTask {
     /// Timeout of one attempt, in milliseconds.
     pub timeout_ms: u64,
     pub attempts: u32,
-    /// JSON Schema for the response.
-    #[ts(type = "unknown")]
-    pub check: Option<Value>,
 }
 
 impl Default for ImportedTask {
@@ -65,7 +62,6 @@ impl Default for ImportedTask {
             ttl_ms: None,
             timeout_ms: NewTask::TIMEOUT_MS,
             attempts: NewTask::ATTEMPTS,
-            check: None,
         }
     }
 }

@@ -4,6 +4,8 @@
 //! entries, so a question does not expire by itself. This task runs on every node, but acts only if
 //! its node is the *steward*: the one live member that hashing selects for all questions.
 
+pub(crate) mod form;
+
 use std::time::Duration;
 
 use covey_cluster_logic::{

@@ -13,10 +13,8 @@
 //! - Jobs are run and reported by the nodes that they are assigned to, in `jobs`.
 
 mod attempt;
-mod check;
 mod dispatcher;
 mod results;
 
-pub(crate) use check::SchemaValidator;
 pub(crate) use dispatcher::start;
 pub(crate) use results::propose_results;

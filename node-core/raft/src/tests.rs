@@ -511,7 +511,6 @@ fn submit_task() -> tasks::TaskCommand {
         key: None,
         session: None,
         pay: None,
-        check: None,
         trace: None,
         map: None,
         signature: None,

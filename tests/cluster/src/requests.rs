@@ -68,7 +68,6 @@ pub fn task_for(capability: &str, params: Value) -> NewTaskRequest {
         attempts: None,
         key: None,
         pay: None,
-        check: None,
     }
 }
 

@@ -58,7 +58,7 @@ pub(crate) enum TaskVerb {
 #[command(after_help = "Examples:
   covey task submit --cap ocr read '{\"page\": 7}'
   covey task submit --cap ocr --cap gpu read --times 100 --wait
-  covey task submit --cap ocr read --pay 10 --check '{\"type\": \"string\"}'
+  covey task submit --cap ocr read --pay 10
   covey task submit --cap mail send '{\"to\": \"ada\"}' --key order-17 --expires 1h --priority high")]
 pub(crate) struct SubmitArgs {
     /// Method to call
@@ -88,10 +88,6 @@ pub(crate) struct SubmitArgs {
     /// Maximum price in credits. Requires the strategy 'auction' for the queue
     #[arg(long, value_name = "CREDITS", value_parser = credits)]
     pub(crate) pay: Option<Credits>,
-    /// JSON Schema that the response must match. Otherwise the task is tried again while attempts
-    /// are left
-    #[arg(long, value_name = "SCHEMA", value_parser = json)]
-    pub(crate) check: Option<serde_json::Value>,
     /// Number of identical tasks, up to 1,000
     #[arg(long, default_value_t = 1)]
     pub(crate) times: u32,

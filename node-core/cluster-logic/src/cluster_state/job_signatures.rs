@@ -138,7 +138,6 @@ fn digest(
         ttl_ms: _,
         key: _,
         pay: _,
-        check: _,
         trace: _,
         map: _,
         signature: _,

@@ -226,7 +226,6 @@ impl Tasks {
             ("params", task.payload.params_size() <= Self::MAX_TEXT),
             ("timeout_ms", (1..=NewTask::MAX_TIMEOUT_MS).contains(&task.timeout_ms)),
             ("attempts", (1..=NewTask::MAX_ATTEMPTS).contains(&task.attempts)),
-            ("check", task.check.as_ref().is_none_or(|check| check.len() <= Self::MAX_TEXT)),
             ("pay", task.pay.as_ref().is_none_or(|pay| !pay.max.is_zero())),
             ("ttl_ms", task.ttl_ms.is_none_or(|ms| (1..=NewTask::MAX_TTL_MS).contains(&ms))),
         ];
@@ -269,7 +268,6 @@ impl Tasks {
             expires,
             attempt: 0,
             failures: 0,
-            schema_mismatches: 0,
             prefers: None,
             prices: BTreeMap::new(),
             state: TaskState::Queued { not_before: 0, last: None },
@@ -411,11 +409,6 @@ impl Tasks {
                 if task.spec.queue.is_leased() {
                     task.held_until = clock.saturating_add(Task::RUN_HOLD);
                 }
-                self.retry_or_fail(id, reason, agent, clock, bills);
-            }
-            AttemptEnd::SchemaMismatch { reason } => {
-                task.schema_mismatches += 1;
-                task.prefers = Some(Preference::Other(agent.clone()));
                 self.retry_or_fail(id, reason, agent, clock, bills);
             }
             AttemptEnd::NotStarted { reason } => {

@@ -122,8 +122,6 @@ pub enum AttemptEnd {
     /// No response arrived, but the agent may still be working on the task. The same agent is asked
     /// again, as long as it is running.
     Late { reason: String },
-    /// The response does not match the JSON Schema of the task: another response is requested.
-    SchemaMismatch { reason: String },
     /// The agent did not start the task: no attempt is counted.
     NotStarted { reason: String },
     /// The agent cannot do the task, such as a node without the program of a job: no attempt is
@@ -144,7 +142,6 @@ impl AttemptEnd {
             Self::Failed { reason } => Self::Failed { reason: shorten(reason) },
             Self::Lost { reason } => Self::Lost { reason: shorten(reason) },
             Self::Late { reason } => Self::Late { reason: shorten(reason) },
-            Self::SchemaMismatch { reason } => Self::SchemaMismatch { reason: shorten(reason) },
             Self::NotStarted { reason } => Self::NotStarted { reason: shorten(reason) },
             Self::Unable { reason } => Self::Unable { reason: shorten(reason) },
         }

@@ -53,8 +53,6 @@ pub struct TaskCall {
     pub method: String,
     /// Parameters as JSON.
     pub params: String,
-    /// JSON Schema of the response.
-    pub check: Option<String>,
     /// Priority in the mailbox of the agent.
     pub priority: TaskPriority,
     /// Timeout from the start of the attempt, in milliseconds.
@@ -451,7 +449,6 @@ fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
         key: task.call_key(id),
         method: method.clone(),
         params: params.clone(),
-        check: task.spec.check.clone(),
         priority: task.spec.priority,
         timeout_ms: task.spec.timeout_ms,
         trace: task.spec.trace,

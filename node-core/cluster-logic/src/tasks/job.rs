@@ -114,7 +114,6 @@ impl NewTask {
             key: None,
             session: None,
             pay: None,
-            check: None,
             trace: None,
             map: None,
             signature: None,

@@ -309,7 +309,6 @@ impl Tasks {
         if let TaskPayload::Call { params, .. } = &mut task.spec.payload {
             params.clear();
         }
-        task.spec.check = None;
         task.unable.clear();
 
         // From now on, the task counts towards the history of its queue.

@@ -34,7 +34,7 @@ pub struct NewTask {
     pub ttl_ms: Option<u64>,
     /// Timeout of one attempt in milliseconds, from its start at the agent.
     pub timeout_ms: u64,
-    /// Number of attempts that may be lost, late or invalid before the task fails.
+    /// Number of attempts that may be lost or late before the task fails.
     pub attempts: u32,
     /// Idempotency key of the submission; `None` once the task is accepted.
     pub key: Option<RequestKey>,
@@ -42,8 +42,6 @@ pub struct NewTask {
     pub session: Option<Name>,
     /// Payment; `None`: unpaid.
     pub pay: Option<Pay>,
-    /// JSON Schema of the response; `None` accepts any response.
-    pub check: Option<String>,
     /// Trace context of the submission.
     pub trace: Option<TraceContext>,
     /// Position of a job in its map; `None` for single jobs, and for tasks of agents.
@@ -85,9 +83,6 @@ impl NewTask {
     pub fn size(&self) -> usize {
         let mut size = self.queue.size() + self.payload.method().len() + self.payload.params_size();
 
-        if let Some(check) = &self.check {
-            size += check.len();
-        }
         if let Some(signature) = &self.signature
             && let Some(template) = &signature.template
         {
@@ -115,8 +110,6 @@ pub struct Task {
     pub attempt: u32,
     /// Number of failed attempts.
     pub failures: u32,
-    /// Number of attempts whose response did not match the schema.
-    pub schema_mismatches: u32,
     /// Agent that the next attempt should go to, or should avoid.
     pub prefers: Option<Preference>,
     /// Prices by attempt number, for the attempts that may still succeed. After the completion,
@@ -234,17 +227,9 @@ impl Task {
 
     /// Returns the idempotency key for calls to agents, which is unique to the task and the same in
     /// each attempt.
-    ///
-    /// The key changes after a response that did not match the schema, because the same key would
-    /// return the same response again.
     #[must_use]
     pub fn call_key(&self, id: u64) -> String {
-        let key = format!("task/{id}/{}", self.at.0);
-        if self.schema_mismatches == 0 {
-            key
-        } else {
-            format!("{key}/{}", self.schema_mismatches)
-        }
+        format!("task/{id}/{}", self.at.0)
     }
 
     /// Returns the approximate size in bytes.

@@ -90,7 +90,6 @@ fn new_task(capability: &str) -> NewTask {
         key: None,
         session: None,
         pay: None,
-        check: None,
         trace: None,
         map: None,
         signature: None,

@@ -23,7 +23,7 @@ use tokio::time::sleep;
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, caller::Caller, dispatch::key};
-use crate::tasks::SchemaValidator;
+use crate::questions::form::Form;
 
 /// Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer
 /// is `true` to approve, or `false` to reject.
@@ -112,14 +112,14 @@ pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
     let plan = find_plan(&group, question).await?;
     control.authorise(plan.role).await?;
 
-    let answer = answer.to_string();
     if let AnswerForm::Fields { schema } = &plan.form {
         let schema: Value = serde_json::from_str(schema).unwrap_or_default();
-        SchemaValidator::new(&schema)
-            .and_then(|validator| validator.validate(&answer))
+        Form::parse(&schema)
+            .and_then(|form| form.check(&answer))
             .map_err(|reason| ErrorCode::BadArguments { reason })?;
     }
 
+    let answer = answer.to_string();
     let device = control.caller.device.clone();
     let command = QuestionCommand::Answer { question, role: plan.role, answer, device };
     let idempotency_key = None;
@@ -279,23 +279,9 @@ async fn build_plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPl
 
 /// Checks that a form can show all properties of a JSON Schema, and that the default answer fits.
 fn check_fields(schema: &Value, default: Option<&Value>) -> Result<(), String> {
-    const TYPES: [&str; 4] = ["boolean", "integer", "number", "string"];
-
-    let validator = SchemaValidator::new(schema)?;
-    let Some(properties) = schema.get("properties").and_then(Value::as_object) else {
-        return Err("the schema describes no object with properties".to_owned());
-    };
-
-    for (name, property) in properties {
-        let kind = property.get("type").and_then(Value::as_str);
-        let is_supported = kind.is_some_and(|kind| TYPES.contains(&kind));
-        if !is_supported {
-            return Err(format!("the type of the property {name} is none of {}", TYPES.join(", ")));
-        }
-    }
-
+    let form = Form::parse(schema)?;
     match default {
-        Some(answer) => validator.validate(&answer.to_string()),
+        Some(answer) => form.check(answer),
         None => Ok(()),
     }
 }

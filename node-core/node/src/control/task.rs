@@ -25,7 +25,6 @@ use super::{
     dispatch::{up_to, wait_time},
     message::reject_reserved_method,
 };
-use crate::tasks::SchemaValidator;
 
 pub use balancer::*;
 
@@ -76,10 +75,6 @@ pub struct NewTaskRequest {
     /// An auction sets the actual price, so the queue must use the strategy `auction`. The price
     /// goes to the owner of the node whose agent completes the task.
     pub pay: Option<Credits>,
-    /// JSON Schema for the response, without references, at most 32 KiB. An invalid response fails
-    /// the attempt.
-    #[ts(optional, type = "unknown")]
-    pub check: Option<serde_json::Value>,
 }
 
 /// Accepted tasks.
@@ -227,18 +222,8 @@ fn check_task_count(tasks: Vec<u64>) -> ApiResult<Vec<u64>> {
 impl NewTaskRequest {
     /// Validates the request, and converts it to a task that `caller` submits.
     pub(super) fn into_task(self, session: Option<Name>, caller: &Caller) -> ApiResult<NewTask> {
-        let Self {
-            capabilities,
-            method,
-            params,
-            priority,
-            ttl_ms,
-            timeout_ms,
-            attempts,
-            key,
-            pay,
-            check,
-        } = self;
+        let Self { capabilities, method, params, priority, ttl_ms, timeout_ms, attempts, key, pay } =
+            self;
         let agent = caller.agent();
         let key = key.as_ref().map(validate_key).transpose()?;
 
@@ -267,7 +252,6 @@ impl NewTaskRequest {
             session,
             pay: pay
                 .map(|max| Pay { max, by: agent.map(|agent| (agent.name.clone(), agent.epoch)) }),
-            check: check.as_ref().map(validate_schema).transpose()?,
             trace: None,
             map: None,
             signature: None,
@@ -284,12 +268,6 @@ impl NewTaskRequest {
 
         Ok(NewTask { key: Some(request_key), ..task })
     }
-}
-
-/// Validates a JSON Schema and returns its text.
-fn validate_schema(check: &serde_json::Value) -> ApiResult<String> {
-    SchemaValidator::new(check).map_err(|reason| ErrorCode::bad_value("check", reason))?;
-    Ok(check.to_string())
 }
 
 /// Checks that a key has 1 to 64 bytes, which its deserialisation does not check.

@@ -8,7 +8,6 @@ use std::time::Duration;
 use covey_cluster_logic::tasks::{AttemptEnd, Settlement, TaskCall, TaskValue};
 use covey_types::DurationExt as _;
 
-use super::SchemaValidator;
 use crate::{
     messages::Messages,
     rpc::{AgentCallError, CallReply, RpcCall},
@@ -21,7 +20,7 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Calls the agent, and returns the result of the attempt. Returns `None` if this node stops,
 /// because the node that takes over the queue resumes the call.
 pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settlement> {
-    let TaskCall { task, attempt, agent, key, method, params, check, priority, timeout_ms, trace } =
+    let TaskCall { task, attempt, agent, key, method, params, priority, timeout_ms, trace } =
         task_call;
 
     let call = RpcCall {
@@ -33,31 +32,8 @@ pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settl
     };
     let result = messages.call_named(call, |_| format!("task {task}")).await;
 
-    let end = attempt_end(result)?;
-    let end = validate_result(end, check).await.bounded();
+    let end = attempt_end(result)?.bounded();
     Some(Settlement { task, attempt, agent, end })
-}
-
-/// Turns a result that does not match the schema of the task into a failure.
-async fn validate_result(end: AttemptEnd, schema_json: Option<String>) -> AttemptEnd {
-    let Some(schema_json) = schema_json else { return end };
-    let AttemptEnd::Done { value: TaskValue::Response(value), .. } = &end else {
-        return end;
-    };
-    let value = value.clone();
-
-    // Schema compilation and validation of large results may block.
-    let validation = tokio::task::spawn_blocking(move || {
-        let schema = serde_json::from_str(&schema_json).map_err(|error| error.to_string())?;
-        SchemaValidator::new(&schema)?.validate(&value)
-    });
-
-    match validation.await.unwrap_or_else(|error| Err(error.to_string())) {
-        Ok(()) => end,
-        Err(error) => {
-            AttemptEnd::SchemaMismatch { reason: format!("the answer does not fit: {error}") }
-        }
-    }
 }
 
 /// Converts the result of a call into the end of its attempt; `None` if this node is stopping.
@@ -104,20 +80,6 @@ mod tests {
     use covey_types::{Name, NodeId};
 
     use super::*;
-
-    #[tokio::test]
-    async fn response_that_violates_the_schema_is_no_result() {
-        let done = |value: &str| AttemptEnd::Done {
-            value: TaskValue::Response(value.to_owned()),
-            took_us: 1,
-        };
-        let check = || Some(r#"{"const": 42}"#.to_owned());
-
-        assert_eq!(validate_result(done("42"), check()).await, done("42"));
-        assert_eq!(validate_result(done("41"), None).await, done("41"));
-        let mismatch = validate_result(done("41"), check()).await;
-        assert!(matches!(mismatch, AttemptEnd::SchemaMismatch { .. }), "{mismatch:?}");
-    }
 
     #[test]
     fn only_a_possibly_executed_delivery_counts_as_an_attempt() {

@@ -189,7 +189,6 @@ fn estimated_size(settlement: &Settlement) -> usize {
         AttemptEnd::Failed { reason: text }
         | AttemptEnd::Lost { reason: text }
         | AttemptEnd::Late { reason: text }
-        | AttemptEnd::SchemaMismatch { reason: text }
         | AttemptEnd::NotStarted { reason: text }
         | AttemptEnd::Unable { reason: text } => text.len(),
     };

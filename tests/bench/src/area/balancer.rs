@@ -205,7 +205,6 @@ fn task() -> Result<NewTask, BenchError> {
         key: None,
         session: None,
         pay: None,
-        check: None,
         trace: None,
         map: None,
         signature: None,

@@ -127,7 +127,6 @@ pub(super) fn task() -> NewTask {
         key: None,
         session: None,
         pay: None,
-        check: None,
         trace: None,
         map: None,
         signature: None,

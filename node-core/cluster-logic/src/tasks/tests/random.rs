@@ -86,9 +86,8 @@ fn random_command(random: &mut RandomSource, tasks: &Tasks) -> TaskCommand {
                             took_us: 10,
                         },
                         1 => AttemptEnd::Failed { reason },
-                        2 => AttemptEnd::Lost { reason },
+                        2 | 4 => AttemptEnd::Lost { reason },
                         3 => AttemptEnd::Late { reason },
-                        4 => AttemptEnd::SchemaMismatch { reason },
                         _ => AttemptEnd::NotStarted { reason },
                     };
                     Settlement { task, attempt, agent: agent(random.below(4)), end }

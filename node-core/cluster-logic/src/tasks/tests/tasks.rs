@@ -340,15 +340,15 @@ fn count_results(tasks: &Tasks, ids: &[u64]) -> usize {
 }
 
 #[test]
-fn invalid_result_is_retried_under_a_new_key_on_another_agent() {
+fn lost_task_is_retried_under_its_key_on_another_agent() {
     let (mut tasks, id) = single_task();
     let first_key = tasks.get(id).unwrap().call_key(id);
     assert!(assign(&mut tasks, SECOND, id, 1));
 
-    let schema_mismatch = AttemptEnd::SchemaMismatch { reason: "42 was expected".to_owned() };
-    assert_eq!(super::settle(&mut tasks, SECOND, id, 1, schema_mismatch), 1);
+    let lost = AttemptEnd::Lost { reason: "it crashed".to_owned() };
+    assert_eq!(super::settle(&mut tasks, SECOND, id, 1, lost), 1);
 
-    assert_ne!(tasks.get(id).unwrap().call_key(id), first_key);
+    assert_eq!(tasks.get(id).unwrap().call_key(id), first_key);
     assert_eq!(next_agent(&tasks, &[1, 2]), Some(agent(2)));
     assert_eq!(next_agent(&tasks, &[1]), Some(agent(1)), "there is no other");
 }

@@ -62,7 +62,6 @@ impl StepCommands for Control {
                 attempts: Some(task.attempts),
                 key: None,
                 pay: None,
-                check: task.check,
             }),
             None => ScheduledWork::Job(JobSpec { node, ..job.unwrap_or_default() }),
         };

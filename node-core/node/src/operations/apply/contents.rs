@@ -306,10 +306,6 @@ fn to_imported_task(task: &NewTask) -> Option<ImportedTask> {
         ttl_ms: task.ttl_ms,
         timeout_ms: task.timeout_ms,
         attempts: task.attempts,
-        check: task
-            .check
-            .as_deref()
-            .and_then(|check| serde_json::from_str(check).ok()),
     })
 }
 
