@@ -6,6 +6,7 @@
 use std::{env::consts::EXE_EXTENSION, path::Path};
 
 use crate::{
+    bindings,
     check::{self, Check, Depth, Scope, Stage},
     deb, deny, features, javascript,
     jobs::{Job, Load},
@@ -20,6 +21,7 @@ const STAGES: &[Stage] = &[
     Stage::step("tidy", "docs, links and imports", |_| tidy::tidy()).needs(&[GIT]),
     Stage::step("purity", "no I/O in the dependencies of the logic", purity),
     Stage::step("features", "one set of features for all builds", |_| features::check()),
+    Stage::step("bindings", "the panel's types are current", |_| bindings::check_checksum()),
     Stage::step("dependencies", "licences, bans and sources", |_| deny::check()),
     Stage::tests("clippy", "lints of the Rust code", clippy).needs(&[COMPILER, WINDOW, NODE_JS]),
     Stage::tests("ui", "lints, format and types of the panel", panel).needs(&[NODE_JS]),

@@ -7,6 +7,7 @@
 //! conda-forge.
 
 mod bench;
+mod bindings;
 mod bundle;
 mod check;
 mod cross;
@@ -70,6 +71,7 @@ fn perform(task: &str, rest: &[String]) -> Result<(), Failure> {
         "fuzz" => fuzz::fuzz(rest),
         "bundle" => bundle::bundle(rest),
         "cross" => cross::cross(rest),
+        "bindings" if rest.is_empty() => bindings::write(),
         "icons" => icons::icons(rest),
         "site" => site::site(rest),
         "help" | "-h" | "--help" => {
@@ -91,6 +93,7 @@ fn usage() -> String {
         "cargo xtask fuzz [TARGET…] [--seconds N]   fuzz the parsers of untrusted bytes",
         "cargo xtask bundle [KIND]   make packages (release build); `bundle help` lists the kinds",
         "cargo xtask cross SYSTEM [CARGO ARGUMENT…]   compile for windows, linux-arm64 or macos",
+        "cargo xtask bindings        write the panel's TypeScript types, after a change of a command",
         "cargo xtask icons           draw every icon from icons/covey.svg",
         "cargo xtask site            build the documents as a web site",
     ];

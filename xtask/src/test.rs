@@ -8,7 +8,7 @@ mod build;
 mod plan;
 
 use crate::{
-    bundle,
+    bindings, bundle,
     check::{self, Check, Depth, Scope, Stage},
     cross, files, fuzz, installers, javascript,
     jobs::{Job, Load},
@@ -65,6 +65,10 @@ const STAGES: &[Stage] = &[
         .wants(&[BROWSER]),
     Stage::tests("versions", "two versions in one cluster", two_versions)
         .needs(&[COMPILER, NODE_JS, NETWORKS]),
+    Stage::step("bindings", "the generator reproduces the panel's types", |_| {
+        bindings::check_generated()
+    })
+    .needs(&[COMPILER]),
     Stage::step("site", "documents as a site, and a client of the HTTP API", |_| site::check())
         .needs(&[COMPILER, NODE_JS, BROWSER]),
     Stage::step("cross", "lints for Windows and macOS", |_| cross::lint()).needs(&[MINGW]),
@@ -117,7 +121,7 @@ const DEEP: [Run; 3] = [
     Run {
         words: &["deep", "platforms"],
         depth: Depth::Full,
-        stages: "servers models versions site cross systems workflows installers arm64",
+        stages: "servers models versions bindings site cross systems workflows installers arm64",
     },
     // Has each stage of `behaviour` whose plan can leave a test out.
     Run {
