@@ -9,39 +9,13 @@ import ts from "typescript";
 import { expect, test } from "vitest";
 
 import { COMMANDS } from "$lib/ipc/bindings";
-
-/** Commands without a screen, by their reason. */
-const EXCEPTIONS: Record<string, readonly string[]> = {
-  "Programs send messages to each other; a person calls an agent on its page.": [
-    ...["agent.notify", "agent.broadcast", "agent.submit"],
-    ...["topic.publish", "topic.subscribe", "topic.unsubscribe"],
-  ],
-  "Programs register names, and group them in namespaces.": [
-    ...["name.register", "name.deregister", "name.set", "name.deregister_matching"],
-    ...["group.join", "group.leave", "namespace.set", "namespace.clean"],
-  ],
-  "Programs hold locks, meet at barriers and propose decisions; a person only breaks them.": [
-    ...["lease.acquire", "lease.renew", "lease.release", "barrier.wait", "decision.propose"],
-  ],
-  "Programs report events and metrics, ask people, and answer in sessions.": [
-    ...["event.append", "event.subscribe", "event.unsubscribe", "metrics.report"],
-    ...["person.ask", "session.answer"],
-  ],
-  "Programs hold credits for work, and the node reveals a person's sealed bid.": [
-    ...["ledger.hold", "ledger.capture", "ledger.release", "auction.reveal"],
-  ],
-  "Programs send the contents of jobs and workflows; a person chooses files, through map.start and workflow.start_file.":
-    ["job.run", "workflow.start"],
-  "The repair of a damaged Raft store discards state, and follows the guide about disks.": [
-    "coordination.quarantine",
-  ],
-};
+import { WITHOUT_SCREEN } from "$lib/state/offers";
 
 /** Functions that execute the command that an argument names. */
 const EXECUTORS = ["tryCommand", "runCommand"];
 const SOURCE = dirname(fileURLToPath(import.meta.url));
 
-const excepted = Object.values(EXCEPTIONS).flat();
+const excepted: readonly string[] = WITHOUT_SCREEN;
 const changes = COMMANDS.filter(({ tier }) => tier !== "read").map(({ name }): string => name);
 const reachable = reachableCommands(importedModules(resolve(SOURCE, "main.ts")));
 

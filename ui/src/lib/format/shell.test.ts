@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { auctionLine, commandLineOf, sessionLine } from "./shell";
+import { actionLine, auctionLine, commandLineOf, sessionLine } from "./shell";
 
 test("placeholders of a command line are replaced by shell-quoted arguments", () => {
   expect(commandLineOf("agent.move", "greeter", "Ada's laptop")).toBe(
@@ -25,4 +25,10 @@ test("form of a session or an auction is one command line", () => {
   expect(auctionLine(terms)).toBe(
     "covey auction create dutch '60s of a GPU' --for 30s --set step=5",
   );
+});
+
+test("command without a verb of its own is sent by its name", () => {
+  expect(actionLine("agent.stop")).toBe("covey stop NAME");
+  expect(actionLine("ledger.hold")).toBe("covey api ledger.hold JSON");
+  expect(actionLine("view.theme")).toBeUndefined();
 });

@@ -1,6 +1,7 @@
 // Command lines that do the same as actions of the panel. The tests of `covey` read this file, and
 // parse each line in backticks.
 
+import { COMMANDS } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
 /** Command lines by command name or action id. Words in capitals are placeholders. */
@@ -162,9 +163,11 @@ const LINES = {
 
 export type CommandLineId = keyof typeof LINES;
 
-/** Command line of an action, if it has one. */
+/** Command line of an action, if it has one. A command without a verb is sent by its name. */
 export function actionLine(id: string): string | undefined {
-  return Object.hasOwn(LINES, id) ? LINES[id as CommandLineId] : undefined;
+  if (Object.hasOwn(LINES, id)) return LINES[id as CommandLineId];
+  if (COMMANDS.some(({ name }) => name === id)) return ["covey api", id, "JSON"].join(" ");
+  return undefined;
 }
 
 /** Returns the command line of `id`, with its placeholders replaced by `words` in order. */

@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 
+import { COMMANDS } from "./bindings";
 import { sendWithRetries, timeoutOf } from "./web";
 
 test("commands that wait get the longest timeout that the node permits", () => {
@@ -15,9 +16,9 @@ test("commands that reach the storage of a backup get a long timeout", () => {
     expect(timeoutOf(command)).toBeGreaterThan(60_000);
 });
 
-test("join by invite and replay of an archive get a long timeout", () => {
-  expect(timeoutOf("cluster.join")).toBeGreaterThan(60_000);
-  expect(timeoutOf("archive.replay")).toBeGreaterThan(60_000);
+test("no change is cut off by the short timeout", () => {
+  for (const { name } of COMMANDS.filter(({ tier }) => tier !== "read"))
+    expect(timeoutOf(name)).toBeGreaterThan(60_000);
 });
 
 test("a read is repeated after a network error, and a change is not", async () => {

@@ -20,79 +20,30 @@ const INITIAL_RECONNECT_DELAY_MS = 500;
 const MAX_RECONNECT_DELAY_MS = 10_000;
 /** Interval of the checks for silence. */
 const SILENCE_CHECK_INTERVAL_MS = 5_000;
-/** Timeout of a command: the node's own timeout plus a margin, as on the command line. */
+/** Timeout of a read: the node's own timeout plus a margin, as on the command line. */
 const COMMAND_TIMEOUT_MS = 15_000;
 /** Timeout of a command that waits: the longest wait that the node permits, plus the margin. */
 const LONG_COMMAND_TIMEOUT_MS = 3_600_000 + COMMAND_TIMEOUT_MS;
-/**
- * Commands that wait for an agent, a model, a person or an event, or that take many steps. They
- * need the long timeout, because the node aborts a command when its request is dropped.
- */
-const LONG_COMMANDS: readonly CommandName[] = [
-  "agent.broadcast",
-  "agent.call",
-  "agent.check_images",
-  "agent.pack",
-  "agent.pull",
+/** Reads that wait for an event, or that go through many files. */
+const LONG_READS: readonly CommandName[] = [
   "agent.result",
-  "agent.rollback",
-  "problem.test",
-  "archive.replay",
   "backup.agents",
-  "backup.cancel",
-  "backup.check",
-  "backup.confirm",
-  "backup.discard",
-  "backup.edit",
   "backup.files",
-  "backup.forget",
-  "backup.get",
-  "backup.now",
-  "backup.off",
   "backup.open",
   "backup.plan",
-  "backup.put",
-  "backup.restore",
-  "backup.setup",
-  "barrier.wait",
-  "cluster.join",
-  "cluster.leave",
   "data.diff",
   "data.edits",
   "data.files",
-  "data.get",
-  "leftover.get",
-  "leftover.remove",
-  "data.put",
-  "data.restore",
-  "data.send",
-  "data.set_mount",
-  "data.start",
-  "demo.end",
-  "demo.start",
   "event.follow",
   "import.plan",
-  "import.start",
-  "person.answer",
-  "stack.apply",
+  "lease.watch",
+  "name.wait",
+  "session.wait",
   "stack.plan",
   "stack.preview_release",
-  "stack.release",
-  "stack.service",
-  "lease.acquire",
-  "lease.watch",
-  "member.revoke",
-  "model.chat",
-  "name.wait",
-  "node.retire",
-  "node.stop",
-  "person.ask",
-  "session.wait",
   "task.wait",
-  "topic.publish",
   "variable.watch",
   "workflow.get",
-  "registry.login",
 ];
 
 /** Number of attempts for a command that only reads. */
@@ -113,9 +64,12 @@ export async function sendWithRetries<T>(name: CommandName, send: () => Promise<
   }
 }
 
-/** Returns the timeout of a command, in milliseconds. */
+/**
+ * Returns the timeout of a command, in milliseconds. Every change gets the long timeout, because
+ * the node aborts a command when its request is dropped.
+ */
 export const timeoutOf = (name: CommandName): number =>
-  LONG_COMMANDS.includes(name) ? LONG_COMMAND_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
+  isChange(name) || LONG_READS.includes(name) ? LONG_COMMAND_TIMEOUT_MS : COMMAND_TIMEOUT_MS;
 
 /** Creates the back end. A paired device passes its key, and its own check of the node. */
 export function webBackend(initialToken: string, deviceCheck?: () => Promise<Responder>): Backend {

@@ -5,6 +5,7 @@ import { COMMANDS } from "$lib/ipc/bindings";
 
 import { ACTIONS, keyedActions } from "./actions";
 import { conflicts } from "./keys";
+import { OFFERS, STEPS, WITHOUT_SCREEN } from "./offers";
 import { paletteEntries } from "./palette";
 
 test("no shortcut hides another", () => {
@@ -24,15 +25,6 @@ const SOURCES = import.meta.glob<string>(["./*.ts", "!./*.test.ts", "!./offers.t
 });
 /** Titles of read-only commands begin with these verbs. */
 const READ_ONLY_TITLE = /^(Show|List|Read|Preview|Search|Trace|Explain|Compare) /;
-/** Commands whose actions have other ids. */
-const ALIASED_COMMANDS = [
-  "agent.pack",
-  "agent.update",
-  "rebalance.start",
-  "rebalance.steer",
-  "exec.write",
-  "exec.close",
-];
 
 test("palette reaches every command that the panel sends, and shows its command line", () => {
   const code = Object.values(SOURCES).join("\n");
@@ -42,7 +34,24 @@ test("palette reaches every command that the panel sends, and shows its command 
   const lines = new Map(paletteEntries().map(({ id, line }) => [id, line]));
 
   expect(sentCommands.length).toBeGreaterThan(40);
-  expect(
-    sentCommands.filter((name) => !lines.get(name) && !ALIASED_COMMANDS.includes(name)),
-  ).toEqual([]);
+  expect(sentCommands.filter((name) => !lines.get(name) && !STEPS.includes(name))).toEqual([]);
+});
+
+test("palette has one entry for each change with a screen", () => {
+  const ids = paletteEntries().map(({ id }) => id);
+
+  for (const { name } of COMMANDS.filter(({ tier }) => tier !== "read")) {
+    const count = WITHOUT_SCREEN.includes(name) || STEPS.includes(name) ? 0 : 1;
+    expect(
+      ids.filter((id) => id === name),
+      `place of ${name} in offers.ts`,
+    ).toHaveLength(count);
+  }
+});
+
+test("command leads to the page of its subject, unless it has a place of its own", () => {
+  const routeOf = (command: string) => OFFERS.find(({ name }) => name === command)?.route;
+
+  expect(routeOf("backup.now")).toEqual({ page: "backup" });
+  expect(routeOf("backup.forget")).toEqual({ page: "backup", query: { do: "browse" } });
 });

@@ -138,7 +138,8 @@ function toggleViewQuery(): Record<string, string | null> | null {
   return { view: query["view"] === "table" ? null : "table" };
 }
 
-export const ACTIONS: readonly Action[] = [
+/** Actions that do more than lead to the control of a command. */
+const OWN_ACTIONS: readonly Action[] = [
   goTo("home", "Home", "g h", "overview status health problems map"),
   goTo("agents", "Agents", "g a", "programs services"),
   goTo("jobs", "Jobs", "g j", "run map schedules workflows tasks strategy"),
@@ -323,9 +324,6 @@ export const ACTIONS: readonly Action[] = [
       else if ("show" in route().query) setQuery({ show: null });
     },
   },
-  ...OFFERS.flatMap(({ group, commands, ...target }) =>
-    commands.map((name) => commandAction(name, { group, run: () => go(target) })),
-  ),
   {
     id: "palette",
     title: "Search or command",
@@ -355,6 +353,15 @@ export const ACTIONS: readonly Action[] = [
     keywords: "shortcuts keyboard help",
     run: () => openSheet("keys"),
   },
+];
+
+const ownIds = new Set(OWN_ACTIONS.map(({ id }) => id));
+
+export const ACTIONS: readonly Action[] = [
+  ...OWN_ACTIONS,
+  ...OFFERS.filter(({ name }) => !ownIds.has(name)).map((offer) =>
+    commandAction(offer.name, { group: offer.group, run: () => go(offer.route) }),
+  ),
 ];
 
 /** Returns the actions that have a shortcut, with the user's bindings applied. */

@@ -1,6 +1,9 @@
-// Commands that pages offer, each with the route that leads to its control. The palette finds an
-// entry by the title and the keywords of the command.
+// Commands that the palette offers, each with the route that leads to its control.
+//
+// Every command that changes something is offered on the page of its *subject*, the part of its
+// name before the dot. So a new command needs a line here only if its control is somewhere else.
 
+import { COMMANDS } from "$lib/ipc/bindings";
 import type { CommandName } from "$lib/ipc/protocol";
 
 import type { Page } from "./address";
@@ -19,41 +22,31 @@ export type Group =
   | "View"
   | "Help";
 
-type Offer = {
+type Place = {
   group: Group;
   page: Page;
   query?: Record<string, string>;
-  commands: readonly CommandName[];
+  subjects?: readonly string[];
+  /** Changes whose subject has another place, and reads that are worth an entry. */
+  commands?: readonly CommandName[];
 };
 
-export const OFFERS: readonly Offer[] = [
+const PLACES: readonly Place[] = [
   {
     group: "Cluster",
     page: "computers",
-    commands: [
-      "pairing.request",
-      "pairing.withdraw",
-      "pairing.confirm",
-      "pairing.accept",
-      "pairing.refuse",
-    ],
+    subjects: ["pairing", "node", "lobby", "placement", "rebalance"],
   },
   {
     group: "Cluster",
     page: "computers",
     query: { view: "membership" },
-    commands: [
-      "member.role",
-      "invite.revoke",
-      "cluster.leave",
-      "archive.replay",
-      "succession.accept",
-    ],
+    subjects: ["member", "invite", "cluster", "archive", "succession"],
   },
   {
     group: "Cluster",
     page: "settings",
-    commands: ["setting.change", "setting.override", "setting.withdraw"],
+    subjects: ["setting"],
   },
   {
     group: "Cluster",
@@ -65,24 +58,16 @@ export const OFFERS: readonly Offer[] = [
     group: "Cluster",
     page: "settings",
     query: { tab: "devices" },
-    commands: ["https.create", "https.remove", "https.add", "device.pair", "device.revoke"],
+    subjects: ["https", "device"],
   },
   {
     group: "Cluster",
     page: "settings",
     query: { tab: "address" },
-    commands: [
-      "address.status",
-      "address.set",
-      "address.remove",
-      "domain.set",
-      "domain.check",
-      "domain.renew",
-      "domain.service",
-      "domain.remove",
-    ],
+    subjects: ["address", "domain"],
+    commands: ["address.status", "domain.check"],
   },
-  { group: "Cluster", page: "settings", query: { tab: "about" }, commands: ["token.replace"] },
+  { group: "Cluster", page: "settings", query: { tab: "about" }, subjects: ["token"] },
   {
     group: "Cluster",
     page: "settings",
@@ -105,27 +90,8 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Agents",
     page: "agents",
-    commands: [
-      "agent.availability",
-      "agent.rollback",
-      "agent.pull",
-      "agent.check_images",
-      "agent.set_updates",
-      "stack.service",
-      "stack.save_file",
-      "stack.cancel",
-      "stack.release",
-      "data.set_mount",
-      "data.start",
-      "data.get",
-      "data.put",
-      "data.restore",
-      "data.send",
-      "data.discard",
-      "data.accept_loss",
-      "leftover.get",
-      "leftover.remove",
-    ],
+    subjects: ["agent", "stack", "data", "leftover", "exec", "import"],
+    commands: ["agent.availability"],
   },
   {
     group: "Backup",
@@ -143,48 +109,34 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Backup",
     page: "backup",
-    commands: [
-      "backup.now",
-      "backup.cancel",
-      "backup.check",
-      "backup.off",
-      "backup.restore",
-      "backup.cancel_restore",
-      "backup.confirm",
-      "backup.discard",
-    ],
+    subjects: ["backup"],
   },
   {
     group: "Models",
     page: "models",
-    commands: ["model.add_key", "model.set_budget", "model.revoke_key"],
-  },
-  {
-    group: "Models",
-    page: "models",
-    commands: ["model.chat", "assistant.add_key", "assistant.replace_key", "assistant.revoke_key"],
+    subjects: ["model", "assistant"],
   },
   {
     group: "Agents",
     page: "settings",
     query: { tab: "secrets" },
-    commands: ["secret.set", "secret.share", "secret.revert", "secret.remove"],
+    subjects: ["secret"],
   },
   {
     group: "Agents",
     page: "settings",
     query: { tab: "secrets", do: "login" },
-    commands: ["registry.login"],
+    subjects: ["registry"],
   },
   {
     group: "Sessions",
     page: "sessions",
-    commands: ["session.assess"],
+    subjects: ["session"],
   },
   {
     group: "Sessions",
     page: "home",
-    commands: ["person.answer"],
+    subjects: ["person"],
   },
   {
     group: "Auctions",
@@ -195,20 +147,13 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Auctions",
     page: "auctions",
-    commands: [
-      "auction.bid",
-      "auction.accept",
-      "auction.commit",
-      "auction.close",
-      "auction.cancel",
-      "reservation.release",
-    ],
+    subjects: ["auction", "reservation"],
   },
   {
     group: "Auctions",
     page: "auctions",
     query: { view: "ledger" },
-    commands: ["ledger.issue", "ledger.transfer"],
+    subjects: ["ledger"],
   },
   {
     group: "Auctions",
@@ -216,45 +161,106 @@ export const OFFERS: readonly Offer[] = [
     query: { do: "reserve" },
     commands: ["reservation.create"],
   },
-  { group: "Auctions", page: "auctions", query: { do: "allowances" }, commands: ["allowance.set"] },
-  { group: "Cluster", page: "home", commands: ["problem.dismiss", "problem.restore"] },
+  { group: "Auctions", page: "auctions", query: { do: "allowances" }, subjects: ["allowance"] },
+  { group: "Cluster", page: "home", subjects: ["problem"] },
   { group: "Jobs", page: "jobs", query: { do: "run" }, commands: ["map.start"] },
   { group: "Jobs", page: "jobs", query: { do: "schedule" }, commands: ["schedule.add"] },
   { group: "Jobs", page: "jobs", query: { do: "workflow" }, commands: ["workflow.start_file"] },
   {
     group: "Jobs",
     page: "jobs",
-    commands: [
-      "map.cancel",
-      "map.resume",
-      "map.repeat",
-      "schedule.run",
-      "schedule.remove",
-      "workflow.cancel",
-    ],
+    subjects: ["map", "schedule", "workflow"],
   },
   {
     group: "Jobs",
     page: "jobs",
     query: { tab: "tasks" },
-    commands: ["task.submit", "task.cancel", "balancer.set"],
+    subjects: ["task", "balancer"],
   },
   {
     group: "Developer tools",
     page: "settings",
     query: { tab: "developer" },
-    commands: [
-      "lease.revoke",
-      "barrier.break",
-      "counter.add",
-      "counter.remove",
-      "variable.register",
-      "variable.set",
-      "variable.remove",
-      "decision.reopen",
-      "coordination.recover",
-      "guard.reset",
-      "rate.reset",
+    subjects: [
+      "lease",
+      "barrier",
+      "counter",
+      "variable",
+      "decision",
+      "coordination",
+      "guard",
+      "rate",
     ],
   },
 ];
+
+/** Commands without a screen, each with its reason. */
+export const WITHOUT_SCREEN: readonly CommandName[] = [
+  // Programs send messages to each other; a person calls an agent on its page.
+  "agent.notify",
+  "agent.broadcast",
+  "agent.submit",
+  "topic.publish",
+  "topic.subscribe",
+  "topic.unsubscribe",
+  // Programs register names, and group them in namespaces.
+  "name.register",
+  "name.deregister",
+  "name.set",
+  "name.deregister_matching",
+  "group.join",
+  "group.leave",
+  "namespace.set",
+  "namespace.clean",
+  // Programs hold locks, meet at barriers and propose decisions; a person only breaks them.
+  "lease.acquire",
+  "lease.renew",
+  "lease.release",
+  "barrier.wait",
+  "decision.propose",
+  // Programs report events and metrics, ask people, and answer in sessions.
+  "event.append",
+  "event.subscribe",
+  "event.unsubscribe",
+  "metrics.report",
+  "person.ask",
+  "session.answer",
+  // Programs hold credits for work, and the node reveals a person's sealed bid.
+  "ledger.hold",
+  "ledger.capture",
+  "ledger.release",
+  "auction.reveal",
+  // Programs send the contents of jobs and workflows; a person chooses files, through map.start and
+  // workflow.start_file.
+  "job.run",
+  "workflow.start",
+  // The repair of a damaged Raft store discards state, and follows the guide about disks.
+  "coordination.quarantine",
+];
+
+/** Commands that the panel sends as a step of an action with another id. */
+export const STEPS: readonly CommandName[] = [
+  "agent.pack",
+  "agent.update",
+  "rebalance.start",
+  "rebalance.steer",
+  "exec.write",
+  "exec.close",
+];
+
+const listed = new Set([
+  ...WITHOUT_SCREEN,
+  ...STEPS,
+  ...PLACES.flatMap(({ commands = [] }) => commands),
+]);
+
+/** Returns the changes of a subject that no list in this file names. */
+function changesOf(subject: string): CommandName[] {
+  return COMMANDS.filter(
+    ({ name, tier }) => name.startsWith(`${subject}.`) && tier !== "read" && !listed.has(name),
+  ).map(({ name }) => name);
+}
+
+export const OFFERS = PLACES.flatMap(({ group, subjects = [], commands = [], ...route }) =>
+  [...commands, ...subjects.flatMap(changesOf)].map((name) => ({ name, group, route })),
+);

@@ -52,9 +52,12 @@ const verbEntries = VERBS.map(({ id, label, keywords, on }): PaletteEntry => ({
   run: () => undefined,
 }));
 
+/** Actions that make no sense inside the palette, or that a verb replaces. */
+const hiddenActions = new Set(["palette", "view.close", ...VERBS.map(({ id }) => id)]);
+
 export function paletteEntries(): PaletteEntry[] {
   const shortcuts = new Map(keyedActions().map(({ id, keys }) => [id, keys]));
-  const actions = ACTIONS.filter((action) => !["palette", "view.close"].includes(action.id)).map(
+  const actions = ACTIONS.filter((action) => !hiddenActions.has(action.id)).map(
     (action): PaletteEntry => {
       const keys = shortcuts.get(action.id);
       return {
