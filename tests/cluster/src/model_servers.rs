@@ -165,12 +165,6 @@ impl RealServer {
         node.start_agent(model_endpoint(name, node, self.port));
     }
 
-    /// Returns the folder in which Ollama stores its models.
-    #[must_use]
-    pub fn models_folder(&self) -> PathBuf {
-        self.folder.path().join("models")
-    }
-
     /// Returns the process group of the server; `None` after [`Self::kill`].
     #[must_use]
     pub fn process_group(&self) -> Option<Pid> {
