@@ -11,10 +11,8 @@ mod tests;
 
 use std::net::Ipv4Addr;
 
-use covey_node::control::{
-    CheckDomain, GetAddressStatus, ListDnsProviders, RecordState, RemoveAddress, SetAddress,
-    SetServiceAddress,
-};
+use covey_domain::{CheckDomain, ListDnsProviders, RecordState};
+use covey_node::control::{GetAddressStatus, RemoveAddress, SetAddress, SetServiceAddress};
 use covey_os::clock;
 use covey_types::Name;
 

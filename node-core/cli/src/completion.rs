@@ -11,7 +11,8 @@ use clap_complete::{
     ArgValueCandidates, CompleteEnv, CompletionCandidate,
     env::{Bash, EnvCompleter, Fish, Zsh},
 };
-use covey_node::control::{CommandRequest, ListAgents, ListDnsProviders, ListNodes};
+use covey_domain::ListDnsProviders;
+use covey_node::control::{CommandRequest, ListAgents, ListNodes};
 use tokio::runtime::Builder;
 
 use super::{

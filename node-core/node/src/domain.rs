@@ -1,127 +1,23 @@
-//! Obtains the domain's certificate whenever it is this node's turn.
+//! The two calls from the node to `covey-domain`, the extension that obtains the certificate of the
+//! user's domain and checks its DNS record.
 //!
-//! The state machine decides about turns and keeps the results. The task has no timer while idle.
+//! # Not here
+//!
+//! Serving the names and the certificate: `gateway` and `https`.
 
-mod record;
+use std::fmt::Debug;
 
-use std::time::Duration;
+use covey_node_logic::Node;
+use futures::future::BoxFuture;
 
-use covey_node_logic::{Command, Node, node::DomainCommand, records::DomainRound};
-use tokio::{sync::watch, time::timeout};
+use crate::{base::requests::AskError, observe::doctor::CheckView};
 
-use crate::base::{Base, requests::AskError};
+/// Looks after the certificate and the DNS record of the domain.
+pub trait DomainMonitor: Debug + Send + Sync {
+    /// Takes note of the node's state. The event loop calls this once a second, so it must not
+    /// block.
+    fn update(&self, node: &Node);
 
-pub use record::RecordState;
-pub(crate) use record::look_up_record;
-
-/// Pause after an attempt, within which the event loop publishes the next [`Duty`].
-const MIN_PAUSE: Duration = Duration::from_secs(2);
-
-/// Handle of the tasks that obtain certificates and look up the DNS record; cheap to clone.
-#[derive(Clone, Debug)]
-pub(crate) struct DomainRenewal {
-    duty: watch::Sender<Duty>,
-    record: watch::Sender<record::ExpectedRecord>,
-}
-
-/// Part of the node's state that the task waits on.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Duty {
-    round: Option<DomainRound>,
-    is_due: bool,
-}
-
-pub(crate) fn start(base: &Base) -> DomainRenewal {
-    let (sender, duties) = watch::channel(Duty::default());
-    base.supervise_with("domain certificate", duties, run);
-
-    let (record, records) = watch::channel(None);
-    base.supervise_with("domain record", records, record::run);
-    DomainRenewal { duty: sender, record }
-}
-
-impl DomainRenewal {
-    /// Wakes the task if its work has changed. The event loop calls this once a second.
-    pub(crate) fn update(&self, node: &Node) {
-        let duty = Duty { round: node.domain_round(), is_due: node.is_domain_attempt_due() };
-        self.duty
-            .send_if_modified(|current| std::mem::replace(current, duty) != duty);
-
-        let expected = node.expected_domain_record();
-        let is_known =
-            self.record.borrow().as_ref().map(|(settings, ip)| (settings, *ip)) == expected;
-        if !is_known {
-            self.record
-                .send_replace(expected.map(|(settings, ip)| (settings.clone(), ip)));
-        }
-    }
-
-    /// Looks up the DNS record again at once.
-    pub(crate) fn recheck_record(&self) {
-        self.record.send_modify(|_| {});
-    }
-}
-
-async fn run(base: Base, mut duties: watch::Receiver<Duty>) {
-    while let Some(round) = next_turn(&mut duties).await {
-        let result = Box::pin(attempt(&base, round, duties.clone())).await;
-
-        // The shared back-off follows wall clocks. This pause also holds if they disagree.
-        let pause = result.unwrap_or(MIN_PAUSE);
-        let _ = timeout(pause, round_ended(duties.clone(), round)).await;
-    }
-}
-
-/// Waits until an attempt is due; `None` once the node has stopped.
-async fn next_turn(duties: &mut watch::Receiver<Duty>) -> Option<DomainRound> {
-    duties.has_changed().ok()?;
-    duties.wait_for(|duty| duty.is_due).await.ok()?.round
-}
-
-async fn round_ended(mut duties: watch::Receiver<Duty>, round: DomainRound) {
-    // An error means that the node has stopped, which ends the round too.
-    let _ = duties.wait_for(|duty| duty.round != Some(round)).await;
-}
-
-/// Makes one attempt, and returns the pause before another one in the same round.
-async fn attempt(
-    base: &Base,
-    round: DomainRound,
-    duties: watch::Receiver<Duty>,
-) -> Result<Duration, AskError> {
-    execute(base, DomainCommand::Begin(round)).await?;
-    let (order, pause) = base
-        .requests
-        .read(|node| (node.domain_settings().zip(node.domain_access()), node.domain_retry_delay()))
-        .await?;
-
-    let is_test_enough = base.requests.read(Node::is_token_test_enough).await?;
-    let result = match order {
-        Some((settings, access)) if is_test_enough => {
-            let Err(error) = Box::pin(covey_acme::test_token(&settings, &access)).await else {
-                execute(base, DomainCommand::TokenProven(round)).await?;
-                return Ok(MIN_PAUSE);
-            };
-            Err(error.to_string())
-        }
-        Some((settings, access)) => {
-            let cancelled = round_ended(duties, round);
-            let result = Box::pin(covey_acme::obtain(&settings, &access, cancelled)).await;
-            result.map_err(|error| error.to_string())
-        }
-        None => Err("The DNS provider's token can't be read. Enter it again.".to_owned()),
-    };
-    if let Err(error) = &result {
-        tracing::warn!(%error, "cannot obtain the domain's certificate");
-    }
-
-    execute(base, DomainCommand::End { round, result }).await?;
-    Ok(pause)
-}
-
-async fn execute(base: &Base, command: DomainCommand) -> Result<(), AskError> {
-    base.requests
-        .command(base.id, Command::Domain(Box::new(command)))
-        .await?;
-    Ok(())
+    /// Returns the doctor's check of the DNS record; `None` if it does not apply.
+    fn doctor_check(&self) -> BoxFuture<'_, Result<Option<CheckView>, AskError>>;
 }

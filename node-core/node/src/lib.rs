@@ -28,7 +28,7 @@ pub mod control;
 #[path = "../../../tests/harness/src/corpus.rs"]
 mod corpus;
 mod data_folders;
-mod domain;
+pub mod domain;
 pub mod driver;
 pub mod endpoints;
 mod exec;

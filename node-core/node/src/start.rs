@@ -28,7 +28,6 @@ use crate::{
     clock_sync,
     control::{AgentApi, Control, Extension},
     data_folders::{commits, leftovers, mounts, snapshot_catalogs, snapshots},
-    domain,
     driver::{
         self, DATABASE, Driver, DriverInputs, IDENTITY, NameLeaseClock, NodeParts, StartError,
         ViewPublisher,
@@ -262,7 +261,6 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     if !options.is_local() {
         https.listen(&base, gateway.with_own_connections(), &addresses);
     }
-    let domain = domain::start(&base);
     notifications::start(&base, &rpc, &settings, https.devices().clone());
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
@@ -319,7 +317,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         addresses,
         gateway,
         https,
-        domain,
+        domain: Arc::default(),
         mcp,
         mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),
         messages,

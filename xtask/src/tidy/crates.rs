@@ -20,7 +20,7 @@ const RULES: &[(&str, &[&str])] = &[
     ),
     // Code that runs as root can be audited without the rest of Covey.
     ("vip", &["covey-"]),
-    ("node", &["libp2p", "sqlx", "openraft", "rustic_core", "russh", "object_store"]),
+    ("node", &["libp2p", "sqlx", "openraft", "rustic_core", "russh", "object_store", "covey-acme"]),
 ];
 
 /// Returns the banned dependencies in a manifest; nothing for other files.

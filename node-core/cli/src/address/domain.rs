@@ -2,9 +2,8 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use covey_node::control::{
-    GetAddressStatus, ListDnsProviders, RemoveDomain, RenewDomain, SetDomain,
-};
+use covey_domain::{ListDnsProviders, RemoveDomain, RenewDomain, SetDomain};
+use covey_node::control::GetAddressStatus;
 use covey_os::clock;
 use covey_types::{
     Wall,

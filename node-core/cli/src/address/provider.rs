@@ -5,7 +5,7 @@ use std::{
     io::{self, IsTerminal as _},
 };
 
-use covey_node::control::{DnsFieldView, DnsProviderView};
+use covey_domain::{DnsFieldView, DnsProviderView};
 use covey_types::secret::SecretValue;
 
 use crate::{

@@ -3,7 +3,8 @@
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
 use clap::Parser as _;
-use covey_node::control::{AddressNetwork, AddressStatus, DnsFieldView, DnsProviderView};
+use covey_domain::{DnsFieldView, DnsProviderView};
+use covey_node::control::{AddressNetwork, AddressStatus};
 use covey_node_logic::node::ServiceAddressView;
 use covey_types::{
     Name, NodeId, Wall,

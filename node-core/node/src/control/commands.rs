@@ -31,7 +31,6 @@ use covey_node_logic::{
 use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
 use covey_types::{
     agent::{AgentSpec, difference::FieldChange},
-    domain::DomainView,
     exec::ExecOutput,
 };
 
@@ -898,21 +897,6 @@ crate::commands! {
     "domain.service" domain_service::set: SetServiceAddress => ServiceAddressView,
         Admin T1 "Choose who reaches a service" "Open the name of a service under your domain to \
         the internet, close it, or choose its port." ["public", "expose", "port forwarding"];
-    "domain.providers" domain::providers: ListDnsProviders => Vec<DnsProviderView>,
-        Observer Read "List DNS providers" "List the DNS providers through which Covey can get a \
-        certificate." ["acme", "cloudflare", "domain"];
-    "domain.set" domain::set: SetDomain => DomainView,
-        Admin T0 "Use your own domain" "Give services names under your domain, with a certificate \
-        that every browser trusts." ["https", "acme", "letsencrypt", "dns", "token"];
-    "domain.renew" domain::renew: RenewDomain => DomainView,
-        Admin T0 "Renew the domain's certificate" "Request a new certificate now."
-        ["https", "acme", "retry", "expired"];
-    "domain.check" domain::check: CheckDomain => DomainCheck,
-        Observer Read "Check the DNS record" "Check that names under your domain point to the \
-        cluster's address." ["dns", "wildcard", "rebind", "router"];
-    "domain.remove" domain::remove: RemoveDomain => (),
-        Admin T1 "Remove the domain" "Stop serving names under your domain, and delete its token \
-        and certificate." ["https", "acme", "off"];
     "device.list" device::list: ListDevices => Vec<DeviceView>,
         Observer Read "List paired devices" "List the devices that may open the panel of this \
         computer." ["phone", "tablet", "browser"];

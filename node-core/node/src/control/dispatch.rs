@@ -185,7 +185,11 @@ impl Control {
     }
 
     /// Executes a command whose only outcome is success.
-    pub(crate) async fn execute(&self, command: Command) -> ApiResult<()> {
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node refuses the command, or does not answer.
+    pub async fn execute(&self, command: Command) -> ApiResult<()> {
         Ok(self.node.execute(command).await?)
     }
 }

@@ -546,7 +546,9 @@ impl Driver {
         let loads = self.parts.monitor.traffic().loads(std::time::Instant::now());
         self.views.set_traffic(loads, self.parts.mcp.tool_counts());
 
-        self.parts.domain.update(&self.node);
+        if let Some(domain) = self.parts.domain.get() {
+            domain.update(&self.node);
+        }
         self.save_addresses().await;
         self.report_problems().await;
 

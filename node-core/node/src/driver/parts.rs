@@ -6,7 +6,7 @@
 use std::{
     net::IpAddr,
     path::PathBuf,
-    sync::{Arc, atomic::AtomicBool},
+    sync::{Arc, OnceLock, atomic::AtomicBool},
 };
 
 use covey_database::Store;
@@ -21,7 +21,7 @@ use crate::{
     auctions::SealedBidStore,
     base::supervisor::Supervisor,
     blob_transfer::Content,
-    domain::DomainRenewal,
+    domain::DomainMonitor,
     exec::ExecSessions,
     former_cluster::Archives,
     gateway::Gateway,
@@ -75,7 +75,8 @@ pub(crate) struct NodeParts {
     pub(crate) addresses: Addresses,
     pub(crate) gateway: Gateway,
     pub(crate) https: Https,
-    pub(crate) domain: DomainRenewal,
+    /// Empty in a node without the extension for the domain.
+    pub(crate) domain: Arc<OnceLock<Box<dyn DomainMonitor>>>,
     pub(crate) mcp: McpServers,
     pub(crate) mcp_keys: McpKeys,
     pub(crate) messages: Messages,

@@ -6,11 +6,12 @@ use covey_net::Net;
 use covey_os::task::TaskSet;
 use covey_raft::ConsensusHandle;
 use covey_runner::Host;
+use futures::future::BoxFuture;
 
 use super::NodeHandle;
 use crate::{
-    base::requests::RequestQueue, blob_transfer::Content, power::Workload, rpc::NodeRpc,
-    stacks::Stacks,
+    base::requests::RequestQueue, blob_transfer::Content, domain::DomainMonitor, power::Workload,
+    rpc::NodeRpc, stacks::Stacks,
 };
 
 impl NodeHandle {
@@ -36,6 +37,16 @@ impl NodeHandle {
     #[must_use]
     pub fn content(&self) -> &Content {
         &self.parts.content
+    }
+
+    /// Sets the monitor of the domain, unless the node has one.
+    pub fn set_domain_monitor(&self, monitor: Box<dyn DomainMonitor>) {
+        self.parts.domain.get_or_init(|| monitor);
+    }
+
+    /// Brings the certificates that this node serves up to date, without waiting for the next check.
+    pub fn renew_certificates(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.parts.https.renew())
     }
 
     /// Returns the Raft group.

@@ -5,7 +5,6 @@ mod agents;
 mod cluster;
 mod cluster_state;
 mod data;
-mod domain;
 mod domain_service;
 mod https;
 mod import;
@@ -41,7 +40,6 @@ async fn every_command_has_its_documented_effect() {
     agents::secrets(&otter).await;
     address::address(&otter).await;
     https::https(&otter).await;
-    Box::pin(domain::domain(&otter)).await;
     Box::pin(domain_service::domain_service(&person("lark").await)).await;
     model_keys::model_keys(&otter).await;
     import::import(&otter).await;

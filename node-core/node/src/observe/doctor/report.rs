@@ -88,7 +88,7 @@ pub enum CheckKind {
 
 impl DoctorReport {
     /// Appends checks, and updates the verdict.
-    pub(crate) fn with_checks(mut self, checks: impl IntoIterator<Item = CheckView>) -> Self {
+    pub fn with_checks(mut self, checks: impl IntoIterator<Item = CheckView>) -> Self {
         for check in checks {
             self.verdict = self.verdict.max(check.verdict);
             self.checks.push(check);
@@ -99,18 +99,18 @@ impl DoctorReport {
 
 impl CheckView {
     /// Creates a check without evidence and without a fix.
-    pub(crate) fn new(kind: CheckKind, verdict: Verdict, title: &str) -> Self {
+    pub fn new(kind: CheckKind, verdict: Verdict, title: &str) -> Self {
         Self { kind, verdict, title: title.to_owned(), evidence: Vec::new(), fix: None }
     }
 
     /// Adds evidence.
-    pub(crate) fn with_evidence(mut self, evidence: impl IntoIterator<Item = String>) -> Self {
+    pub fn with_evidence(mut self, evidence: impl IntoIterator<Item = String>) -> Self {
         self.evidence.extend(evidence);
         self
     }
 
     /// Sets the fix.
-    pub(crate) fn with_fix(mut self, fix: impl Into<String>) -> Self {
+    pub fn with_fix(mut self, fix: impl Into<String>) -> Self {
         self.fix = Some(fix.into());
         self
     }

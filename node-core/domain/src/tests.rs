@@ -1,13 +1,21 @@
 //! Effects of the commands about the domain.
 
+use std::cell::RefCell;
+
+use covey_harness::{Person, Site};
+use covey_node::control::ErrorCode;
 use serde_json::{Value, json};
 
-use super::Person;
-use crate::control::ErrorCode;
+use crate::{COMMANDS, EXTENSION};
 
 const SECRET: &str = "Y29ycmVjdCBob3JzZQ==";
 
-pub(super) async fn domain(person: &Person<'_>) {
+#[tokio::test]
+async fn every_command_has_its_documented_effect() {
+    let site = Site::with(&[EXTENSION]);
+    let executed = RefCell::default();
+    let person = Person::new(site.start("otter").await, &executed).await;
+
     assert_eq!(person.await_row("domain.providers", "id", "rfc2136").await["is_tested"], true);
     for command in ["domain.renew", "domain.check", "domain.remove"] {
         let too_early = person.expect_error(command, json!({})).await;
@@ -42,8 +50,11 @@ pub(super) async fn domain(person: &Person<'_>) {
     assert!(status.contains("can't be reached") && !status.contains(SECRET), "{status}");
 
     assert_eq!(person.run("domain.check", json!({})).await["state"], "no_address");
+    let report = person.run("doctor.run", json!({})).await.to_string();
+    assert!(report.contains("Your domain needs an address"), "{report}");
     assert_eq!(person.run("domain.renew", json!({})).await["name"], "home.example.org");
 
     person.run("domain.remove", json!({})).await;
     assert_eq!(person.run("address.status", json!({})).await["domain"], Value::Null);
+    person.assert_executed(COMMANDS);
 }

@@ -6,19 +6,37 @@
 use std::{collections::BTreeMap, fmt::Display};
 
 use covey_acme::{LETS_ENCRYPT, PROVIDERS, Provider};
+use covey_node::{
+    control::{ApiError, ApiResult, Control, ErrorCode},
+    requests_with,
+};
 use covey_node_logic::{Command, Node, node::DomainCommand};
 use covey_types::{
-    address::AddressUse,
     domain::{DomainAccess, DomainName, DomainSettings, DomainView},
     secret::SecretValue,
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
-use crate::domain::look_up_record;
+use crate::record::{DomainCheck, RecordMonitor};
 
-pub use crate::domain::RecordState;
+covey_node::commands! {
+    "domain.providers" providers: ListDnsProviders => Vec<DnsProviderView>,
+        Observer Read "List DNS providers" "List the DNS providers through which Covey can get a \
+        certificate." ["acme", "cloudflare", "domain"];
+    "domain.set" set: SetDomain => DomainView,
+        Admin T0 "Use your own domain" "Give services names under your domain, with a certificate \
+        that every browser trusts." ["https", "acme", "letsencrypt", "dns", "token"];
+    "domain.renew" renew: RenewDomain => DomainView,
+        Admin T0 "Renew the domain's certificate" "Request a new certificate now."
+        ["https", "acme", "retry", "expired"];
+    "domain.check" check: CheckDomain => DomainCheck,
+        Observer Read "Check the DNS record" "Check that names under your domain point to the \
+        cluster's address." ["dns", "wildcard", "rebind", "router"];
+    "domain.remove" remove: RemoveDomain => (),
+        Admin T1 "Remove the domain" "Stop serving names under your domain, and delete its token \
+        and certificate." ["https", "acme", "off"];
+}
 
 requests_with! {
     {}
@@ -76,18 +94,6 @@ pub struct DnsFieldView {
     pub default: Option<String>,
 }
 
-/// Result of a lookup of the A record that the user has to create.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct DomainCheck {
-    /// Name of the record: `*.DOMAIN`.
-    pub record: String,
-    /// Value that the record should have: the cluster's address.
-    pub address: Option<String>,
-    pub state: RecordState,
-    /// Finding and remedy, as sentences.
-    pub text: String,
-}
-
 impl DnsProviderView {
     fn new(provider: &Provider) -> Self {
         let fields = provider.fields.iter().map(|field| DnsFieldView {
@@ -105,15 +111,15 @@ impl DnsProviderView {
     }
 }
 
-pub(super) async fn providers(_: &Control, _: ListDnsProviders) -> ApiResult<Vec<DnsProviderView>> {
+async fn providers(_: &Control, _: ListDnsProviders) -> ApiResult<Vec<DnsProviderView>> {
     Ok(PROVIDERS.iter().map(DnsProviderView::new).collect())
 }
 
-pub(super) async fn set(control: &Control, request: SetDomain) -> ApiResult<DomainView> {
+async fn set(control: &Control, request: SetDomain) -> ApiResult<DomainView> {
     let SetDomain { domain, provider, options, secrets, acme_url, acme_root } = request;
     let name = DomainName::from_input(&domain).map_err(bad_arguments)?;
     let acme_url = acme_url.unwrap_or_else(|| LETS_ENCRYPT.to_owned());
-    let present = control.node.read(Node::domain_settings).await?;
+    let present = control.node().read(Node::domain_settings).await?;
     let acme_root = acme_root.or_else(|| stored_root(present?, &acme_url));
     let settings = DomainSettings { name, provider, options, acme_url, acme_root };
 
@@ -128,53 +134,41 @@ pub(super) async fn set(control: &Control, request: SetDomain) -> ApiResult<Doma
     request_certificate(control, DomainCommand::Configure { settings, access }).await
 }
 
-pub(super) async fn renew(control: &Control, _: RenewDomain) -> ApiResult<DomainView> {
+async fn renew(control: &Control, _: RenewDomain) -> ApiResult<DomainView> {
     current_settings(control).await?;
     request_certificate(control, DomainCommand::Renew).await
 }
 
-pub(super) async fn remove(control: &Control, _: RemoveDomain) -> ApiResult<()> {
+async fn remove(control: &Control, _: RemoveDomain) -> ApiResult<()> {
     current_settings(control).await?;
     control
         .execute(Command::Domain(Box::new(DomainCommand::Remove)))
         .await?;
-    control.node.parts.https.renew().await;
+    control.node().renew_certificates().await;
     Ok(())
 }
 
-pub(super) async fn check(control: &Control, _: CheckDomain) -> ApiResult<DomainCheck> {
+async fn check(control: &Control, _: CheckDomain) -> ApiResult<DomainCheck> {
     let settings = current_settings(control).await?;
-    let record = format!("*.{}", settings.name);
-
-    let Some(ip) = control
-        .node
-        .read(|node| node.virtual_ip(&AddressUse::Cluster))
-        .await?
-    else {
-        let text = format!(
-            "The cluster has no address that {record} could point to. Choose one with `covey \
-             address set IP`."
-        );
-        return Ok(DomainCheck { record, address: None, state: RecordState::NoAddress, text });
-    };
-
-    control.node.parts.domain.recheck_record();
-    let (state, text) = look_up_record(&settings, ip.into()).await;
-    Ok(DomainCheck { record, address: Some(ip.to_string()), state, text })
+    Ok(control.state::<RecordMonitor>()?.check(&settings).await?)
 }
 
 async fn request_certificate(control: &Control, command: DomainCommand) -> ApiResult<DomainView> {
-    if control.node.read(Node::possible_domain_issuers).await?.is_empty() {
+    if control.node().read(Node::possible_domain_issuers).await?.is_empty() {
         let reason = "only an admin that runs Linux can get a certificate, and none is online";
         return Err(ErrorCode::Unavailable { reason: reason.to_owned() }.into());
     }
 
     control.execute(Command::Domain(Box::new(command))).await?;
-    control.node.read(Node::domain_view).await?.ok_or_else(no_domain)
+    control.node().read(Node::domain_view).await?.ok_or_else(no_domain)
 }
 
 async fn current_settings(control: &Control) -> ApiResult<DomainSettings> {
-    control.node.read(Node::domain_settings).await?.ok_or_else(no_domain)
+    control
+        .node()
+        .read(Node::domain_settings)
+        .await?
+        .ok_or_else(no_domain)
 }
 
 /// Returns the root certificates of `settings`, which vouch for no other authority.

@@ -7,14 +7,19 @@ use std::{
 };
 
 use covey_acme::WildcardAnswers;
-use covey_node_logic::Input;
+use covey_node::base::{
+    Base,
+    requests::{AskError, RequestQueue},
+};
+use covey_node_logic::{Input, Node};
 use covey_os::clock;
-use covey_types::domain::{DomainName, DomainSettings, RecordFinding};
+use covey_types::{
+    address::AddressUse,
+    domain::{DomainName, DomainSettings, RecordFinding},
+};
 use serde::{Deserialize, Serialize};
 use tokio::{sync::watch, time::sleep};
 use ts_rs::TS;
-
-use crate::base::Base;
 
 /// Delay after the first failed lookup, which doubles up to [`MAX_RETRY`].
 const FIRST_RETRY: Duration = Duration::from_secs(2);
@@ -23,7 +28,7 @@ const MAX_RETRY: Duration = Duration::from_mins(5);
 const RECHECK_INTERVAL: Duration = Duration::from_hours(1);
 
 /// Domain, and the address to which its names should resolve.
-pub(super) type ExpectedRecord = Option<(DomainSettings, Ipv4Addr)>;
+type ExpectedRecord = Option<(DomainSettings, Ipv4Addr)>;
 
 /// State of the domain's wildcard record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -43,8 +48,68 @@ pub enum RecordState {
     Unknown,
 }
 
+/// Result of a lookup of the A record that the user has to create.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct DomainCheck {
+    /// Name of the record: `*.DOMAIN`.
+    pub record: String,
+    /// Value that the record should have: the cluster's address.
+    pub address: Option<String>,
+    pub state: RecordState,
+    /// Finding and remedy, as sentences.
+    pub text: String,
+}
+
+/// Handle of the task that looks up the record; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct RecordMonitor {
+    pub(crate) requests: RequestQueue,
+    expected: watch::Sender<ExpectedRecord>,
+}
+
+pub(crate) fn start(base: &Base) -> RecordMonitor {
+    let (expected, records) = watch::channel(None);
+    base.supervise_with("domain record", records, run);
+    RecordMonitor { requests: base.requests.clone(), expected }
+}
+
+impl RecordMonitor {
+    /// Wakes the task if the domain or the cluster's address has changed.
+    pub(crate) fn update(&self, node: &Node) {
+        let expected = node.expected_domain_record();
+        let is_known =
+            self.expected.borrow().as_ref().map(|(settings, ip)| (settings, *ip)) == expected;
+        if !is_known {
+            self.expected
+                .send_replace(expected.map(|(settings, ip)| (settings.clone(), ip)));
+        }
+    }
+
+    /// Looks up the record for a person.
+    pub(crate) async fn check(&self, settings: &DomainSettings) -> Result<DomainCheck, AskError> {
+        let record = format!("*.{}", settings.name);
+
+        let Some(ip) = self
+            .requests
+            .read(|node| node.virtual_ip(&AddressUse::Cluster))
+            .await?
+        else {
+            let text = format!(
+                "The cluster has no address that {record} could point to. Choose one with `covey \
+                 address set IP`."
+            );
+            return Ok(DomainCheck { record, address: None, state: RecordState::NoAddress, text });
+        };
+
+        // The task looks again too, so that the names appear as soon as the record is correct.
+        self.expected.send_modify(|_| {});
+        let (state, text) = look_up_record(settings, ip.into()).await;
+        Ok(DomainCheck { record, address: Some(ip.to_string()), state, text })
+    }
+}
+
 /// Monitors the expected record, and starts afresh at each notification.
-pub(super) async fn run(base: Base, mut records: watch::Receiver<ExpectedRecord>) {
+async fn run(base: Base, mut records: watch::Receiver<ExpectedRecord>) {
     loop {
         let expected = records.borrow_and_update().clone();
         let change = tokio::select! {
@@ -83,7 +148,7 @@ async fn monitor(base: &Base, expected: ExpectedRecord) {
 }
 
 /// Returns the state of the record, with the finding and its remedy as sentences.
-pub(crate) async fn look_up_record(settings: &DomainSettings, ip: IpAddr) -> (RecordState, String) {
+async fn look_up_record(settings: &DomainSettings, ip: IpAddr) -> (RecordState, String) {
     // A new name each time, because the router remembers that an earlier one did not exist.
     let label = format!("covey-check-{}", clock::wall().0);
     let answers = Box::pin(covey_acme::look_up_wildcard(settings, &label)).await;
