@@ -19,8 +19,9 @@ use std::{
     path::PathBuf,
 };
 
+use covey_adoption::{ClassifyImport, CompareImport, ExportCluster, StartImport};
 use covey_import::{DEFAULT_FILES, ImportAction, ImportComparison, ImportOptions, ImportPlan};
-use covey_node::control::{ClassifyImport, CompareImport, ExportCluster, StartImport, to_json};
+use covey_node::control::to_json;
 use covey_types::{Name, secret::SecretName};
 use serde_json::json;
 

@@ -50,6 +50,7 @@ pub use inputs::InputSource;
 pub use lock::{Holder, Lock, LockFailure};
 pub(crate) use name_lease_clock::NameLeaseClock;
 pub(crate) use parts::NodeParts;
+pub use parts::ProblemSource;
 pub use quarantine::{
     StoreQuarantineError, discard_identity, quarantine_database, quarantine_later_stores,
 };

@@ -27,7 +27,7 @@ pub mod control;
 #[expect(unreachable_pub, reason = "the file is shared with `covey-harness`")]
 #[path = "../../../tests/harness/src/corpus.rs"]
 mod corpus;
-mod data_folders;
+pub mod data_folders;
 pub mod domain;
 pub mod driver;
 pub mod endpoints;
@@ -58,7 +58,6 @@ mod scrape;
 mod sessions;
 pub mod settings;
 mod stack_services;
-pub mod stacks;
 mod start;
 mod tasks;
 #[cfg(test)]

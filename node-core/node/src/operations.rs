@@ -1,4 +1,5 @@
-//! Multi-step operations on a running node: [`apply`], [`data`] and `retire`.
+//! Multi-step operations on a running node: [`data`] and `retire`. The other modules are steps that
+//! the commands of the node share with those of extensions.
 //!
 //! An operation keeps its progress in the memory of the node that runs it.
 //!
@@ -7,7 +8,8 @@
 //! [`control`](crate::control) parses the requests, checks the caller's rights, and turns errors
 //! into advice for the user.
 
-pub mod apply;
+pub mod contents;
 pub mod data;
-pub(crate) mod mounts;
+pub mod mounts;
 pub(crate) mod retire;
+pub mod stack_text;

@@ -27,7 +27,7 @@ use crate::{
     call_limits::{self, Guard, Rules},
     clock_sync,
     control::{AgentApi, Control, Extension},
-    data_folders::{commits, leftovers, mounts, snapshot_catalogs, snapshots},
+    data_folders::{commits, leftovers, mounts, offers, snapshot_catalogs, snapshots},
     driver::{
         self, DATABASE, Driver, DriverInputs, IDENTITY, NameLeaseClock, NodeParts, StartError,
         ViewPublisher,
@@ -46,7 +46,7 @@ use crate::{
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
     schedules, scrape, sessions,
     settings::{self, NodeSettings, SettingsFile},
-    stack_services, stacks, tasks,
+    stack_services, tasks,
     wake_on_lan::WakeOnLan,
 };
 
@@ -276,7 +276,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     leftovers::start(&base, &rpc);
     let execs = exec::start(&base);
     images::start(&base, &rpc);
-    let stacks = stacks::start(&base, &rpc, options.path("hand-overs"));
+    let offers = offers::start(&base);
     preflight::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
@@ -304,6 +304,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         archives: Archives::new(options.path("archive")),
         data_dir: options.data_dir.clone(),
         is_restore_pending: Arc::default(),
+        problem_sources: Arc::default(),
         name_lease: NameLeaseClock::default(),
         sealed_bids,
         monitor,
@@ -313,7 +314,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         maps,
         workload,
         execs,
-        stacks,
+        offers,
         addresses,
         gateway,
         https,

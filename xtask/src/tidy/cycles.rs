@@ -38,7 +38,6 @@ const LAYERS: &[&str] = &[
     "schedules",
     "data_folders",
     "images",
-    "stacks",
     "stack_services",
     "exec",
     "preflight",

@@ -5,7 +5,10 @@
 
 use std::net::Ipv4Addr;
 
-use covey_node::{base::requests::AskError, operations::apply::StepCommands};
+use covey_node::{
+    base::requests::AskError,
+    control::{Control, step},
+};
 use covey_node_logic::{
     Command, Node,
     node::DomainCommand,
@@ -62,15 +65,15 @@ pub(crate) fn describe_agent(name: &Name, reach: SavedReach) -> Vec<String> {
 /// Restores the cluster's address and its domain, unless a person has set or removed them here.
 /// Returns sentences about the result.
 pub(crate) async fn restore_cluster(
-    commands: &dyn StepCommands,
+    control: &Control,
     manifest: &ClusterManifest,
 ) -> Result<Vec<String>, AskError> {
-    let node = commands.node();
+    let node = control.node();
     let mut notes = Vec::new();
 
     if let Some(ip) = manifest.address {
         if is_unwritten(node, SharedKey::Address(AddressUse::Cluster)).await? {
-            notes.push(set_address(commands, None, ip).await);
+            notes.push(set_address(control, None, ip).await);
         } else if node.read(|node| node.virtual_ip(&AddressUse::Cluster)).await? != Some(ip) {
             notes.push(format!("The address {ip} was not restored: you have changed it here."));
         }
@@ -99,17 +102,17 @@ pub(crate) async fn restore_cluster(
 /// Gives a restored agent the address and the port that it lacks. Returns sentences about the
 /// result.
 pub(crate) async fn restore_agent(
-    commands: &dyn StepCommands,
+    control: &Control,
     name: &Name,
     reach: SavedReach,
 ) -> Result<Vec<String>, AskError> {
-    let node = commands.node();
+    let node = control.node();
     let agent = name.clone();
     let current = node.read(move |node| state::reach(node, &agent)).await?;
     let mut notes = Vec::new();
 
     if let (Some(ip), None) = (reach.address, current.address) {
-        notes.push(set_address(commands, Some(name), ip).await);
+        notes.push(set_address(control, Some(name), ip).await);
     }
     if reach.access.port.is_some() && current.access == ServiceAccess::default() {
         let access = ServiceAccess { is_on_internet: false, ..reach.access };
@@ -123,11 +126,11 @@ pub(crate) async fn restore_agent(
 }
 
 /// Sets an address with the checks of `covey address set`, and returns the result as sentences.
-async fn set_address(commands: &dyn StepCommands, stack: Option<&Name>, ip: Ipv4Addr) -> String {
+async fn set_address(control: &Control, stack: Option<&Name>, ip: Ipv4Addr) -> String {
     let owner = stack.map_or("the cluster", Name::as_str);
     let option = stack.map(|name| format!(" --stack {name}")).unwrap_or_default();
 
-    match commands.set_address(stack.cloned(), ip).await {
+    match step::set_address(control, stack.cloned(), ip).await {
         Ok(()) => format!(
             "The address of {owner} is {ip} again. A new computer has to allow it first: `covey \
              address` shows how."

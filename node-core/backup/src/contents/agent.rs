@@ -10,7 +10,7 @@ use std::{
 use covey_node::{
     NodeHandle,
     base::requests::AskError,
-    operations::{apply::stack_text, data::refresh::refresh},
+    operations::{data::refresh::refresh, stack_text},
 };
 use covey_node_logic::Node;
 use covey_os::clock;

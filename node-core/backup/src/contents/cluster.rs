@@ -6,7 +6,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_cluster_logic::cluster_state::ClusterState;
-use covey_node::{NodeHandle, former_cluster::ArchivedGroup, operations::apply};
+use covey_node::{NodeHandle, former_cluster::ArchivedGroup, operations};
 use covey_node_logic::{
     Node,
     crdt::CrdtScope,
@@ -40,7 +40,7 @@ pub(crate) async fn back_up_cluster(
     labels: Labels,
 ) -> Result<SavedSnapshot, ContentsError> {
     let mut manifest = node.read(read_shared_values).await?;
-    if let Ok(schedules) = apply::contents::schedules(node).await
+    if let Ok(schedules) = operations::contents::schedules(node).await
         && let Some(group) = node.consensus().group()
     {
         manifest.schedules = schedules;

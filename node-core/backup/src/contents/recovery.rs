@@ -11,6 +11,14 @@ use covey_cluster_logic::{
     tasks::{Queue, StrategyKind},
 };
 use covey_import::ImportedSchedule;
+use covey_node::{
+    NodeHandle,
+    base::requests::AskError,
+    control::{Control, step},
+    former_cluster::ArchivedGroup,
+    operations,
+    schedules::Calendar,
+};
 use covey_node_logic::{
     Command, Node, name_registry::NameCommand, node::ModelKeyCommand, records::SharedKey,
 };
@@ -20,19 +28,13 @@ use covey_types::{
     model_key::ModelKeyId,
 };
 
-pub(crate) use super::images::load_image;
 use super::{
     addresses,
     state::{self, is_unwritten},
 };
 use crate::manifest::{ClusterManifest, SavedAllowance, SavedSecret};
-use covey_node::{
-    NodeHandle,
-    base::requests::AskError,
-    former_cluster::ArchivedGroup,
-    operations::apply::{self, StepCommands},
-    schedules::Calendar,
-};
+
+pub(crate) use super::images::load_image;
 
 /// Names of the members of a cluster.
 type Computers = BTreeMap<NodeId, String>;
@@ -130,15 +132,12 @@ pub(crate) async fn restore_secrets(
 /// Restores settings, notifications, variables, keys and schedules. `files` has the restored tree
 /// for each id in [`ClusterManifest::files`]. Returns sentences about what differs from before.
 pub(crate) async fn activate(
-    commands: &dyn StepCommands,
+    control: &Control,
     manifest: &ClusterManifest,
     files: &BTreeMap<ContentId, ContentId>,
 ) -> Result<Vec<String>, String> {
-    let node = commands.node();
-    let members = node
-        .read(state::computers)
-        .await
-        .map_err(|error| commands.explain(error))?;
+    let node = control.node();
+    let members = node.read(state::computers).await.map_err(step::explain)?;
 
     let mut notes = Vec::new();
     let group = ArchivedGroup {
@@ -157,11 +156,11 @@ pub(crate) async fn activate(
 
     restore_shared_values(node, manifest, &members)
         .await
-        .map_err(|error| commands.explain(error))?;
+        .map_err(step::explain)?;
     restore_task_rules(node, manifest, &members)
         .await
         .map_err(|error| format!("The rules for tasks were not restored: {error}."))?;
-    notes.extend(restore_schedules(commands, manifest, files, &members).await?);
+    notes.extend(restore_schedules(control, manifest, files, &members).await?);
     Ok(notes)
 }
 
@@ -268,12 +267,12 @@ async fn restore_task_rules(
 
 /// Adds the missing schedules as new ones, so that no run since the backup is made up.
 async fn restore_schedules(
-    commands: &dyn StepCommands,
+    control: &Control,
     manifest: &ClusterManifest,
     files: &BTreeMap<ContentId, ContentId>,
     members: &Computers,
 ) -> Result<Vec<String>, String> {
-    let existing = apply::contents::schedules(commands.node())
+    let existing = operations::contents::schedules(control.node())
         .await
         .map_err(|error| format!("The schedules were not restored: {error}."))?;
 
@@ -295,14 +294,14 @@ async fn restore_schedules(
             if namesake.is_none() {
                 notes.push(format!("The schedule {name} runs on this computer, in place of {on}."));
             }
-            computer = Some(namesake.map_or(commands.node().id(), |(id, _)| *id));
+            computer = Some(namesake.map_or(control.node().id(), |(id, _)| *id));
         }
         for label in saved.job.iter().flat_map(|job| job.needs.keys()) {
             notes.push(format!("The schedule {name} needs a computer with the label {label}."));
         }
 
         let replace = false;
-        if let Err(error) = commands.set_schedule(schedule, computer, replace).await {
+        if let Err(error) = step::set_schedule(control, schedule, computer, replace).await {
             errors.push(format!("The schedule {name} was not restored: {error}"));
         }
     }

@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 
 use covey_node::{
     NodeHandle,
+    control::{Control, step},
     operations::{
-        apply::{self, StepCommands},
+        self,
         data::history::{self, History},
     },
 };
@@ -31,10 +32,10 @@ use crate::{
 
 /// Turns on the settings and schedules, starts the agents that ran, and continues the backup.
 pub(crate) async fn confirm(
-    commands: &dyn StepCommands,
+    control: &Control,
     restores: &Restores,
 ) -> Result<RestoreOutcome, BackupError> {
-    let node = commands.node();
+    let node = control.node();
     let _claim = restores.claim()?;
     let mut journal = RestoreJournal::load(node).await?;
     let pending = take_pending(&mut journal)?;
@@ -45,14 +46,14 @@ pub(crate) async fn confirm(
     let mut backup = None;
     if let Some(envelope) = pending.activation.clone() {
         let Activation { manifest, files, code } = Activation::open(node, envelope).await?;
-        match Box::pin(recovery::activate(commands, &manifest, &files)).await {
+        match Box::pin(recovery::activate(control, &manifest, &files)).await {
             Ok(notes) => outcome.notes = notes,
             Err(error) => errors.push(error),
         }
-        match Box::pin(addresses::restore_cluster(commands, &manifest)).await {
+        match Box::pin(addresses::restore_cluster(control, &manifest)).await {
             Ok(notes) => outcome.notes.extend(notes),
             Err(error) => {
-                errors.push(failure("The domain was not restored", commands.explain(error)));
+                errors.push(failure("The domain was not restored", step::explain(error)));
             }
         }
         backup = code.zip(manifest.options);
@@ -63,11 +64,11 @@ pub(crate) async fn confirm(
         missing.remove(&name);
 
         // The address comes first, because a stack may publish its ports there.
-        match Box::pin(addresses::restore_agent(commands, &name, reach)).await {
+        match Box::pin(addresses::restore_agent(control, &name, reach)).await {
             Ok(notes) => outcome.notes.extend(notes),
             Err(error) => {
                 let what = format!("The web port of {name} was not restored");
-                errors.push(failure(what, commands.explain(error)));
+                errors.push(failure(what, step::explain(error)));
             }
         }
 
@@ -77,7 +78,7 @@ pub(crate) async fn confirm(
         match node.execute(Command::ResumeAgent { name: name.clone() }).await {
             Ok(()) => outcome.agents.push(name),
             Err(error) => {
-                errors.push(failure(format!("{name} was not started"), commands.explain(error)));
+                errors.push(failure(format!("{name} was not started"), step::explain(error)));
             }
         }
     }
@@ -246,7 +247,7 @@ async fn remove_unused_secrets(
     let mut used: Vec<SecretName> = node
         .read(|node| node.specs().flat_map(|spec| spec.secrets.clone()).collect())
         .await?;
-    let schedules = apply::contents::schedules(node).await.map_err(refused)?;
+    let schedules = operations::contents::schedules(node).await.map_err(refused)?;
     used.extend(
         schedules
             .into_iter()

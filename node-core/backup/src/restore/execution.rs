@@ -14,9 +14,10 @@ use std::{
 
 use covey_node::{
     NodeHandle,
+    data_folders::offers::with_sources,
     operations::{
-        apply::{stack_text, stacks},
         data::{history::History, replace},
+        stack_text,
     },
 };
 use covey_node_logic::Command;
@@ -355,7 +356,7 @@ async fn create(
     // The person has seen these paths in the plan, on this computer, which is their consent.
     let mut _offers = None;
     if let Some(project) = bind_mounts(&spec) {
-        _offers = Some(node.stacks().hold_offers(&spec.name).await);
+        _offers = Some(node.offers().hold(&spec.name).await);
         node.host().grant(&spec.name, &project).await.map_err(refused)?;
     }
 
@@ -377,6 +378,6 @@ async fn create(
 /// Returns a stack without its volumes; `None` unless a bind mount is data. The volumes stay in
 /// Covey's folder, even if the engine has others of the same names.
 fn bind_mounts(spec: &AgentSpec) -> Option<Project> {
-    let project = stacks::with_sources(spec.compose_project()?, |source| !is_volume(source));
+    let project = with_sources(spec.compose_project()?, |source| !is_volume(source));
     Some(project).filter(|project| !project.data_roots().is_empty())
 }

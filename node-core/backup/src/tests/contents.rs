@@ -3,7 +3,7 @@
 use std::fs;
 
 use covey_harness::{Site, eventually, join, set_domain, wait_for_quorum};
-use covey_node::{control::Control, operations::apply::contents::schedules};
+use covey_node::{control::Control, operations::contents::schedules};
 use covey_node_logic::{Command, Node, records::ServiceAccess};
 use serde_json::{Value, json};
 

@@ -4,8 +4,9 @@
 //! and a copy on a second computer, so these tables show people which files they have to back up
 //! themselves.
 
+use covey_adoption::SetMountClass;
 use covey_import::{ImportedAgent, PlannedMount};
-use covey_node::control::{ListMounts, MountView, SetMountClass};
+use covey_node::control::{ListMounts, MountView};
 use covey_os::clock;
 use covey_types::{Name, Wall, agent::MountClass};
 

@@ -12,11 +12,11 @@ use std::{
     time::Duration,
 };
 
-use covey_import::{ImportNeed, ImportPlan, ImportedAgent};
-use covey_node::control::{
+use covey_adoption::{
     FoundStack, GetStackProgress, ImportPreview, ListFoundStacks, PlanImport, PreviewRelease,
     ReleasePreview, ReleaseStack, StartImport,
 };
+use covey_import::{ImportNeed, ImportPlan, ImportedAgent};
 use covey_types::Name;
 use serde_json::json;
 use tokio::time::sleep;

@@ -12,11 +12,11 @@ use std::{
     process::Command,
 };
 
-use covey_import::{ImportAction, StackFile, StackVariable};
-use covey_node::control::{
+use covey_adoption::{
     ApplyStack, CancelStackCopy, CompareStackFile, CompareStackVersions, DraftBase, GetStackText,
     PlanStack, SaveStackFile, StackDraft, StackText,
 };
+use covey_import::{ImportAction, StackFile, StackVariable};
 use covey_types::Name;
 use serde_json::json;
 

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use covey_adoption::ImportOutcome;
 use covey_import::{
     FileDiff, ImportAccess, ImportAction, ImportComparison, ImportNote, ImportNoteKind, ImportPlan,
     ImportStep, ImportSubject, ImportedAgent, http_address,
 };
-use covey_node::control::ImportOutcome;
 use covey_types::{
     Name,
     agent::{AgentSpec, Port, Runtime},

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, requests::requests_with};
-use crate::{address::networks_with_routers, operations::apply::stack_text};
+use crate::{address::networks_with_routers, operations::stack_text};
 
 /// Time for the members to report on a new address, and for one of them to raise it.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);

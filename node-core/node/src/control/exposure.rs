@@ -8,10 +8,11 @@ use covey_import::{ExistingAgent, PlainPasswords};
 use covey_node_logic::{Node, node::Exposure};
 use covey_types::{Name, NodeId};
 use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, import::blocking};
-use crate::{observe::inspect::RemovalQuery, operations::apply::contents};
+use super::{ApiResult, Control, ErrorCode};
+use crate::{observe::inspect::RemovalQuery, operations::contents};
 
 /// Lists what a current or former member had access to, and which members don't know yet that it
 /// was removed.
@@ -89,7 +90,9 @@ async fn plain_passwords(control: &Control) -> ApiResult<PlainPasswords> {
             .push(ExistingAgent { spec, on: None, is_stopped: false });
     }
 
-    blocking(move || Ok(contents.plain_passwords())).await
+    spawn_blocking(move || contents.plain_passwords())
+        .await
+        .map_err(|error| ErrorCode::Unavailable { reason: error.to_string() }.into())
 }
 
 /// Returns the members that do not know of the removal of `removed`, or that do not respond.

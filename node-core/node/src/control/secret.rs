@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListSecrets};
-use crate::operations::apply::stack_text;
+use crate::operations::stack_text;
 
 /// Sets or changes a secret; agents get the new value at their next start.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

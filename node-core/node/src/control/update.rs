@@ -24,7 +24,7 @@ use ts_rs::TS;
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
     images::{ImageAction, ask_host},
-    operations::{apply::stack_text, data::replace, mounts::abandoned_folder},
+    operations::{data::replace, mounts::abandoned_folder, stack_text},
 };
 
 requests_with! {

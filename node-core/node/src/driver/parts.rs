@@ -4,6 +4,7 @@
 //! through these handles, and commands use them for work that does not involve the state machine.
 
 use std::{
+    fmt::Debug,
     net::IpAddr,
     path::PathBuf,
     sync::{Arc, OnceLock, atomic::AtomicBool},
@@ -11,9 +12,11 @@ use std::{
 
 use covey_database::Store;
 use covey_net::Net;
+use covey_node_logic::problems::ProblemView;
 use covey_os::task::{TaskPanic, TaskSet};
 use covey_raft::ConsensusHandle;
 use covey_runner::Host;
+use parking_lot::Mutex;
 
 use super::NameLeaseClock;
 use crate::{
@@ -21,6 +24,7 @@ use crate::{
     auctions::SealedBidStore,
     base::supervisor::Supervisor,
     blob_transfer::Content,
+    data_folders::offers::Offers,
     domain::DomainMonitor,
     exec::ExecSessions,
     former_cluster::Archives,
@@ -34,9 +38,14 @@ use crate::{
     observe::{availability::Availability, metrics::Monitor},
     power::Workload,
     rpc::NodeRpc,
-    stacks::Stacks,
     wake_on_lan::WakeOnLan,
 };
+
+/// Part of an extension that can have problems.
+pub trait ProblemSource: Debug + Send + Sync {
+    /// Returns the current problems. The event loop calls this once a second, so it must not block.
+    fn problems(&self) -> Vec<ProblemView>;
+}
 
 /// Components of a node other than the event loop; cheap to clone.
 #[derive(Clone, Debug)]
@@ -59,6 +68,7 @@ pub(crate) struct NodeParts {
     pub(crate) data_dir: PathBuf,
     /// `true` while a restore from a backup waits for its confirmation.
     pub(crate) is_restore_pending: Arc<AtomicBool>,
+    pub(crate) problem_sources: Arc<Mutex<Vec<Box<dyn ProblemSource>>>>,
     pub(crate) name_lease: NameLeaseClock,
     pub(crate) sealed_bids: SealedBidStore,
     /// Source of the metrics of this node.
@@ -71,7 +81,7 @@ pub(crate) struct NodeParts {
     pub(crate) maps: Maps,
     pub(crate) workload: Workload,
     pub(crate) execs: ExecSessions,
-    pub(crate) stacks: Stacks,
+    pub(crate) offers: Offers,
     pub(crate) addresses: Addresses,
     pub(crate) gateway: Gateway,
     pub(crate) https: Https,

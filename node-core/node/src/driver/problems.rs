@@ -58,7 +58,9 @@ impl ShellProblems {
         problems.extend(snapshots::problems(&parts.content.damaged()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));
-        problems.extend(parts.stacks.problems());
+        for source in parts.problem_sources.lock().iter() {
+            problems.extend(source.problems());
+        }
         problems.extend(restore::notice(me, parts));
         problems.extend(https::problem(me, &parts.https.faults()));
         problems.extend(

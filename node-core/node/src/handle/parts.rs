@@ -10,8 +10,8 @@ use futures::future::BoxFuture;
 
 use super::NodeHandle;
 use crate::{
-    base::requests::RequestQueue, blob_transfer::Content, domain::DomainMonitor, power::Workload,
-    rpc::NodeRpc, stacks::Stacks,
+    base::requests::RequestQueue, blob_transfer::Content, data_folders::offers::Offers,
+    domain::DomainMonitor, driver::ProblemSource, power::Workload, rpc::NodeRpc,
 };
 
 impl NodeHandle {
@@ -39,6 +39,11 @@ impl NodeHandle {
         &self.parts.content
     }
 
+    /// Lists the problems of `source` among those of this node.
+    pub fn add_problem_source(&self, source: Box<dyn ProblemSource>) {
+        self.parts.problem_sources.lock().push(source);
+    }
+
     /// Sets the monitor of the domain, unless the node has one.
     pub fn set_domain_monitor(&self, monitor: Box<dyn DomainMonitor>) {
         self.parts.domain.get_or_init(|| monitor);
@@ -47,6 +52,12 @@ impl NodeHandle {
     /// Brings the certificates that this node serves up to date, without waiting for the next check.
     pub fn renew_certificates(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.parts.https.renew())
+    }
+
+    /// Returns the permissions for folders that stacks were offered.
+    #[must_use]
+    pub fn offers(&self) -> &Offers {
+        &self.parts.offers
     }
 
     /// Returns the Raft group.
@@ -77,12 +88,6 @@ impl NodeHandle {
     #[must_use]
     pub fn request_queue(&self) -> &RequestQueue {
         self.messages.request_queue()
-    }
-
-    /// Returns the adoptions and releases of stacks on this computer.
-    #[must_use]
-    pub fn stacks(&self) -> &Stacks {
-        &self.parts.stacks
     }
 
     /// Shows or hides the notice that a restore from a backup waits for its confirmation.

@@ -12,7 +12,7 @@ use crate::{NodeHandle, data_folders::mounts::MountsQuery};
 ///
 /// If the computer does not respond, the edit is allowed: the computer may be lost, and the edit
 /// may be the only way to run the agent again.
-pub(crate) async fn abandoned_folder(handle: &NodeHandle, spec: &AgentSpec) -> Option<String> {
+pub async fn abandoned_folder(handle: &NodeHandle, spec: &AgentSpec) -> Option<String> {
     let query = MountsQuery::new(spec)?;
 
     let name = spec.name.clone();

@@ -250,7 +250,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     /// Returns the other members to which this node has a link, whether or not they are connected.
-    pub(crate) fn peers(&self) -> Vec<NodeId> {
+    pub fn peers(&self) -> Vec<NodeId> {
         let links = self.shared.links.read();
         links.keys().copied().filter(|peer| *peer != self.shared.id).collect()
     }

@@ -1,11 +1,11 @@
 //! Causes, effects and remedies for the errors of operations.
 //!
-//! Operations are the procedures of several steps in `crate::operations`: restoring
-//! data, applying an import plan, and retiring a member.
+//! Operations are the procedures of several steps in `crate::operations`: restoring data, and
+//! retiring a member.
 
 use super::{ApiError, ErrorCode};
 use crate::operations::{
-    apply::PlanError,
+    contents::ContentsError,
     data::{DataOperationError, SnapshotError},
     retire::RetireError,
 };
@@ -86,21 +86,11 @@ impl From<DataOperationError> for ApiError {
     }
 }
 
-impl From<PlanError> for ApiError {
-    fn from(error: PlanError) -> Self {
+impl From<ContentsError> for ApiError {
+    fn from(error: ContentsError) -> Self {
         match error {
-            PlanError::AgentExists { name } => ErrorCode::AgentExists { name }.into(),
-            PlanError::UnknownSecret { name } => ErrorCode::UnknownSecret { name }.into(),
-            PlanError::Blocked { .. } => {
-                ErrorCode::BadArguments { reason: error.to_string() }.into()
-            }
-            PlanError::Folder { path, source } => {
-                ErrorCode::BadArguments { reason: format!("{}: {source}", path.display()) }.into()
-            }
-            PlanError::Refused(error) => error.into(),
-            PlanError::Spec(error) => error.into(),
-            PlanError::Ask(error) => error.into(),
-            PlanError::Propose(error) => error.into(),
+            ContentsError::Ask(error) => error.into(),
+            ContentsError::Propose(error) => error.into(),
         }
     }
 }

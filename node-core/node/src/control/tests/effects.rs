@@ -7,9 +7,7 @@ mod cluster_state;
 mod data;
 mod domain_service;
 mod https;
-mod import;
 mod model_keys;
-mod stack_text;
 
 use std::cell::RefCell;
 
@@ -42,10 +40,8 @@ async fn every_command_has_its_documented_effect() {
     https::https(&otter).await;
     Box::pin(domain_service::domain_service(&person("lark").await)).await;
     model_keys::model_keys(&otter).await;
-    import::import(&otter).await;
-    import::files(&otter).await;
-    import::hand_overs(&otter).await;
-    Box::pin(stack_text::stack_text(&otter)).await;
+    agents::files(&otter).await;
+    agents::mounts(&otter).await;
     data::data(&otter).await;
     cluster_state::coordination(&otter).await;
     cluster_state::settings(&otter).await;

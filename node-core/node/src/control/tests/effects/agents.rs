@@ -1,5 +1,7 @@
 //! Commands for agents and their messages.
 
+use std::fs;
+
 use serde_json::{Value, json};
 
 use super::Person;
@@ -151,7 +153,7 @@ pub(super) async fn jobs(person: &Person<'_>) {
 
     // No node has the requested id.
     let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("a.log"), "").unwrap();
+    fs::write(folder.path().join("a.log"), "").unwrap();
     let mut map = json!({ "command": "gzip {}", "inputs": [folder.path()] });
     assert_eq!(person.run("map.preview", map.clone()).await["commands"], json!(["gzip a.log"]));
     map["node"] = json!(covey_types::NodeId([9; 32]));
@@ -259,7 +261,7 @@ pub(super) async fn workflows(person: &Person<'_>) {
     let steps = json!({ "wait": { "run": { "command": "true", "needs": { "scanner": "yes" } } } });
     let name = || json!({ "name": "stuck" });
     let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, json!({ "name": "stuck", "steps": steps }).to_string()).unwrap();
+    fs::write(&file, json!({ "name": "stuck", "steps": steps }).to_string()).unwrap();
     assert_eq!(
         person
             .run("workflow.start_file", json!({ "path": file.path() }))
@@ -383,4 +385,23 @@ pub(super) async fn exec(person: &Person<'_>) {
     assert_eq!(person.run("exec.write", id.clone()).await, "closed");
     assert!(person.run("exec.read", id.clone()).await[0]["aborted"].is_object());
     person.run("exec.close", id).await;
+}
+
+/// Packs a small folder into a specification, and a large folder into the content store.
+pub(super) async fn files(person: &Person<'_>) {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("hello.py"), "").unwrap();
+    let request = json!({ "files": [], "paths": [{ "path": folder.path(), "name": "" }] });
+
+    let small = person.run("agent.pack", request.clone()).await;
+    fs::write(folder.path().join("model.bin"), vec![7_u8; 2 << 20]).unwrap();
+    let large = person.run("agent.pack", request).await;
+
+    assert_eq!(small["files"][0]["path"], "hello.py");
+    assert!(small["tree"].is_null() && large["tree"].is_string(), "{small} {large}");
+}
+
+/// Only a stack has mounts.
+pub(super) async fn mounts(person: &Person<'_>) {
+    assert_eq!(person.run("data.mounts", json!({ "name": "adder" })).await, json!([]));
 }

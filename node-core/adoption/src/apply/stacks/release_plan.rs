@@ -1,0 +1,280 @@
+//! Plan of a release: the files that would change, and the reasons against it.
+//!
+//! A *release* gives a stack back to Compose. A person first sees the [`ReleasePreview`], and the
+//! module `release` then carries out the plan. Only the home of a stack, the computer that has its
+//! folder, can release it. The stack's *text* is the cluster's copy of its compose files, which may
+//! have been edited since the files on disk were written.
+
+use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf, sync::Arc};
+
+use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
+use covey_node::NodeHandle;
+use covey_node_logic::{Node, node::SpecVersionState, problems::Operation};
+use covey_runner::{ComposeEngine, WriterScope};
+use covey_types::{Name, NodeId, address::AddressUse, agent::AgentSpec};
+use serde::{Deserialize, Serialize};
+use tokio::fs::File;
+use ts_rs::TS;
+
+use super::adopt::own_volumes;
+use crate::apply::stack_text::{self, StackTextError, StoredStack};
+
+/// Effects of a release.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ReleasePreview {
+    /// Shell command that starts the stack under Compose afterwards.
+    pub command: String,
+    /// Changes from the files on the disk to the text that last ran.
+    pub diffs: Vec<FileDiff>,
+    /// Further effects, as sentences for the user.
+    pub notes: Vec<String>,
+    /// Reasons why the stack cannot be released now; empty if it can.
+    pub obstacles: Vec<String>,
+}
+
+/// Release of one stack.
+#[derive(Debug)]
+pub(crate) struct ReleasePlan {
+    pub(crate) preview: ReleasePreview,
+    pub(super) spec: Arc<AgentSpec>,
+    /// Folder of the compose file.
+    pub(super) folder: PathBuf,
+    /// New contents of the files that the release writes, by absolute path.
+    pub(crate) files: BTreeMap<PathBuf, String>,
+    /// `true` if another computer runs the stack, or has its newest data.
+    pub(super) is_away: bool,
+}
+
+impl ReleasePlan {
+    /// Plans the release of a stack, and changes nothing.
+    pub(crate) async fn new(node: &NodeHandle, name: &Name) -> Result<Self, StackTextError> {
+        let stack = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
+        let project = stack
+            .spec
+            .compose_project()
+            .ok_or_else(|| StackTextError::NoText(name.clone()))?;
+        let command = up_command(&stack.sources, project.compose_name.as_deref().unwrap_or(""));
+
+        let me = node.id();
+        let agent = name.clone();
+        let (is_away, obstacles) = node
+            .read(move |node| (is_away_from(me, node, &agent), obstacles(node, &agent)))
+            .await?;
+        let mut plan = Self {
+            preview: ReleasePreview { command, obstacles, ..ReleasePreview::default() },
+            spec: Arc::clone(&stack.spec),
+            folder: stack.sources.folder.clone(),
+            files: BTreeMap::new(),
+            is_away,
+        };
+
+        if let Some(home) = project.home.or(stack.document.node)
+            && home != me
+        {
+            let views = node.view_now().await?;
+            let obstacle = match views.nodes.iter().find(|member| member.id == home) {
+                Some(member) => format!("its files are on {}: release it there", member.name),
+                None => format!("its computer is gone: first run `covey stack home {name}`"),
+            };
+            plan.preview.obstacles.push(obstacle);
+            return Ok(plan);
+        }
+
+        if is_away {
+            plan.note("The stack first moves back to this computer, and starts here once.");
+        }
+
+        let usage = AddressUse::Stack(name.clone());
+        if let Some(ip) = node.read(move |node| node.virtual_ip(&usage)).await? {
+            plan.check_own_address(ip);
+        }
+
+        plan.compare_files(node, &stack).await?;
+        Box::pin(plan.check_engine(node)).await;
+
+        Ok(plan)
+    }
+
+    /// Warns that the stack's own address ends, and refuses if Compose could not start without it.
+    fn check_own_address(&mut self, ip: Ipv4Addr) {
+        if self.spec.bindings().any(|binding| binding.address == Some(ip.into())) {
+            self.preview.obstacles.push(format!(
+                "its address {ip} exists only in Covey: first remove it from `ports` in the compose \
+                 file"
+            ));
+        } else {
+            self.note(&format!(
+                "Its address {ip} stops working. Point your router and devices at this computer."
+            ));
+        }
+    }
+
+    /// Finds the files that differ from the stored text, and so have to be written. Also warns of
+    /// changes that were made to the stack outside its text, which Compose will not get.
+    async fn compare_files(
+        &mut self,
+        node: &NodeHandle,
+        stack: &StoredStack,
+    ) -> Result<(), StackTextError> {
+        if !stack.is_local(node).await? {
+            self.note(
+                "Its text was last changed on another computer, so your files stay as they are. \
+                 Save the text with `covey stack cat` before you release the stack.",
+            );
+            return Ok(());
+        }
+
+        // Compose will see only the files, so leave out the variables that only Covey has stored.
+        let mut on_disk = StackSources { environment: BTreeMap::new(), ..stack.sources.clone() };
+        for (path, file) in &mut on_disk.files {
+            file.text = stack_text::read_file(node, path).await?;
+        }
+
+        let diffs = on_disk.diff(&stack.sources, &stack.spec);
+        self.files = stack.sources.files_to_write();
+        self.files
+            .retain(|path, _| diffs.iter().any(|diff| diff.name == stack.sources.label(path)));
+        self.preview.diffs = diffs;
+        self.note_root_owned_files(node, &stack.sources).await;
+
+        match stack_text::outside_changes(node, &stack.spec).await {
+            Ok(changes) => {
+                for change in changes {
+                    self.note(&format!("Not in the compose text: {change}"));
+                }
+            }
+            Err(error) => self.preview.obstacles.push(error.to_string()),
+        }
+
+        Ok(())
+    }
+
+    /// Warns of files that belong to root, and that Compose may be unable to read. A file that
+    /// Covey has created is readable only by the owner of its folder, and that owner may be root.
+    async fn note_root_owned_files(&mut self, node: &NodeHandle, sources: &StackSources) {
+        let mut paths = Vec::new();
+        for path in sources.files_to_write().into_keys() {
+            let max_files = 0; // Only the owner matters, so nothing is counted.
+            let probe = node.host().probe_path(&path, max_files).await;
+            let is_owned_by_root = probe.is_ok_and(|probe| probe.owner == 0);
+            if is_owned_by_root && File::open(&path).await.is_err() {
+                paths.push(quoted(&path.to_string_lossy()));
+            }
+        }
+
+        if !paths.is_empty() {
+            self.note(&format!(
+                "Root owns files that Compose needs. If Compose says \"permission denied\", run \
+                 `sudo chown $USER {}`.",
+                paths.join(" ")
+            ));
+        }
+    }
+
+    /// Checks that no container or volume in the engine is in the way of the release.
+    async fn check_engine(&mut self, node: &NodeHandle) {
+        let ReleasePreview { notes, obstacles, .. } = &mut self.preview;
+        let Some(project) = self.spec.compose_project() else {
+            return;
+        };
+
+        let listing = async { ComposeEngine::find().await?.volumes().await };
+        let volumes = match listing.await {
+            Ok(volumes) => volumes,
+            Err(error) => {
+                obstacles.push(error.to_string());
+                return;
+            }
+        };
+        obstacles.extend(covey_runner::other_writer(&self.spec, WriterScope::Home).await);
+
+        for source in own_volumes(node, &self.spec, project) {
+            let volume = project.engine_source(&source);
+            if volumes.contains(volume) {
+                obstacles.push(format!(
+                    "the volume {volume} exists, but is not the one that the stack uses: save its \
+                     files if you need them, and remove it with `docker volume rm {volume}`"
+                ));
+            } else {
+                notes.push(format!("The volume {source} is copied from Covey's folder to Docker."));
+            }
+        }
+    }
+
+    fn note(&mut self, sentence: &str) {
+        self.preview.notes.push(sentence.to_owned());
+    }
+}
+
+/// Returns `true` if a computer other than `me` runs the stack, or has its newest data.
+fn is_away_from(me: NodeId, node: &Node, name: &Name) -> bool {
+    let runs_elsewhere = node
+        .agent(name)
+        .is_some_and(|agent| agent.should_run && agent.node.is_some_and(|host| host != me));
+    runs_elsewhere || node.has_data_elsewhere(name)
+}
+
+/// Returns the reasons to postpone a release: data that it would lose, or an update in progress.
+pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
+    // A release moves the stack here if necessary, and then removes its agent.
+    let next_step = if node.has_data_elsewhere(name) {
+        Operation::Move(name.clone())
+    } else {
+        Operation::Remove(name.clone())
+    };
+
+    let at_stake = node.data_at_stake(&next_step);
+    let mut obstacles: Vec<String> = at_stake.into_iter().map(|data| data.text).collect();
+    if let Some(last) = obstacles.last_mut() {
+        *last =
+            format!("{last}. To resolve that, open the Data tab, or run `covey data ls {name}`");
+    }
+
+    let latest = node.spec_versions(name).into_iter().next();
+    let is_updating =
+        latest.is_some_and(|version| matches!(version.state, SpecVersionState::Updating { .. }));
+    if is_updating && node.agent(name).is_some_and(|agent| agent.should_run) {
+        obstacles.push("an update is in progress: wait until it finishes".to_owned());
+    }
+
+    obstacles
+}
+
+/// Returns the `docker compose up` of a project, without the options that are its defaults.
+fn up_command(sources: &StackSources, project: &str) -> String {
+    let StackSources { file, folder, overrides, env_files, profiles, .. } = sources;
+
+    let mut options = Vec::new();
+    if !folder.ends_with(project) {
+        options.push(("-p", project.to_owned()));
+    }
+    if !overrides.is_empty() || !DEFAULT_FILES.contains(&sources.label(file).as_str()) {
+        options.push(("-f", sources.label(file)));
+        options.extend(overrides.iter().map(|path| ("-f", sources.label(path))));
+    }
+    if file.parent() != Some(folder) {
+        options.push(("--project-directory", ".".to_owned()));
+    }
+    options.extend(env_files.iter().map(|path| ("--env-file", sources.label(path))));
+    options.extend(profiles.iter().map(|profile| ("--profile", profile.clone())));
+
+    let arguments: Vec<String> = options
+        .iter()
+        .map(|(option, value)| format!("{option} {} ", quoted(value)))
+        .collect();
+    format!(
+        "cd {} && docker compose {}up -d",
+        quoted(&folder.to_string_lossy()),
+        arguments.concat()
+    )
+}
+
+/// Quotes a word for a POSIX shell, if it needs quotes.
+fn quoted(word: &str) -> String {
+    let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
+    if is_plain {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}

@@ -1,0 +1,69 @@
+//! Commands of this extension. The macro [`commands!`](covey_node::commands) explains a row.
+
+#![expect(unused_qualifications, reason = "a row names the module of its handler")]
+
+mod import;
+mod mount;
+mod stack;
+mod stack_text;
+
+use covey_import::{ClusterFile, FileDiff, ImportComparison, ImportPlan};
+
+pub use self::{import::*, mount::*, stack::*, stack_text::*};
+
+covey_node::commands! {
+    "import.identify" import::identify: IdentifyFile => FileIdentity,
+        Operator Read "Show the kind of a file" "Recognize a compose file, a Procfile, an MCP \
+        configuration, a workflow or a folder." ["drop", "format"];
+    "import.plan" import::plan: PlanImport => ImportPreview,
+        Operator Read "Preview an import" "List the agents of a compose file, a Procfile or an MCP \
+        configuration, and all that differs." ["docker", "compose", "procfile", "mcp"];
+    "import.classify" mount::classify: ClassifyImport => ImportPlan,
+        Operator Read "Classify the mounts of a plan" "Measure the folders and volumes of a plan, and \
+        decide which get snapshots." ["bind", "volume", "size"];
+    "import.compare" import::compare: CompareImport => ImportComparison,
+        Operator Read "Compare a file with the cluster" "List the agents and schedules that a plan \
+        would add, change and remove." ["diff", "dry run", "apply"];
+    "import.start" import::start: StartImport => Vec<ImportOutcome>,
+        Operator T1 "Import a file" "Add and change the agents and schedules of a compose file, a \
+        Procfile or an MCP configuration." ["apply", "docker", "compose", "procfile", "mcp", "yaml"];
+    "stack.text" stack_text::text: GetStackText => StackText,
+        Operator Read "Show the compose text of a stack" "Read the compose files of a stack, and \
+        the names of its variables." ["yaml", "env", "docker"];
+    "stack.plan" stack_text::plan: PlanStack => ImportPreview,
+        Operator Read "Preview a compose text" "List what a pasted or edited compose text would \
+        change." ["yaml", "diff", "dry run"];
+    "stack.apply" stack_text::apply: ApplyStack => Vec<ImportOutcome>,
+        Operator T1 "Add a compose stack" "Start a stack from pasted compose text, or update one \
+        from its edited text." ["docker", "yaml", "paste", "edit"];
+    "stack.compare_versions" stack_text::compare_versions: CompareStackVersions => Vec<FileDiff>,
+        Operator Read "Compare versions of a stack" "List the lines that differ between the compose \
+        texts of two versions." ["yaml", "diff", "history"];
+    "stack.compare_file" stack_text::compare_file: CompareStackFile => Vec<FileDiff>,
+        Operator Read "Compare a stack with its file" "List the lines in which the files on this \
+        computer differ from the text that runs." ["yaml", "diff", "compose"];
+    "stack.save_file" stack_text::save_file: SaveStackFile => (),
+        Operator T1 "Save a stack to its file" "Overwrite the compose and environment files of a \
+        stack with the text that runs." ["yaml", "write", "compose"];
+    "stack.list" stack::list: ListFoundStacks => FoundStacks,
+        Operator Read "List the stacks of Compose" "List the stacks that Docker Compose runs on \
+        each computer, and that Covey can adopt." ["adopt", "docker", "compose"];
+    "stack.progress" stack::progress: GetStackProgress => Vec<StackProgress>,
+        Observer Read "Show adoptions and releases" "Show the step of each adoption and release \
+        on this computer." ["adopt", "copy"];
+    "stack.cancel" stack::cancel: CancelStackCopy => (),
+        Operator T0 "Cancel an adoption" "Stop the first copy of the data of a stack, which keeps \
+        running as before." ["abort", "copy"];
+    "stack.preview_release" stack::preview_release: PreviewRelease => ReleasePreview,
+        Operator Read "Preview a release" "List the files that the release of a stack would \
+        change, and all that prevents it." ["docker", "compose"];
+    "stack.release" stack::release: ReleaseStack => ReleaseOutcome,
+        Operator T1 "Release a stack" "Stop a stack, and leave its data and images ready for \
+        Docker Compose." ["docker", "compose", "leave", "unadopt"];
+    "cluster.export" import::export: ExportCluster => ClusterFile,
+        Observer Read "Export agents and schedules" "Describe all agents and schedules as a compose \
+        file." ["save", "git", "yaml", "apply"];
+    "data.set_mount" mount::set_class: SetMountClass => (),
+        Operator T1 "Change the class of a mount" "Choose whether a folder or volume gets snapshots, \
+        and follows its stack." ["bind", "volume", "share", "failover"];
+}
