@@ -1,7 +1,7 @@
 //! Command line of the app.
 
 use clap::Parser;
-use covey_node::StartOptions;
+use covey_os::profile::DEFAULT_PROFILE;
 
 use crate::links;
 
@@ -10,7 +10,7 @@ use crate::links;
 #[command(name = "covey-desktop", version)]
 pub(crate) struct Arguments {
     /// Profile to run: each profile is a separate node with its own data folder and ports
-    #[arg(long, value_name = "NAME", default_value = StartOptions::DEFAULT_PROFILE)]
+    #[arg(long, value_name = "NAME", default_value = DEFAULT_PROFILE)]
     pub(crate) profile: String,
     /// Start in the tray, without a window
     #[arg(long, conflicts_with = "headless")]
@@ -31,7 +31,7 @@ impl Arguments {
 
     /// Returns `true` for the default profile.
     pub(crate) fn is_default_profile(&self) -> bool {
-        self.profile == StartOptions::DEFAULT_PROFILE
+        self.profile == DEFAULT_PROFILE
     }
 }
 

@@ -8,7 +8,7 @@ use crate::{node_process::Core, print_error};
 
 /// Runs the node until a signal, a command or a fault stops it.
 pub(crate) fn run(profile: &str) -> ExitCode {
-    covey_node::base::logging::to_stderr();
+    covey_os::logging::to_stderr();
 
     let (end_sender, end_receiver) = mpsc::sync_channel(1);
     let started = Core::start(profile, move |end| {

@@ -27,7 +27,7 @@ mod window;
 use std::process::ExitCode;
 
 use arguments::Arguments;
-use covey_node::base::desktop;
+use covey_os::desktop;
 
 fn main() -> ExitCode {
     let arguments = Arguments::read();
@@ -45,7 +45,7 @@ fn main() -> ExitCode {
     }
 
     environment::choose_renderer();
-    covey_node::base::logging::to_stderr();
+    covey_os::logging::to_stderr();
 
     match app::run(&arguments) {
         Ok(()) => ExitCode::SUCCESS,

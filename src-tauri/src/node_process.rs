@@ -13,18 +13,12 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-use covey_node::{
-    StartOptions, driver,
-    endpoints::pipe::{self, End, FailureKind, Report, StartFailure},
-};
+use covey_node::endpoints::pipe::{self, End, FailureKind, Report, StartFailure};
+use covey_os::profile::{self, DEFAULT_PROFILE};
 #[cfg(unix)]
 use covey_os::task::TaskSet;
 
 use crate::client::Client;
-
-/// Flag for process creation: a separate console without a window.
-#[cfg(windows)]
-const CREATE_NO_WINDOW: u32 = 0x0800_0000;
 
 /// The app's handle to its node.
 #[derive(Debug)]
@@ -47,9 +41,8 @@ impl Core {
         profile: &str,
         on_end: impl FnOnce(End) + Send + 'static,
     ) -> Result<Self, StartFailure> {
-        let folder = StartOptions::for_profile(profile)
-            .map_err(|error| StartFailure::new(FailureKind::Settings, &error))?
-            .data_dir;
+        let folder = profile::data_dir(profile)
+            .map_err(|error| StartFailure::new(FailureKind::Settings, &error))?;
 
         let failed = |error: io::Error| StartFailure::new(FailureKind::Other, &error);
         let (child, input, output) = spawn(profile).map_err(failed)?;
@@ -74,7 +67,7 @@ impl Core {
         let reader = Mutex::new(Some(thread::Builder::new().spawn(read).map_err(failed)?));
 
         let title = match profile {
-            StartOptions::DEFAULT_PROFILE => "Covey".to_owned(),
+            DEFAULT_PROFILE => "Covey".to_owned(),
             profile_name => format!("Covey: {profile_name}"),
         };
         Ok(Self { title, folder, panel: endpoint.printable_panel(), port, client, reader })
@@ -83,7 +76,7 @@ impl Core {
     /// Deletes the identity of the stopped node, so that the next start creates a new one.
     pub(crate) fn discard_identity(&self) -> io::Result<()> {
         self.wait();
-        driver::discard_identity(&self.folder)
+        profile::discard_identity(&self.folder)
     }
 
     /// Returns the client of the node's control interface.
@@ -159,7 +152,10 @@ fn spawn(profile: &str) -> io::Result<(Child, ChildStdin, ChildStdout)> {
     command.args([pipe::COMMAND, "--", profile]);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     #[cfg(windows)]
-    std::os::windows::process::CommandExt::creation_flags(&mut command, CREATE_NO_WINDOW);
+    std::os::windows::process::CommandExt::creation_flags(
+        &mut command,
+        covey_os::desktop::CREATE_NO_WINDOW,
+    );
 
     let mut child = command.spawn().map_err(|error| {
         io::Error::other(format!("cannot run {}: {error}; install Covey again", program.display()))

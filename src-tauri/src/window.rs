@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use covey_node::base::desktop;
+use covey_os::desktop;
 use tauri::{
     AppHandle, DragDropEvent, Manager as _, Url, WebviewUrl, WebviewWindow, WebviewWindowBuilder,
     WindowEvent,

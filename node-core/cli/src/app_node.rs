@@ -7,13 +7,13 @@ use std::env;
 
 use covey_node::{
     StartOptions,
-    base::logging,
     driver::{StartError, StopCause},
     endpoints::{
         http::HttpEndpoint,
         pipe::{End, FailureKind, PipeEndpoint, Report, StartFailure},
     },
 };
+use covey_os::logging;
 
 use crate::{CliError, CliResult, node::termination_signal};
 

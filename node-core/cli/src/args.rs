@@ -12,6 +12,7 @@ use std::{
 
 use clap::{Args, Command, Parser, Subcommand, ValueEnum};
 use covey_node::{StartOptions, base::options::OptionsError};
+use covey_os::profile::{DEFAULT_PROFILE, ProfileError};
 use covey_runner::HostConfig;
 use covey_types::{Name, certificate::Role};
 
@@ -152,7 +153,7 @@ impl NodeSelector {
         }
 
         let profile = self.stated_profile();
-        StartOptions::for_profile(profile.as_deref().unwrap_or(StartOptions::DEFAULT_PROFILE))
+        StartOptions::for_profile(profile.as_deref().unwrap_or(DEFAULT_PROFILE))
     }
 
     fn stated_folder(&self) -> Option<PathBuf> {
@@ -168,10 +169,7 @@ impl NodeSelector {
         if self.stated_folder().is_some() {
             return None;
         }
-        Some(
-            self.stated_profile()
-                .unwrap_or_else(|| StartOptions::DEFAULT_PROFILE.to_owned()),
-        )
+        Some(self.stated_profile().unwrap_or_else(|| DEFAULT_PROFILE.to_owned()))
     }
 
     /// Returns `true` if commands go to the node of the headless package.
@@ -183,7 +181,7 @@ impl NodeSelector {
 
         match self.own_options() {
             Ok(options) => package::replaces(&options.data_dir),
-            Err(error) => matches!(error, OptionsError::NoHome),
+            Err(error) => matches!(error, OptionsError::Profile(ProfileError::NoHome)),
         }
     }
 

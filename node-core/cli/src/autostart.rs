@@ -16,7 +16,8 @@ use std::{
     time::Duration,
 };
 
-use covey_node::{StartOptions, control::GetStatus, driver::Holder};
+use covey_node::{control::GetStatus, driver::Holder};
+use covey_os::profile::DEFAULT_PROFILE;
 use serde::Serialize;
 use tokio::time::{sleep, timeout};
 
@@ -216,7 +217,7 @@ impl Service {
     /// Returns a name that is unique among the services of a user.
     fn name(&self) -> String {
         match self.profile.as_str() {
-            StartOptions::DEFAULT_PROFILE => "covey".to_owned(),
+            DEFAULT_PROFILE => "covey".to_owned(),
             profile => format!("covey-{profile}"),
         }
     }

@@ -27,8 +27,7 @@ use covey_node::{
     driver::Holder,
     endpoints::http::{StoredTree, streamed},
 };
-use covey_os::{entropy, task::TaskSet};
-use covey_runner::HostConfig;
+use covey_os::{entropy, profile, task::TaskSet};
 use covey_types::{Name, ids::hex};
 use futures::{SinkExt as _, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -117,7 +116,7 @@ impl Client {
         let folder = data.display().to_string();
         let deadline = Instant::now() + PROOF_TIMEOUT;
         let url = loop {
-            match fs::read_to_string(HostConfig::address_file(data)) {
+            match fs::read_to_string(profile::address_file(data)) {
                 Ok(url) => break url,
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
                     return Err(CliError::Io {

@@ -4,11 +4,9 @@
 //! hands its long-lived tasks to the supervisor, and registers its tunnels and queries.
 
 pub mod csv;
-pub mod desktop;
 pub(crate) mod handlers;
 pub mod invite;
 pub(crate) mod json;
-pub mod logging;
 pub mod options;
 pub mod requests;
 pub(crate) mod stewardship;

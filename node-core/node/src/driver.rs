@@ -43,7 +43,7 @@ mod views;
 
 pub(crate) use event_loop::Driver;
 pub use folder::StartError;
-pub(crate) use folder::{DATABASE, IDENTITY, open_folder};
+pub(crate) use folder::{DATABASE, open_folder};
 pub use identity::IdentityError;
 pub(crate) use inputs::DriverInputs;
 pub use inputs::InputSource;
@@ -51,9 +51,7 @@ pub use lock::{Holder, Lock, LockFailure};
 pub(crate) use name_lease_clock::NameLeaseClock;
 pub(crate) use parts::NodeParts;
 pub use parts::ProblemSource;
-pub use quarantine::{
-    StoreQuarantineError, discard_identity, quarantine_database, quarantine_later_stores,
-};
+pub use quarantine::{StoreQuarantineError, quarantine_database, quarantine_later_stores};
 pub(crate) use restore::{profile_commands, restore_node};
 pub use supervise::StopCause;
 pub(crate) use views::ViewPublisher;

@@ -10,7 +10,7 @@ use covey_blobs::ContentStore;
 use covey_database::Store;
 use covey_net::{Net, NetConfig};
 use covey_node_logic::node::{Machine, StoredState};
-use covey_os::{clock, descriptors, folder, task::TaskSet};
+use covey_os::{clock, descriptors, folder, profile::IDENTITY, task::TaskSet};
 use covey_raft::ConsensusHandle;
 use covey_runner::{GuardProgram, Host, HostConfig, Sampler};
 use covey_types::NodeId;
@@ -29,8 +29,7 @@ use crate::{
     control::{AgentApi, Control, Extension},
     data_folders::{commits, leftovers, mounts, offers, snapshot_catalogs, snapshots},
     driver::{
-        self, DATABASE, Driver, DriverInputs, IDENTITY, NameLeaseClock, NodeParts, StartError,
-        ViewPublisher,
+        self, DATABASE, Driver, DriverInputs, NameLeaseClock, NodeParts, StartError, ViewPublisher,
         adapters::{self, FabricSink, FabricTransport},
         identity,
     },

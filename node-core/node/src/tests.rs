@@ -18,7 +18,7 @@ use support::{Site, call, counter, echo, join, name, wait_until};
 
 use crate::{
     base::invite::InviteLink,
-    driver::{self, StartError, StopCause},
+    driver::{StartError, StopCause},
     rpc::AgentCallError,
 };
 
@@ -162,7 +162,7 @@ async fn node_without_its_identity_file_gets_a_new_identity() {
     node.call(call("hello", "echo", "1")).await.unwrap();
     node.stop("test").await;
 
-    driver::discard_identity(&site.options("a").data_dir).unwrap();
+    covey_os::profile::discard_identity(&site.options("a").data_dir).unwrap();
     let node = site.start("a").await;
 
     let views = node.view_now().await.unwrap();

@@ -1,13 +1,17 @@
-//! The operating system as a node sees it: clocks, randomness, folders, volumes, limits and tasks.
+//! The operating system as a node sees it: clocks, randomness, folders, volumes, limits, tasks,
+//! the desktop and the log.
 //!
 //! Other crates of the node read neither the clock nor the random numbers of the system themselves.
 
 pub mod clock;
 pub mod descriptors;
+pub mod desktop;
 pub mod entropy;
 pub mod folder;
+pub mod logging;
 pub mod mount;
 pub mod mount_table;
+pub mod profile;
 pub mod sockets;
 pub mod task;
 pub mod timer;

@@ -1,9 +1,6 @@
 //! Configuration of the [`Host`](crate::Host), the part of a node that runs agents.
 
-use std::{
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{path::PathBuf, sync::Arc};
 
 use covey_blobs::ContentStore;
 use covey_types::{NodeId, Wall};
@@ -40,18 +37,4 @@ impl HostConfig {
     /// Environment variable with the access token of a program, which the `covey` command prefers
     /// to the token of the node.
     pub const TOKEN_VARIABLE: &str = "COVEY_ACCESS_TOKEN";
-
-    /// Returns the folder of the files that a node with the data folder `home` writes for its
-    /// programs. These files contain no secrets.
-    #[must_use]
-    pub fn public_folder(home: &Path) -> PathBuf {
-        home.join("public")
-    }
-
-    /// Returns the file with the URL of the control interface, for programs. The file is missing
-    /// from the start of the host until the interface is open.
-    #[must_use]
-    pub fn address_file(home: &Path) -> PathBuf {
-        Self::public_folder(home).join("address")
-    }
 }

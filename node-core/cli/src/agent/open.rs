@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal as _};
 
-use covey_node::base::desktop;
+use covey_os::desktop;
 use covey_types::Name;
 
 use super::web_address;

@@ -10,6 +10,7 @@ use std::{
 };
 
 use covey_node::base::options::OptionsError;
+use covey_os::profile::ProfileError;
 
 use super::{Launcher, Service, Trigger, run_tool};
 use crate::{CliError, CliResult, out::Out};
@@ -42,7 +43,7 @@ impl UserUnit {
         }
 
         let folder = env::home_dir()
-            .ok_or(OptionsError::NoHome)?
+            .ok_or(OptionsError::Profile(ProfileError::NoHome))?
             .join(".config/systemd/user");
         Ok(Self { service, user: run_tool("id", &["-un"])?, folder })
     }

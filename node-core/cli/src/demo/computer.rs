@@ -12,10 +12,10 @@ use std::{
 
 use covey_node::{
     StartOptions,
-    base::logging,
     control::{CommandRequest, GetStatus, Token, endpoint::Endpoint},
     endpoints::http::HttpEndpoint,
 };
+use covey_os::logging;
 use covey_types::{NodeId, account::Account, agent::ProgramPolicy};
 use parking_lot::Mutex;
 use serde_json::Value;

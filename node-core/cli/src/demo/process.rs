@@ -39,7 +39,7 @@ pub(super) fn command(program: &Path, role: &str) -> Command {
     #[cfg(unix)]
     command.process_group(0);
     #[cfg(windows)]
-    command.creation_flags(covey_node::base::desktop::CREATE_NO_WINDOW);
+    command.creation_flags(covey_os::desktop::CREATE_NO_WINDOW);
 
     command
 }

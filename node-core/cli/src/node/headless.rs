@@ -7,11 +7,12 @@ use std::env;
 
 use covey_node::{
     StartOptions,
-    base::{invite::InviteLink, logging, options},
+    base::{invite::InviteLink, options},
     control::endpoint::Endpoint,
     driver::StopCause,
     endpoints::http::HttpEndpoint,
 };
+use covey_os::logging;
 
 use crate::{CliError, CliResult, args::NodeArgs, out::Out};
 

@@ -16,6 +16,7 @@ use std::{
 use covey_cluster_logic::settings::{SettingScope, setting};
 use covey_net::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, SourceScope};
 use covey_node_logic::{Node, event_store::Retention};
+use covey_os::profile::{self, DEFAULT_PROFILE, ProfileError};
 use covey_types::{Name, agent::ProgramPolicy, node_summary::NodeSummary};
 use serde::{Deserialize, Deserializer};
 
@@ -109,10 +110,6 @@ impl StartOptions {
     const IGNORED_IF_INVALID: [&str; 5] = ["mdns", "same_machine", "peers", "dns", "dns_servers"];
     /// Name of the settings file in the data folder.
     pub const FILE: &str = "covey.toml";
-    /// Name of the default profile.
-    pub const DEFAULT_PROFILE: &str = "default";
-    /// Maximum length of a profile name in bytes; the name is one component of a path.
-    pub const MAX_PROFILE_LEN: usize = 40;
 
     /// Returns the options of the profile `name`, whose data folder is a subfolder of the user's
     /// Covey folder. Only the default profile has fixed ports by default.
@@ -121,15 +118,8 @@ impl StartOptions {
     ///
     /// See [`OptionsError`]; nothing is written.
     pub fn for_profile(name: &str) -> Result<Self, OptionsError> {
-        let valid = !name.is_empty()
-            && name.len() <= Self::MAX_PROFILE_LEN
-            && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
-        if !valid {
-            return Err(OptionsError::Profile(name.to_owned()));
-        }
-
-        let data_dir = folder::user_data_dir().ok_or(OptionsError::NoHome)?.join(name);
-        let (lobby_port, fabric_port) = if name == Self::DEFAULT_PROFILE {
+        let data_dir = profile::data_dir(name)?;
+        let (lobby_port, fabric_port) = if name == DEFAULT_PROFILE {
             (DEFAULT_LOBBY_PORT, DEFAULT_FABRIC_PORT)
         } else {
             (ANY_PORT, ANY_PORT)
@@ -296,12 +286,9 @@ impl Default for StartOptions {
 /// Invalid options; nothing was started or written.
 #[derive(Debug, thiserror::Error)]
 pub enum OptionsError {
-    /// Choose a name of 1 to 40 letters, digits, `_` and `-`.
-    #[error("{0:?} cannot name a profile: use 1 to 40 letters, digits, '_' and '-'")]
-    Profile(String),
-    /// Set `HOME`, or specify a data folder.
-    #[error("this user has no home folder; choose a data folder with `--data`")]
-    NoHome,
+    /// The profile has no data folder.
+    #[error(transparent)]
+    Profile(#[from] ProfileError),
     /// Correct the permissions of the file, or repair the disk.
     #[error("{} cannot be read", path.display())]
     Read { path: PathBuf, source: io::Error },

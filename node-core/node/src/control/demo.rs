@@ -65,7 +65,7 @@ impl Demo {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         #[cfg(windows)]
-        command.creation_flags(crate::base::desktop::CREATE_NO_WINDOW);
+        command.creation_flags(covey_os::desktop::CREATE_NO_WINDOW);
         Ok(command)
     }
 }

@@ -10,8 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_os::{folder, volume};
-use covey_runner::HostConfig;
+use covey_os::{folder, profile, volume};
 use serde::{Deserialize, Serialize};
 
 use super::Token;
@@ -63,8 +62,8 @@ impl Endpoint {
     ///
     /// I/O errors.
     pub fn write_to(self, data_dir: &Path) -> io::Result<EndpointFile> {
-        folder::create_private(&HostConfig::public_folder(data_dir))?;
-        volume::replace_private(&HostConfig::address_file(data_dir), self.url.as_bytes())?;
+        folder::create_private(&profile::public_folder(data_dir))?;
+        volume::replace_private(&profile::address_file(data_dir), self.url.as_bytes())?;
 
         self.write(data_dir)?;
         Ok(EndpointFile { path: data_dir.join(Self::FILE), endpoint: self })

@@ -54,8 +54,6 @@ pub enum StartError {
 
 /// Name of the database file in the data folder.
 pub(crate) const DATABASE: &str = "covey.db";
-/// Name of the identity file in the data folder.
-pub(crate) const IDENTITY: &str = "identity";
 
 /// Prepares the data folder for use: creates it if needed, makes it private to this user, and locks
 /// it against other processes.

@@ -5,18 +5,15 @@
 //! person can still inspect the old ones. We hold the data folder's lock during the move, so no
 //! node can be using the files.
 
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-};
+use std::{fs, io, path::PathBuf};
 
 use covey_database::{QuarantineDatabaseError, QuarantinedDatabase};
-use covey_os::clock;
+use covey_os::{clock, profile::IDENTITY};
 use covey_types::NodeId;
 
 use super::{
     StartError,
-    folder::{DATABASE, IDENTITY, open_folder},
+    folder::{DATABASE, open_folder},
     identity,
 };
 use crate::StartOptions;
@@ -99,15 +96,6 @@ const IDENTITY_FILES: [&str; 14] = [
     "jobs",
     "data",
 ];
-
-/// Deletes the identity in the data folder of a stopped node: the next start creates a new node.
-///
-/// # Errors
-///
-/// Errors of the file system; the identity is unchanged.
-pub fn discard_identity(folder: &Path) -> io::Result<()> {
-    fs::remove_file(folder.join(IDENTITY))
-}
 
 /// Moves the data of a lost identity to a separate folder, so that a new node can start. Nothing is
 /// deleted.

@@ -8,6 +8,7 @@
 use std::{future::ready, time::Duration};
 
 use covey_node_logic::node::{LinkView, NodeState};
+use covey_os::logging;
 use covey_runner::Host;
 use covey_types::{
     Name, NodeId,
@@ -20,7 +21,7 @@ use tokio::time::timeout;
 use ts_rs::TS;
 
 use crate::{
-    base::{Base, logging, requests::RequestQueue},
+    base::{Base, requests::RequestQueue},
     rpc::{MAX_BODY_LEN, NodeRpc, PeerQuery},
 };
 

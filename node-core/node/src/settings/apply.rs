@@ -6,9 +6,12 @@
 
 use std::{future::pending, sync::Arc, time::Duration};
 
-use covey_cluster_logic::{cluster_state::StatePart, settings::Values};
+use covey_cluster_logic::{
+    cluster_state::StatePart,
+    settings::{Level, Values},
+};
 use covey_node_logic::{Command, Input};
-use covey_os::clock;
+use covey_os::{clock, logging};
 use covey_raft::{ConsensusHandle, ProposeError, RaftGroup, RaftStoreFault, VoterThresholds};
 use covey_runner::Host;
 use covey_types::{NodeId, event::EventKind};
@@ -20,7 +23,7 @@ use tokio::{
 use super::{NodeSettings, PendingChange};
 use crate::{
     base::{
-        Base, logging,
+        Base,
         requests::{DriverRequest, RequestQueue},
     },
     blob_transfer::Content,
@@ -177,7 +180,7 @@ impl SettingsFollower {
         let values = Arc::clone(&self.values.borrow_and_update());
 
         let level = if self.settings.sets_log_level() {
-            Some(values.log_level)
+            Some(tracing_level(values.log_level))
         } else {
             None
         };
@@ -301,5 +304,15 @@ async fn wait_for_entry(index: &mut Option<watch::Receiver<u64>>) {
 fn warn_if_unsaved<T>(result: std::io::Result<T>) {
     if let Err(error) = result {
         tracing::warn!(%error, "cannot write the settings cache to disk");
+    }
+}
+
+fn tracing_level(level: Level) -> tracing::Level {
+    match level {
+        Level::Error => tracing::Level::ERROR,
+        Level::Warn => tracing::Level::WARN,
+        Level::Info => tracing::Level::INFO,
+        Level::Debug => tracing::Level::DEBUG,
+        Level::Trace => tracing::Level::TRACE,
     }
 }

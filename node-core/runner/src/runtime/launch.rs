@@ -8,7 +8,7 @@
 
 use std::{fs, sync::Arc};
 
-use covey_os::task::TaskSet;
+use covey_os::{profile, task::TaskSet};
 use covey_types::agent::{DataStart, ExitReason, Runtime};
 use tokio::sync::{mpsc, watch};
 
@@ -40,7 +40,7 @@ pub(crate) fn start_programs(
 
     // Delete the address that the node's previous run has published. Another user may be listening
     // on that port by now, and clients would send them their token. The file may not exist.
-    let _ = fs::remove_file(HostConfig::address_file(&config.home));
+    let _ = fs::remove_file(profile::address_file(&config.home));
 
     // If the node was killed, it may have left processes behind, or paused for a snapshot.
     #[cfg(target_os = "linux")]

@@ -1,27 +1,6 @@
-//! Locations of a user's folders, by the conventions of each operating system.
+//! Location of the folder through which the nodes of one machine discover each other.
 
 use std::{env, path::PathBuf};
-
-/// Returns the folder that contains the data folders of this user's profiles.
-pub(super) fn user_data_dir() -> Option<PathBuf> {
-    if cfg!(windows) {
-        return Some(path_from_env("LOCALAPPDATA")?.join("Covey"));
-    }
-    if cfg!(target_os = "macos") {
-        return Some(path_from_env("HOME")?.join("Library/Application Support/Covey"));
-    }
-
-    let data_home = match path_from_env("XDG_DATA_HOME") {
-        Some(path) => path,
-        None => path_from_env("HOME")?.join(".local/share"),
-    };
-    Some(data_home.join("covey"))
-}
-
-/// Returns the value of an environment variable, if it is an absolute path.
-fn path_from_env(name: &str) -> Option<PathBuf> {
-    env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute())
-}
 
 /// Returns the folder through which this user's instances on this machine discover each other.
 #[must_use]

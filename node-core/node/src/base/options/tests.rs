@@ -88,7 +88,13 @@ fn misspelt_setting_is_refused() {
 #[test]
 fn profile_cannot_leave_the_data_folder() {
     for name in ["", "..", "a/b", "a\\b"] {
-        assert!(matches!(StartOptions::for_profile(name), Err(OptionsError::Profile(_))), "{name}");
+        assert!(
+            matches!(
+                StartOptions::for_profile(name),
+                Err(OptionsError::Profile(ProfileError::Name(_)))
+            ),
+            "{name}"
+        );
     }
 }
 

@@ -96,7 +96,7 @@ async fn observe(node: &TestNode, key: &str) {
         "tasks.cpu" | "tasks.memory" |
         // `covey_node_logic::node::tests::settings`.
         "placement.weight" |
-        // `covey_node::base::logging`.
+        // `covey_os::logging`.
         "log.level" |
         // See `tests/cluster/settings.rs`. This test has no other voter, and no program that writes
         // a log.

@@ -12,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_os::folder;
+use covey_os::{folder, profile};
 use covey_types::agent::{Confinement, Program};
 use rustix::{
     fs::{Access, access},
@@ -23,7 +23,6 @@ use tokio::{process::Command, task};
 
 use super::files::{PreparedProgram, RunPaths};
 use crate::{
-    config::HostConfig,
     runtime::lifecycle::ProgramStartError,
     sandbox::{Sandbox, can_confine},
 };
@@ -97,7 +96,7 @@ fn plan(
     executable: &Path,
 ) -> Result<Sandbox, ProgramStartError> {
     let home = paths.home.canonicalize()?;
-    let public_folder = HostConfig::public_folder(&home);
+    let public_folder = profile::public_folder(&home);
     folder::create_private(&public_folder)?;
     folder::create_private(&paths.scratch)?;
 

@@ -10,7 +10,7 @@ const CAPACITY: usize = 1_000;
 const MAX_LINE_LEN: usize = 1_000;
 
 /// Maximum encoded size of all lines in bytes.
-pub(crate) const MAX_RECENT_LEN: usize = CAPACITY * (MAX_LINE_LEN + size_of::<u64>());
+pub const MAX_RECENT_LEN: usize = CAPACITY * (MAX_LINE_LEN + size_of::<u64>());
 
 static LINES: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 
@@ -29,7 +29,7 @@ pub(super) fn store(event: &[u8]) {
 }
 
 /// Returns the newest lines that contain `search` regardless of case, oldest first.
-pub(crate) fn newest_lines(count: u32, search: &str) -> Vec<String> {
+pub fn newest_lines(count: u32, search: &str) -> Vec<String> {
     let search = search.to_lowercase();
     let count = usize::try_from(count).unwrap_or(usize::MAX);
 

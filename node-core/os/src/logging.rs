@@ -9,10 +9,10 @@ mod repeats;
 
 use std::{env, io, sync::OnceLock};
 
-use covey_cluster_logic::settings::Level;
 use parking_lot::Mutex;
-pub(crate) use recent::{MAX_RECENT_LEN, newest_lines};
+pub use recent::{MAX_RECENT_LEN, newest_lines};
 use repeats::FoldingLogWriter;
+use tracing::Level;
 use tracing_subscriber::{EnvFilter, Registry, layer::SubscriberExt as _, reload};
 
 /// Environment variable for log levels, such as `covey=debug,info`.
@@ -49,7 +49,7 @@ pub fn to_stderr() {
     }
 }
 
-/// Sets the log level; `None` restores the level from the environment variable, or [`Level::Info`].
+/// Sets the log level; `None` restores the level from the environment variable, or [`Level::INFO`].
 pub fn set_level(level: Option<Level>) {
     let Some(log) = LOG.get() else { return };
     let mut current = log.level.lock();
@@ -72,35 +72,33 @@ fn directives(level: Option<Level>) -> EnvFilter {
         return filter;
     }
 
-    let word = level.unwrap_or(Level::Info).word();
-    EnvFilter::new(format!("{word},{LIBRARY_LEVELS}"))
+    let level = level.unwrap_or(Level::INFO);
+    EnvFilter::new(format!("{level},{LIBRARY_LEVELS}"))
 }
 
 #[cfg(test)]
 mod tests {
-    use tracing::Level as Tracing;
-
     use super::*;
 
     /// Covers the setting `log.level`.
     #[test]
     fn level_changes_while_the_process_runs() {
-        let (filter, handle) = reload::Layer::new(directives(Some(Level::Info)));
+        let (filter, handle) = reload::Layer::new(directives(Some(Level::INFO)));
         let subscriber = tracing_subscriber::registry().with(filter);
 
         tracing::subscriber::with_default(subscriber, || {
             let enabled = || {
                 [
-                    tracing::enabled!(Tracing::WARN),
-                    tracing::enabled!(Tracing::INFO),
-                    tracing::enabled!(Tracing::DEBUG),
-                    tracing::enabled!(target: "libp2p", Tracing::DEBUG),
+                    tracing::enabled!(Level::WARN),
+                    tracing::enabled!(Level::INFO),
+                    tracing::enabled!(Level::DEBUG),
+                    tracing::enabled!(target: "libp2p", Level::DEBUG),
                 ]
             };
             assert_eq!(enabled(), [true, true, false, false]);
-            handle.reload(directives(Some(Level::Debug))).unwrap();
+            handle.reload(directives(Some(Level::DEBUG))).unwrap();
             assert_eq!(enabled(), [true, true, true, false]);
-            handle.reload(directives(Some(Level::Warn))).unwrap();
+            handle.reload(directives(Some(Level::WARN))).unwrap();
             assert_eq!(enabled(), [true, false, false, false]);
         });
     }
