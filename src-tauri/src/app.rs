@@ -4,7 +4,7 @@
 //! panel, which reaches the node through `ipc`. The app outlives its window and stays in the tray,
 //! so that agents keep running.
 
-use covey_node::endpoints::pipe::End;
+use covey_api::pipe::End;
 use tauri::{App, AppHandle, Builder, Context, Manager as _, RunEvent, Wry, plugin::TauriPlugin};
 
 use crate::{

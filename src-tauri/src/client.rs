@@ -8,7 +8,7 @@ use std::{
     thread,
 };
 
-use covey_node::endpoints::pipe::{self, End, JsonText, Report, Request};
+use covey_api::pipe::{self, End, JsonText, Report, Request};
 use serde_json::Value;
 use tauri::async_runtime;
 

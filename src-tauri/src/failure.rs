@@ -1,6 +1,6 @@
 //! Notices that explain a failed start to a person.
 
-use covey_node::endpoints::pipe::{FailureKind, StartFailure};
+use covey_api::pipe::{FailureKind, StartFailure};
 
 use crate::window::notice::{Choice, Notice};
 
@@ -40,13 +40,15 @@ pub(crate) fn notice(failure: StartFailure) -> Notice {
 mod tests {
     use std::io;
 
-    use covey_node::driver::StartError;
-
     use super::*;
+
+    #[derive(Debug, thiserror::Error)]
+    #[error("the data folder cannot be used")]
+    struct FolderError(#[source] io::Error);
 
     #[test]
     fn notice_names_the_cause_of_the_failure() {
-        let error = StartError::Folder { path: "data".into(), source: io::Error::other("no room") };
+        let error = FolderError(io::Error::other("no room"));
 
         let notice = notice(StartFailure::new(FailureKind::Other, &error));
 

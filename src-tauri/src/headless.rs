@@ -2,7 +2,7 @@
 
 use std::{process::ExitCode, sync::mpsc};
 
-use covey_node::endpoints::pipe::End;
+use covey_api::pipe::End;
 
 use crate::{node_process::Core, print_error};
 

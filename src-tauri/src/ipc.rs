@@ -8,10 +8,7 @@
     reason = "Tauri's macro calls a command by value, and drops what it has sent"
 )]
 
-use covey_node::{
-    control::{CommandRequest as _, StartDemo},
-    endpoints::pipe::JsonText,
-};
+use covey_api::{command::START_DEMO, pipe::JsonText};
 use serde_json::Value;
 use tauri::{AppHandle, State, WebviewWindow, ipc::Channel};
 
@@ -32,7 +29,7 @@ pub(crate) async fn call(
     command: String,
     args: Value,
 ) -> Result<JsonText, JsonText> {
-    let starts_demo = command == StartDemo::COMMAND;
+    let starts_demo = command == START_DEMO;
     let reply = core.client().call(command, args).await?;
 
     if starts_demo

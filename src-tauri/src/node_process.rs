@@ -13,7 +13,7 @@ use std::{
     thread::{self, JoinHandle},
 };
 
-use covey_node::endpoints::pipe::{self, End, FailureKind, Report, StartFailure};
+use covey_api::pipe::{self, End, FailureKind, Report, StartFailure};
 use covey_os::profile::{self, DEFAULT_PROFILE};
 #[cfg(unix)]
 use covey_os::task::TaskSet;

@@ -7,7 +7,10 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster::{
     AgentProcess, AgentViewExt as _, Cluster, Node, TIMEOUT, all_processes,
-    api::{AgentPhase, AgentView, NameQuery, NameTerm, NodeId, PartitionClass, RestartPolicy},
+    api::{
+        AgentPhase, AgentView, NameQuery, NameTerm, NodeId, PartitionClass, RestartPolicy,
+        SearchNames,
+    },
     await_eq, await_ok, bystander, eventually, hold, is_sampled, rounds_or, test_program,
 };
 
@@ -215,7 +218,7 @@ fn nodes_by_agent(node: &Node) -> BTreeMap<String, NodeId> {
 /// The node that holds each name, as `node` finds them.
 fn nodes_by_name(node: &Node) -> BTreeMap<String, NodeId> {
     let terms = vec![NameTerm::Prefix { prefix: PREFIX.to_owned() }];
-    let page = node.request(&NameQuery { terms, after: None, limit: Some(1_000) });
+    let page = node.request(&SearchNames(NameQuery { terms, after: None, limit: Some(1_000) }));
     page.names.iter().map(|row| (row.id.to_string(), row.node)).collect()
 }
 

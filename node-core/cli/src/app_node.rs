@@ -5,13 +5,11 @@
 
 use std::env;
 
+use covey_api::pipe::{End, FailureKind, Report, StartFailure};
 use covey_node::{
     StartOptions,
     driver::{StartError, StopCause},
-    endpoints::{
-        http::HttpEndpoint,
-        pipe::{End, FailureKind, PipeEndpoint, Report, StartFailure},
-    },
+    endpoints::{http::HttpEndpoint, pipe::PipeEndpoint},
 };
 use covey_os::logging;
 

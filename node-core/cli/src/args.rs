@@ -483,7 +483,7 @@ pub(super) enum Verb {
         arguments: serde_json::Value,
     },
     /// Run Covey for the app, which controls it through standard input and output
-    #[command(hide = true, name = covey_node::endpoints::pipe::COMMAND)]
+    #[command(hide = true, name = covey_api::pipe::COMMAND)]
     AppNode {
         /// Name of the profile
         name: String,

@@ -519,7 +519,7 @@ impl Feed {
 
         match self.next().await? {
             Some(Frame::Snapshot(rows) | Frame::Patch(rows)) => Ok(Some(rows.rows)),
-            Some(Frame::Error { error, .. }) => Err(error.into()),
+            Some(Frame::Error { error, .. }) => Err(ApiError::from(error).into()),
             None => Err(CliError::Failed("Covey stopped on this computer".to_owned())),
         }
     }
@@ -542,7 +542,7 @@ impl<T: DeserializeOwned> TopicTable<T> {
     /// Applies a frame.
     pub(super) fn apply(&mut self, frame: Frame) -> CliResult<()> {
         self.view.apply(frame).map_err(|error| match error {
-            FrameError::Remote(error) => CliError::from(*error),
+            FrameError::Remote(error) => CliError::from(ApiError::from(*error)),
             FrameError::NoId => CliError::MalformedResponse(None),
         })?;
 

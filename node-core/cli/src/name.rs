@@ -9,7 +9,7 @@ mod watch;
 
 use covey_node::control::{
     CountNames, Deregister, DeregisterMatching, Lookup, NameOutcomes, NameToRegister, Register,
-    SetName, WaitForName,
+    SearchNames, SetName, WaitForName,
 };
 use covey_node_logic::name_registry::{NameQuery, NameTerm, NameView};
 use covey_types::{Name, metadata::Metadata};
@@ -161,7 +161,7 @@ fn token_suffix(token: Option<u64>) -> String {
 }
 
 async fn search(client: &Client, out: &Out, query: NameQuery) -> CliResult<()> {
-    let page = client.request(&query).await?;
+    let page = client.request(&SearchNames(query)).await?;
     let node_names = node::names_for(client, out).await?;
     out.result(&page, || {
         let lines: Vec<_> = page.names.iter().map(|view| line(view, &node_names)).collect();

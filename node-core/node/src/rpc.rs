@@ -64,7 +64,7 @@ pub use queries::{PeerQuery, RoundTrip};
 pub use routes::Routes;
 
 /// Maximum length of parameters and of a result, in bytes; the same within and across nodes.
-pub const MAX_BODY_LEN: usize = 1 << 20;
+pub const MAX_BODY_LEN: usize = covey_api::MAX_CALL_BODY_LEN;
 
 /// Maximum number of log lines per request.
 pub const MAX_LOG_LINES: u32 = 1_000;

@@ -13,16 +13,15 @@ use std::{
     time::Duration,
 };
 
+pub use covey_api::WakeError;
 use covey_node_logic::{
     Input, Node,
     records::{PeerState, SharedKey, SharedValue},
 };
 use covey_types::{Name, NodeId, node_summary::LanAddress};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use sysinfo::Networks;
 use tokio::{net::UdpSocket, sync::mpsc, task::spawn_blocking, time::Instant};
-use ts_rs::TS;
 
 use crate::base::requests::RequestQueue;
 
@@ -33,27 +32,6 @@ const MIN_WAKE_INTERVAL: Duration = Duration::from_mins(1);
 const DISCARD_PORT: u16 = 9;
 /// Maximum number of published addresses: machines with many containers have dozens.
 const MAX_ADDRESSES: usize = 64;
-
-/// Reason why no magic packet was sent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
-#[serde(rename_all = "snake_case")]
-pub enum WakeError {
-    /// The computer needs no packet.
-    #[error("the computer is up")]
-    Up,
-    /// The computer has published no address, as it had no interface with IPv4.
-    #[error("the cluster doesn't know that computer's MAC address")]
-    UnknownAddress,
-    /// This node is in another network than the computer, so the packets would not arrive.
-    #[error("this computer and the sleeping one share no network")]
-    OtherNetwork,
-    /// The last packets are too recent.
-    #[error("the computer got a wake-up signal less than a minute ago")]
-    TooSoon,
-    /// Sending failed; the operating system's error is in the log.
-    #[error("the operating system did not send the wake-up signal")]
-    Unsent,
-}
 
 /// Member that a command or a request may wake.
 #[derive(Clone, Debug)]

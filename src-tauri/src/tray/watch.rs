@@ -9,7 +9,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use covey_node::control::{Frame, TopicView};
+use covey_api::{Frame, TopicView};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tauri::AppHandle;

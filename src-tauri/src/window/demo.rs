@@ -3,7 +3,7 @@
 
 use std::thread;
 
-use covey_node::control::{CommandRequest as _, EndDemo};
+use covey_api::command::END_DEMO;
 use serde_json::json;
 use tauri::{
     AppHandle, Manager as _, Url, WebviewUrl, WebviewWindow, WebviewWindowBuilder, WindowEvent,
@@ -36,7 +36,7 @@ pub(crate) fn show(app: &AppHandle, url: Url) {
 /// Ends the demo and closes its second window. Blocks until the node has answered.
 fn end_demo(app: &AppHandle) {
     let core = app.state::<Core>();
-    let end = async { core.client().call(EndDemo::COMMAND.to_owned(), json!({})).await };
+    let end = async { core.client().call(END_DEMO.to_owned(), json!({})).await };
     if let Err(error) = tauri::async_runtime::block_on(end) {
         tracing::warn!(%error, "demo did not end");
     }

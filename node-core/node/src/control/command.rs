@@ -12,14 +12,6 @@ use ts_rs::{TS, TypeRef};
 use super::{ApiResult, Control, ErrorCode, call_limits, caller::Caller};
 use crate::base::json::to_json;
 
-/// Typed arguments of a command.
-pub trait CommandRequest: Serialize + DeserializeOwned {
-    /// Wire name of the command.
-    const COMMAND: &'static str;
-    /// Reply type of the command.
-    type Reply: Serialize + DeserializeOwned;
-}
-
 /// Entry of the command table, which the command palette, permissions and documentation read.
 #[derive(Clone, Copy, Debug, Serialize, TS)]
 pub struct CommandEntry {

@@ -19,7 +19,7 @@ use covey_cluster_logic::{
 };
 use covey_node_logic::{
     migration::{PlanView, RebalancePreview},
-    name_registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
+    name_registry::{MemberView, NameCount, NamePage, NamespaceView},
     node::{
         AgentView, FailoverTargetView, ImagesView, NodeView, PlacementView, ServiceAddressView,
         SpecVersionView, StatusView, SuccessionView,
@@ -427,7 +427,7 @@ crate::commands! {
         Observer Read "Look up a name" "Show the computer that holds a name."
         ["find", "resolve", "whereis"] => Programs;
 
-    "name.search" name::search: NameQuery => NamePage,
+    "name.search" name::search: SearchNames => NamePage,
         Observer Read "Search names" "Search names by metadata, offer, type, state, computer or \
         namespace." ["find", "query", "filter", "select"] Caller => Programs;
     "name.count" name::count: CountNames => NameCount,

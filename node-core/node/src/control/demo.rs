@@ -124,3 +124,15 @@ fn error_from_stderr(stderr: &[u8]) -> ApiError {
 fn failure(reason: impl Display) -> ApiError {
     ErrorCode::Unavailable { reason: format!("the demo failed: {reason}") }.into()
 }
+
+#[cfg(test)]
+mod tests {
+    use covey_api::command::{CommandRequest as _, END_DEMO, START_DEMO};
+
+    use super::*;
+
+    #[test]
+    fn window_knows_the_names_of_the_demo_commands() {
+        assert_eq!([StartDemo::COMMAND, EndDemo::COMMAND], [START_DEMO, END_DEMO]);
+    }
+}

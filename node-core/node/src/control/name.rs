@@ -19,6 +19,10 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, caller::Caller, dispatch::unexpected};
 
+/// Searches the registered names.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct SearchNames(pub NameQuery);
+
 /// Registers names for this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
@@ -235,7 +239,10 @@ async fn lookup_linearizable(control: &Control, name: Name) -> ApiResult<Option<
     Ok(Some(NameHolder { node, epoch: no_agent_epoch, token: Some(token), index: Some(index) }))
 }
 
-pub(super) async fn search(caller: &Caller, query: NameQuery) -> ApiResult<NamePage> {
+pub(super) async fn search(
+    caller: &Caller,
+    SearchNames(query): SearchNames,
+) -> ApiResult<NamePage> {
     let page = caller
         .read(move |node| node.registry().index().search(&query))
         .await?;

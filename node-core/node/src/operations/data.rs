@@ -16,7 +16,5 @@ mod running;
 mod selector;
 pub mod view;
 
-pub use self::{
-    error::{DataOperationError, SnapshotError},
-    running::DataOperations,
-};
+pub use self::{error::DataOperationError, running::DataOperations};
+pub use covey_api::SnapshotError;

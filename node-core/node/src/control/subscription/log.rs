@@ -126,7 +126,7 @@ impl LogFeed {
             Err(error) if self.last_error.as_ref() == Some(&error) => None,
             Err(error) => {
                 self.last_error = Some(error.clone());
-                Some(Frame::Error { id: self.frames.id, error })
+                Some(Frame::Error { id: self.frames.id, error: error.into() })
             }
         }
     }

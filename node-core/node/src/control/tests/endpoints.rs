@@ -2,6 +2,7 @@
 
 use std::{net::Ipv6Addr, time::Duration};
 
+use covey_api::pipe::{Report, Request};
 use covey_os::task::Task;
 use covey_types::{Wall, certificate::Role};
 use futures::{SinkExt as _, StreamExt as _};
@@ -27,10 +28,7 @@ use crate::{
         endpoint::{Endpoint, PersistedEndpoint},
         to_json,
     },
-    endpoints::{
-        http::HttpEndpoint,
-        pipe::{PipeEndpoint, Report, Request},
-    },
+    endpoints::{http::HttpEndpoint, pipe::PipeEndpoint},
 };
 
 /// The app's end of a [`PipeEndpoint`].

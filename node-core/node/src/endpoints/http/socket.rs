@@ -233,7 +233,7 @@ impl SocketSubscriptions {
             ClientMessage::Subscribe { id, topic, params } => {
                 match self.subscribe(id, &topic, params) {
                     Ok(()) => None,
-                    Err(error) => Some(Frame::Error { id, error }),
+                    Err(error) => Some(Frame::Error { id, error: error.into() }),
                 }
             }
         }

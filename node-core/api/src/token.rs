@@ -28,7 +28,8 @@ impl Token {
     }
 
     /// Derives a token that may only read `/metrics`, and from which this token cannot be computed.
-    pub(crate) fn for_metrics(&self) -> Self {
+    #[must_use]
+    pub fn for_metrics(&self) -> Self {
         Self(blake3::derive_key("covey 1 token for metrics", &self.0))
     }
 

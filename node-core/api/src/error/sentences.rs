@@ -1,14 +1,14 @@
 //! Sentences that explain errors to people.
 //!
 //! This is one table with a row for each `ErrorCode`. A sentence refers to a computer as
-//! "computer ID", which `ApiError::with_names` later replaces with the computer's name.
+//! "computer ID", which the node later replaces with the computer's name.
 
 use covey_cluster_logic::tasks::TaskError;
 use covey_node_logic::message::Refusal;
 use covey_types::{Name, certificate::Role};
 
 use super::{ErrorCode, advice};
-use crate::rpc::MAX_BODY_LEN;
+use crate::MAX_CALL_BODY_LEN;
 
 /// Explanation of an error.
 pub(super) struct Sentences {
@@ -140,12 +140,12 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         },
         ErrorCode::MessageTooLarge => Sentences {
             what: "The message was not delivered.",
-            why: format!("Its parameters exceed {MAX_BODY_LEN} bytes."),
+            why: format!("Its parameters exceed {MAX_CALL_BODY_LEN} bytes."),
             next: "Send less data at once.",
         },
         ErrorCode::AnswerTooLarge => Sentences {
             what: "The agent handled the call, but its answer is lost.",
-            why: format!("The answer exceeds {MAX_BODY_LEN} bytes."),
+            why: format!("The answer exceeds {MAX_CALL_BODY_LEN} bytes."),
             next: "Request less data at once.",
         },
         ErrorCode::NameTaken { name, owner } => Sentences {

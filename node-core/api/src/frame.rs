@@ -2,7 +2,7 @@
 //!
 //! A topic is a table of JSON rows. A subscriber first receives a snapshot of all rows, and then
 //! patches with the changes. Applying the frames in order reproduces the node's table exactly
-//! (invariant C3 in `control`).
+//! (invariant C3 in `covey_node::control`).
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use ts_rs::TS;
 
-use super::ApiError;
+use crate::ErrorReply;
 
 /// Message of a subscription.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
@@ -26,7 +26,7 @@ pub enum Frame {
     Error {
         /// Id of the subscription.
         id: u64,
-        error: ApiError,
+        error: ErrorReply,
     },
 }
 
@@ -52,7 +52,7 @@ pub struct FrameRows {
 pub enum FrameError {
     /// The node sent an error frame.
     #[error("{0}")]
-    Remote(Box<ApiError>),
+    Remote(Box<ErrorReply>),
     /// A row has no `id`.
     #[error("a row has no id")]
     NoId,

@@ -1,6 +1,6 @@
 //! Remedies for rejected proposals and for failed wake-up signals.
 //!
-//! Each function returns the last sentence of an `ApiError`, which tells a person what to do next.
+//! Each function returns the last sentence of an `ErrorReply`, which tells a person what to do next.
 //! The matches are exhaustive, so that a new kind of error cannot be left without advice.
 
 use covey_cluster_logic::{
@@ -15,7 +15,7 @@ use covey_cluster_logic::{
     workflows::WorkflowError,
 };
 
-use crate::wake_on_lan::WakeError;
+use super::WakeError;
 
 /// Returns the remedy for an error of the ledger, an auction or a reservation.
 pub(super) fn market(error: &market::MarketError) -> &'static str {
