@@ -31,7 +31,7 @@ pub(crate) const PROGRAMS: [&str; 3] = ["covey", "covey-guard", "covey-address-h
 pub(crate) const APP: &str = "covey-desktop";
 
 /// Packages of the app and the command line, as arguments of cargo.
-const DESKTOP_PACKAGES: &str = "-p covey-cli -p covey-desktop";
+const DESKTOP_PACKAGES: &str = "-p covey -p covey-desktop";
 
 /// Build profile of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -17,7 +17,7 @@ const USAGE: &str = "cargo xtask cross windows | linux-arm64 | macos [CARGO ARGU
 
 /// Packages of the command line and of its helpers, as arguments of cargo. Commands that select at
 /// least these packages share the compiled dependencies.
-pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-runner -p covey-vip";
+pub(crate) const PACKAGES: &str = "-p covey -p covey-runner -p covey-vip";
 
 /// Shortens debug builds, whose programs run only in emulators.
 const CHEAP_PROFILE: &str = "--config profile.dev.incremental=false \

@@ -99,12 +99,20 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
         flags.push(format!("--extern={name}={stem}.rlib"));
     }
 
+    // `covey` includes the panel from the output of its build script.
+    let out_dir = messages
+        .lines()
+        .filter(|line| line.contains("/node-core/covey#"))
+        .find_map(|line| line.split_once(r#""out_dir":""#)?.1.split('"').next())
+        .ok_or_else(|| Failure::Missing("cargo has not embedded the panel".to_owned()))?;
+
     for (name, inputs) in [
-        ("covey", "node-core/cli/src/main.rs -Clink-arg=node-core/cli/static_resolver.c"),
+        ("covey", "node-core/covey/src/main.rs -Clink-arg=node-core/covey/static_resolver.c"),
         ("covey-guard", "node-core/runner/src/bin/covey-guard.rs"),
         ("covey-address-helper", "node-core/vip/src/bin/covey-address-helper.rs"),
     ] {
         cmd("rustc")
+            .env("OUT_DIR", out_dir)
             .words("--edition=2024 -Cstrip=symbols")
             .arg(headless::STATIC_FLAG)
             .args(&flags)

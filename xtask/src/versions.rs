@@ -14,7 +14,11 @@ use crate::{
 const ADDITIONS: [(&str, &str, &str); 14] = [
     ("Cargo.toml", "[workspace.package]\nversion = \"", "[workspace.package]\nversion = \"1"),
     // A different name keeps the new program from overwriting the current one.
-    ("node-core/cli/Cargo.toml", "name = \"covey\"\n", "name = \"covey-next\"\n"),
+    (
+        "node-core/covey/Cargo.toml",
+        "[[bin]]\nname = \"covey\"\n",
+        "[[bin]]\nname = \"covey-next\"\n",
+    ),
     // New event at each start.
     (
         "node-core/types/src/event.rs",

@@ -66,6 +66,7 @@ mod workflow;
 use std::{env, ffi::OsString, process::ExitCode};
 
 use clap::FromArgMatches as _;
+pub use covey_node::endpoints::http::PanelFile;
 
 use args::{AgentVerb, Covey, EverydayVerb, Verb};
 use auction::reservation;
@@ -76,9 +77,11 @@ use out::Out;
 const NOTHING_TO_STOP: &str = "what do you want to stop? Use `covey stop NAME` for an agent, or `covey node stop` for Covey \
      itself";
 
-/// Runs the command line of this process.
+/// Runs the command line of this process. A node that it starts serves the files of `panel`.
 #[must_use]
-pub fn main() -> ExitCode {
+pub fn main(panel: &'static [PanelFile]) -> ExitCode {
+    covey_node::endpoints::http::install_panel(panel);
+
     if completion::answer_shell() {
         return ExitCode::SUCCESS;
     }

@@ -18,7 +18,7 @@ mod socket;
 
 pub use content::StoredTree;
 pub use content::streamed;
-pub use panel::serve as serve_panel;
+pub use panel::{PanelFile, install as install_panel, serve as serve_panel};
 
 pub use crate::gateway::{LoopbackListener, is_loopback};
 

@@ -28,7 +28,10 @@ use crate::{
         endpoint::{Endpoint, PersistedEndpoint},
         to_json,
     },
-    endpoints::{http::HttpEndpoint, pipe::PipeEndpoint},
+    endpoints::{
+        http::{HttpEndpoint, PanelFile, install_panel},
+        pipe::PipeEndpoint,
+    },
 };
 
 /// The app's end of a [`PipeEndpoint`].
@@ -372,6 +375,7 @@ async fn body_over_the_limit_is_refused() {
 
 #[tokio::test]
 async fn panel_is_served_with_a_same_origin_content_policy() {
+    install_one_page_panel();
     let (_site, _, endpoint) = node_with_endpoint().await;
     let head = format!("GET / HTTP/1.1\r\nHost: {}\r\n", endpoint.address());
 
@@ -388,6 +392,7 @@ async fn panel_is_served_with_a_same_origin_content_policy() {
 
 #[tokio::test]
 async fn panel_accepts_a_forwarded_port_and_shows_other_hosts_its_url() {
+    install_one_page_panel();
     let (_site, _, endpoint) = node_with_endpoint().await;
 
     let (status, page) =
@@ -681,4 +686,10 @@ async fn next_frames(socket: &mut Socket) -> Vec<Frame> {
 async fn next_frame(socket: &mut Socket) -> Frame {
     let [frame] = <[Frame; 1]>::try_from(next_frames(socket).await).unwrap();
     frame
+}
+
+/// Stands in for the program `covey`, which installs the real panel.
+fn install_one_page_panel() {
+    let compressed = zstd::bulk::compress(b"<html></html>", 0).unwrap().leak();
+    install_panel(vec![PanelFile { name: "index.html", tag: "\"1\"", compressed }].leak());
 }

@@ -1,24 +1,32 @@
 //! Serves the files of the panel, Covey's web interface.
 //!
-//! The build script embeds the files in the binary. This handler answers every path that is not a
-//! route of the API, both on the loopback endpoint and for paired devices.
+//! The program `covey` embeds the files, and installs them here at its start. This handler answers
+//! every path that is not a route of the API, both on the loopback endpoint and for paired devices.
+
+use std::sync::OnceLock;
 
 use axum::{
     http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header},
     response::{IntoResponse as _, Response},
 };
 
-/// Files of the panel, from the build script.
-static FILES: &[File] = include!(concat!(env!("OUT_DIR"), "/panel.rs"));
+/// Files of the panel. They are part of the executable, so all servers of a process share them.
+static FILES: OnceLock<&[PanelFile]> = OnceLock::new();
 
 /// A file of the panel.
-struct File {
+#[derive(Debug)]
+pub struct PanelFile {
     /// Path below the folder of the panel.
-    name: &'static str,
+    pub name: &'static str,
     /// Entity tag: a quoted hash of the content.
-    tag: &'static str,
+    pub tag: &'static str,
     /// Content, compressed with Zstandard.
-    compressed: &'static [u8],
+    pub compressed: &'static [u8],
+}
+
+/// Sets the panel that this process serves. Only the first call has an effect.
+pub fn install(files: &'static [PanelFile]) {
+    FILES.get_or_init(|| files);
 }
 
 /// Responds with a file of the panel. The caller has checked the `Host` header.
@@ -31,7 +39,8 @@ pub async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Response {
         "" => "index.html",
         path => path,
     };
-    let mut response = match FILES.iter().find(|file| file.name == path) {
+    let files = FILES.get().copied().unwrap_or_default();
+    let mut response = match files.iter().find(|file| file.name == path) {
         Some(file) => file_response(file, &headers),
         None => (StatusCode::NOT_FOUND, "There is no such page.\n").into_response(),
     };
@@ -46,7 +55,7 @@ pub async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Response {
 }
 
 /// Responds with `file`, or with "not modified" if the browser has cached this version.
-fn file_response(file: &File, request_headers: &HeaderMap) -> Response {
+fn file_response(file: &PanelFile, request_headers: &HeaderMap) -> Response {
     let is_cached = request_headers
         .get(header::IF_NONE_MATCH)
         .is_some_and(|tag| tag == file.tag);

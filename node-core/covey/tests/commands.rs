@@ -4,7 +4,8 @@
 
 use std::{
     fs,
-    io::{BufRead as _, BufReader},
+    io::{BufRead as _, BufReader, Write as _},
+    net::TcpStream,
     os::unix::fs::PermissionsExt as _,
     path::Path,
     process::{Child, Command, Output, Stdio},
@@ -683,6 +684,20 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
         .output();
     let json = String::from_utf8(json.unwrap().stdout).unwrap();
     assert!(json.contains(panel) && !json.contains(token), "{json}");
+}
+
+#[test]
+fn node_serves_the_embedded_panel() {
+    let node = Node::start("UTC");
+    let url = fs::read_to_string(covey_os::profile::address_file(node.folder.path())).unwrap();
+    let mut stream = TcpStream::connect(url.trim_start_matches("http://")).unwrap();
+
+    stream
+        .write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        .unwrap();
+    let page = std::io::read_to_string(stream).unwrap();
+
+    assert!(page.starts_with("HTTP/1.1 200") && page.contains("<html"), "{page}");
 }
 
 /// A person's messages have no sending agent, even if a session name is given for the rate limits.

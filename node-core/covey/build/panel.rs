@@ -1,4 +1,4 @@
-//! Embeds the panel, or a placeholder, so that the node builds before the panel does.
+//! Embeds the panel, or a placeholder, so that the program builds before the panel does.
 
 use std::{collections::hash_map::DefaultHasher, env, fs, hash::Hasher as _, io, path::Path};
 
@@ -12,7 +12,8 @@ const PLACEHOLDER: &str = "<!doctype html>
 /// Level of Zstandard. Higher ones take seconds, and gain little.
 const COMPRESSION_LEVEL: i32 = 12;
 
-fn main() -> io::Result<()> {
+/// Writes the list of files that `src/main.rs` includes.
+pub(crate) fn embed() -> io::Result<()> {
     let panel = Path::new("../../ui/dist");
     println!("cargo::rerun-if-changed={}", panel.display());
     let page = panel.join("index.html");
@@ -27,8 +28,8 @@ fn main() -> io::Result<()> {
     fs::write(Path::new(&out).join("panel.rs"), format!("&[{}]", files.concat()))
 }
 
-/// Appends the files below `folder`, as values of `File` in `src/endpoints/http/panel.rs`. Writes
-/// their compressed content into the folder `out`.
+/// Appends the files below `folder`, as values of `PanelFile`. Writes their compressed content
+/// into the folder `out`.
 fn collect_files(
     folder: &Path,
     prefix: &str,
@@ -54,7 +55,8 @@ fn collect_files(
         hasher.write(&content);
         let tag = format!("\"{:016x}\"", hasher.finish());
         files.push(format!(
-            "File {{ name: {name:?}, tag: {tag:?}, compressed: include_bytes!({compressed:?}) }},\n"
+            "PanelFile {{ name: {name:?}, tag: {tag:?}, \
+             compressed: include_bytes!({compressed:?}) }},\n"
         ));
     }
     Ok(())

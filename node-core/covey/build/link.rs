@@ -4,7 +4,8 @@ use std::{env, io, path, process::Command};
 
 const RESOLVER: &str = "static_resolver.c";
 
-fn main() -> io::Result<()> {
+/// Passes the arguments for a static program to the linker.
+pub(crate) fn configure() -> io::Result<()> {
     println!("cargo::rerun-if-changed={RESOLVER}");
     let contains = |name: &str, part: &str| env::var(name).is_ok_and(|text| text.contains(part));
     if contains("TARGET", "-linux-gnu") && contains("CARGO_CFG_TARGET_FEATURE", "crt-static") {
