@@ -6,20 +6,20 @@
 use std::{env::consts::EXE_EXTENSION, path::Path};
 
 use crate::{
-    bindings,
+    bindings, borders,
     check::{self, Check, Depth, Scope, Stage},
     deb, deny, features, javascript,
     jobs::{Job, Load},
     packages::{COMPILER, GIT, NODE_JS, WINDOW},
     panel,
-    shell::{Failure, cargo, cmd, print_line},
+    shell::{Failure, cargo, cmd},
     tidy, workspace,
 };
 
 const STAGES: &[Stage] = &[
     Stage::step("format", "format of the Rust code", format),
     Stage::step("tidy", "docs, links and imports", |_| tidy::tidy()).needs(&[GIT]),
-    Stage::step("purity", "no I/O in the dependencies of the logic", purity),
+    Stage::step("borders", "what a crate must not depend on", |_| borders::check()),
     Stage::step("features", "one set of features for all builds", |_| features::check()),
     Stage::step("bindings", "the panel's types are current", |_| bindings::check_checksum()),
     Stage::step("dependencies", "licences, bans and sources", |_| deny::check()),
@@ -98,41 +98,4 @@ fn require_component(subcommand: &str, name: &str) -> Result<(), Failure> {
         "this Rust has no `cargo {subcommand}`; run\n\n  rustup component add {name}\n\nand then \
          the same task again"
     )))
-}
-
-/// Forbidden dependencies of the logic: crates that perform I/O.
-const IMPURE: &[&str] = &[
-    "tokio",
-    "libp2p",
-    "sqlx-core",
-    "mio",
-    "socket2",
-    "async-std",
-    "smol",
-    "rustix",
-    "libc",
-    "rand",
-    "getrandom",
-    "wasmtime",
-];
-
-/// Checks that the node's logic depends on no crate that performs I/O.
-fn purity(_: Depth) -> Result<(), Failure> {
-    let call = cargo().words("tree -p covey-node-logic -e normal --prefix none");
-    print_line(&format!("  $ {}", call.line()));
-    let tree = call.read()?;
-
-    let mut lines = Vec::new();
-    for line in tree.lines() {
-        let name = line.split(' ').next().unwrap_or_default();
-        if IMPURE.contains(&name) {
-            lines.push(format!("covey-node-logic depends on {line}"));
-        }
-    }
-
-    if lines.is_empty() {
-        Ok(())
-    } else {
-        Err(Failure::Findings { check: "purity", lines })
-    }
 }

@@ -8,6 +8,7 @@
 
 mod bench;
 mod bindings;
+mod borders;
 mod bundle;
 mod check;
 mod cross;
