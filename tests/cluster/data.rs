@@ -73,6 +73,54 @@ fn working_folder_outlasts_restart_update_move_and_failover() {
     });
     cluster.nodes[target].kill();
     await_notes("11222");
+
+    check_logs_of_takeover(&mut cluster, target);
+}
+
+/// Checks that the logs explain the takeover of `notes` from the killed node, which then returns.
+fn check_logs_of_takeover(cluster: &mut Cluster, killed: usize) {
+    let lost = cluster.nodes[killed].name().to_owned();
+    let takeover = format!("taking the agent over from={lost:?} reason=");
+    let survivor = await_some("a node logs the takeover", || {
+        cluster.nodes.iter().position(|node| node.log().contains(&takeover))
+    });
+
+    let span = "agent{name=notes}";
+    await_log_lines(
+        &cluster.nodes[survivor],
+        &[
+            ["computer is offline", &format!("computer={lost:?} reason=")],
+            [span, &format!("waits for {lost}, which may have its newest data")],
+            [span, &format!("takeover has to wait from={lost:?} reason=")],
+            [span, &takeover],
+            [span, "starting the agent reason=\"its computer went offline\""],
+            [span, &format!("taken_on={lost:?} age_s=")],
+            [span, &format!("agent has moved here from={lost:?}")],
+        ],
+    );
+
+    cluster.nodes[killed].start();
+    let refusal = format!("another computer has it computer={:?}", cluster.nodes[survivor].name());
+    await_log_lines(&cluster.nodes[killed], &[[span, &refusal]]);
+}
+
+/// Waits until the node's log has, at the default level, a line with each pair of texts. Prints
+/// that log, for a reader who runs the test with `--nocapture`.
+fn await_log_lines(node: &Node, expected: &[[&str; 2]]) {
+    let read = || -> Vec<String> {
+        node.log()
+            .lines()
+            .filter(|line| !line.contains(" DEBUG "))
+            .map(str::to_owned)
+            .collect()
+    };
+    for texts in expected {
+        await_state(&format!("the log has {texts:?}"), read, |lines| {
+            lines.iter().any(|line| texts.iter().all(|text| line.contains(text)))
+        });
+    }
+
+    println!("--- log of {}:\n{}", node.name(), read().join("\n"));
 }
 
 #[test]

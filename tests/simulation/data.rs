@@ -510,7 +510,7 @@ fn expect<T: PartialEq + std::fmt::Debug>(
 }
 
 /// Returns a cluster of three with an agent that has written to its folder.
-fn cluster_with_written_agent(seed: u64, class: PartitionClass) -> (World, Name) {
+pub(crate) fn cluster_with_written_agent(seed: u64, class: PartitionClass) -> (World, Name) {
     let mut world = cluster(seed);
     let agent = write(&mut world, class);
     (world, agent)

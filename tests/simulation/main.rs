@@ -69,6 +69,7 @@ mod problems;
 #[cfg(test)]
 mod proposals;
 #[cfg(test)]
+mod reasons;
 mod registry;
 #[cfg(test)]
 mod regressions;

@@ -280,6 +280,11 @@ impl BackupRun<'_> {
         }
 
         let gap = backup.error.clone();
+        if let Some(error) = &gap {
+            covey_runner::agent_span(name)
+                .in_scope(|| tracing::warn!(%error, "backup is incomplete"));
+        }
+
         record(self.node, BackupCommand::RecordAgent { name: name.clone(), backup }).await;
         Ok(gap)
     }

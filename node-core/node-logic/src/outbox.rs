@@ -10,6 +10,7 @@ mod entrance;
 mod exported_state;
 mod name_error;
 mod outcome;
+mod reason;
 mod route;
 
 pub use data_error::DataError;
@@ -20,6 +21,7 @@ pub use name_error::{NameError, QueryError};
 pub use outcome::{
     CommandError, CommandOutcome, CrdtOutcome, NameOutcome, Receipt, SuccessionError,
 };
+pub use reason::{LogEntry, PlacementRule, StartReason, StopReason, TakeoverDelay, TakeoverReason};
 pub use route::{Detours, Route};
 
 use std::{collections::VecDeque, sync::Arc};
@@ -110,7 +112,7 @@ pub enum InternalEvent {
     /// An arriving instance ended before it ran, with the reason.
     ArrivalFailed(Name, Epoch, String),
     /// This node releases an agent, so that the agent starts elsewhere.
-    AgentReleased(Name),
+    AgentReleased(Name, StopReason),
     /// The last agent of this node stopped after a leave request.
     AllStopped,
     /// No agent is left that a hand-over would move.
@@ -201,6 +203,11 @@ impl Outbox {
     /// Queues an effect for the shell.
     pub fn effect(&mut self, effect: Effect) {
         self.effects.push_back(effect);
+    }
+
+    /// Queues an entry for the node's log.
+    pub fn log(&mut self, entry: LogEntry) {
+        self.effect(Effect::Log(entry));
     }
 
     /// Queues an internal event for the services.

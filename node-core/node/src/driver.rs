@@ -26,6 +26,7 @@ pub(crate) mod identity;
 mod inputs;
 mod lease_tasks;
 mod lock;
+mod log;
 mod name_lease_clock;
 mod names;
 mod parts;

@@ -40,6 +40,7 @@ use tokio::{
     sync::{Notify, mpsc, watch},
     time::{Instant, timeout_at},
 };
+use tracing::{Instrument as _, Span};
 
 pub use self::measure::{AgentMeasure, HealthReport};
 pub use self::requirements::{abandoned_folder, check_requirement, engine_folder};
@@ -66,6 +67,7 @@ use crate::{
         program, resources,
         table::{InstanceLookup, InstanceTable},
     },
+    span::agent_span,
 };
 
 /// Runs agents; cheap to clone. Dropping the last clone kills its programs.
@@ -183,7 +185,15 @@ impl Host {
         match self.table.add(Arc::clone(&agent)) {
             Ok(()) => {
                 self.begin_commits(&agent, &spec);
-                let run = self.clone().run_instance(agent, spec, orders);
+
+                // Built-in agents come in thousands, and are not worth the memory of a span.
+                let is_builtin = matches!(agent.runtime, InstanceRuntime::Builtin(_));
+                let span = if is_builtin {
+                    Span::none()
+                } else {
+                    agent_span(&spec.name)
+                };
+                let run = self.clone().run_instance(agent, spec, orders).instrument(span);
                 self.inner.tasks.spawn_critical("agent instance", run);
             }
             Err(latest_epoch) if latest_epoch == epoch => {
@@ -568,7 +578,7 @@ impl Host {
         let epoch = agent.instance.epoch;
         let handoff_task = if agent.instance.handoff.is_some() {
             let handoff = handoff::run_handoff(Arc::clone(&self.inner), Arc::clone(&agent));
-            Some(Task::spawn(self.inner.tasks.critical("hand-off", handoff)))
+            Some(Task::spawn(self.inner.tasks.critical("hand-off", handoff.in_current_span())))
         } else {
             None
         };

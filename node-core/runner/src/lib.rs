@@ -55,6 +55,7 @@ mod runtime;
 mod sandbox;
 mod secret_mask;
 pub mod sharded;
+mod span;
 
 pub use agents::{
     AgentMeasure, HealthReport, Host, StoppedServicesReport, abandoned_folder, check_requirement,
@@ -90,3 +91,4 @@ pub use runtime::container::{
 };
 pub use runtime::folders::{GrantNeed, PlaceGrant};
 pub use sandbox::can_confine;
+pub use span::agent_span;

@@ -27,7 +27,7 @@ use std::{
 };
 
 use covey_node_logic::{
-    Command, CommandError, CommandOutcome, Node,
+    Command, CommandError, CommandOutcome, Effect, Node,
     event_store::Retention,
     node::{AgentView, NodeView},
     outbox::Route,
@@ -116,6 +116,8 @@ pub struct World {
     pub starts: Vec<Start>,
     /// Merged states of losing instances, in order.
     pub merges: Vec<Merge>,
+    /// Effects with their machines, in order; recorded once a test has set this to `Some`.
+    pub recorded_effects: Option<Vec<(usize, Effect)>>,
     /// Schedule of faults.
     pub faults: Option<Faults>,
     /// Client workload.
@@ -205,6 +207,7 @@ impl World {
             network,
             starts: Vec::new(),
             merges: Vec::new(),
+            recorded_effects: None,
             faults: None,
             workload: None,
             oracle: Oracle::default(),

@@ -22,6 +22,7 @@ use covey_types::{
 
 use crate::{
     data_folders::{replicator::Replicator, takeover_lease::TakeoverLease},
+    outbox::TakeoverDelay,
     records::{DataRecord, ReplicationRecord, SpecVersion},
 };
 
@@ -56,6 +57,8 @@ pub(super) struct LocalData {
     pub(super) is_standby: bool,
     /// Time at which the agent began to wait for a holder that is offline.
     pub(super) waiting_since: Option<Instant>,
+    /// Reason for that wait, as last logged.
+    pub(super) logged_delay: Option<TakeoverDelay>,
     /// Time at which the agent began to run on a provisional folder. A folder is provisional after
     /// a restart of this node, while it is unknown whether another node took over in between.
     pub(super) provisional_since: Option<Instant>,

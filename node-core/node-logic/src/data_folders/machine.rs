@@ -48,7 +48,7 @@ use crate::{
         takeover::{LossEvidence, refutation, verdict, with_state},
     },
     membership::Loss,
-    outbox::{Effect, InternalEvent, Liveness, Outbox},
+    outbox::{Effect, InternalEvent, Liveness, LogEntry, Outbox, StopReason, TakeoverDelay},
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
@@ -235,7 +235,10 @@ impl DataService {
         let name = &spec.name;
         let lineage = Lineage::of(name, view);
         let Some(start) = self.plan_start(spec, &lineage, view, out) else {
-            out.internal_event(InternalEvent::AgentReleased(name.clone()));
+            out.internal_event(InternalEvent::AgentReleased(
+                name.clone(),
+                StopReason::DataWithheld,
+            ));
             return;
         };
 
@@ -391,7 +394,7 @@ impl DataService {
             // Just after a start or a sleep, this node may have outdated records. It makes no
             // decisions until it has settled, that is, has had the chance to catch up.
             if supervision.is_settled() && !supervision.is_leaving() {
-                evaluation.decide_holder(local, is_sweeping);
+                evaluation.decide_holder(local, is_sweeping, out);
             }
             evaluation.request_operations(local, supervision, out);
             if supervision.is_settled() {
@@ -591,6 +594,7 @@ impl Evaluation<'_> {
             local.waiting_since.get_or_insert(now);
         } else {
             local.waiting_since = None;
+            local.logged_delay = None;
         }
 
         let lacks_second_copy = lineage.present().any(|(node, _)| is_only_on(lineage, node));
@@ -614,7 +618,7 @@ impl Evaluation<'_> {
     /// Marking a holder as lost names the snapshot to continue from. Members that can reach
     /// different snapshots would overwrite each other's choice in a tight loop, so an existing
     /// choice is reconsidered only once per sweep.
-    fn decide_holder(&self, local: &mut LocalData, is_sweeping: bool) {
+    fn decide_holder(&self, local: &mut LocalData, is_sweeping: bool, out: &mut Outbox) {
         let Some(desired) = &self.desired else { return };
         let Some(holder) = self.lineage.holder() else { return };
         if local.holder.as_ref() != Some(holder) {
@@ -664,15 +668,44 @@ impl Evaluation<'_> {
 
         let waited = self.view.now.at.since(since);
         let evidence = LossEvidence { loss, waited, is_informed: self.is_informed };
-        if let Some(state) = verdict(&self.lineage, desired, evidence, self.view)
-            && state != holder.state
-            && self.may_state(local, holder, &state)
-        {
-            local.holder = Some(with_state(holder, state));
-            local.verdict.clone_from(&local.holder);
-            local.leased_verdict = local.holder.clone().filter(|verdict| {
-                self.lineage.is_synchronous() && matches!(verdict.state, HolderState::Lost(_))
+        let (state, reason) = match verdict(&self.lineage, desired, evidence, self.view) {
+            Ok(verdict) => verdict,
+            Err(delay) => return self.log_delay(holder.node, delay, local, out),
+        };
+        if state == holder.state {
+            return;
+        }
+        if !self.may_state(local, holder, &state) {
+            return self.log_delay(holder.node, TakeoverDelay::NotInSync, local, out);
+        }
+
+        // Members may correct each other's choice of the snapshot at every sweep.
+        if !matches!(holder.state, HolderState::Lost(_)) {
+            out.log(LogEntry::TakeoverAllowed {
+                name: self.name.clone(),
+                from: holder.node,
+                reason,
             });
+        }
+        local.holder = Some(with_state(holder, state));
+        local.verdict.clone_from(&local.holder);
+        local.leased_verdict = local.holder.clone().filter(|verdict| {
+            self.lineage.is_synchronous() && matches!(verdict.state, HolderState::Lost(_))
+        });
+    }
+
+    /// Logs why an agent that should run is not taken over, if that reason has changed.
+    fn log_delay(
+        &self,
+        from: NodeId,
+        reason: TakeoverDelay,
+        local: &mut LocalData,
+        out: &mut Outbox,
+    ) {
+        let should_run = self.desired.as_ref().is_some_and(|desired| desired.intent.run);
+        if should_run && local.logged_delay != Some(reason) {
+            local.logged_delay = Some(reason);
+            out.log(LogEntry::TakeoverDelayed { name: self.name.clone(), from, reason });
         }
     }
 

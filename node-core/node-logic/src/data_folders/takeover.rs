@@ -20,6 +20,7 @@ use covey_types::{
 
 use crate::{
     membership::{Loss, Membership},
+    outbox::{TakeoverDelay, TakeoverReason},
     supervision::{DesiredState, Lineage, LocalView, summary_of},
 };
 
@@ -35,67 +36,77 @@ pub(super) struct LossEvidence {
 }
 
 /// Returns `Released` or `Lost` if another node may continue without the offline holder. Returns
-/// `None` if the agent has to wait, as it might start from stale data (invariant D1 in
+/// an error if the agent has to wait, as it might start from stale data (invariant D1 in
 /// `data_folders`).
 pub(super) fn verdict(
     lineage: &Lineage<'_>,
     desired: &DesiredState<'_>,
     evidence: LossEvidence,
     view: LocalView<'_>,
-) -> Option<HolderState> {
+) -> Result<(HolderState, TakeoverReason), TakeoverDelay> {
     // A stack that works in a person's own folders cannot continue unless an online member has a
     // copy of them.
     if lineage.needs_originals() {
-        return None;
+        return Err(TakeoverDelay::NoCurrentCopy);
     }
-    let holder = lineage.holder()?;
-    let folder = desired.spec.data.as_ref()?;
+    let holder = lineage.holder().ok_or(TakeoverDelay::NoCurrentCopy)?;
+    let folder = desired.spec.data.as_ref().ok_or(TakeoverDelay::NoCurrentCopy)?;
 
     // These agents are configured to continue from any copy rather than to keep waiting.
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
     if is_unattended || desired.spec.class == PartitionClass::AnyPartition {
-        return lineage
-            .written_head()
-            .map(|head| HolderState::Lost(head.version.clone()));
+        let head = lineage.written_head().ok_or(TakeoverDelay::NoCurrentCopy)?;
+        return Ok((HolderState::Lost(head.version.clone()), TakeoverReason::AnyCopy));
     }
 
     // An agent that is pinned to a laptop stays with it when it sleeps or is carried away. A node
     // that is restarting publishes no summary for a moment, so it could be a laptop too.
     let may_be_portable = desired.travels(view) || summary_of(view.gossip, holder.node).is_none();
     if may_be_portable && desired.intent.pin == Some(holder.node) {
-        return None;
+        return Err(TakeoverDelay::Portable);
+    }
+
+    let silent_for = match (evidence.loss, &holder.state) {
+        (Loss::Announced, HolderState::Closed(last)) => {
+            return Ok((HolderState::Released(last.clone()), TakeoverReason::Announced));
+        }
+        // The final snapshot exists, but has not reached an online member.
+        (Loss::Announced, HolderState::Released(_)) => return Err(TakeoverDelay::NoCurrentCopy),
+        // A holder that announced its leave without a final snapshot has later data than any copy.
+        (Loss::Announced, _) => return Err(TakeoverDelay::NoFinalSnapshot),
+        // If this node did not see the holder fail, the holder may well still be running.
+        (Loss::Unseen, _) => return Err(TakeoverDelay::Unseen),
+        (Loss::Seen { silent_for }, _) => silent_for,
+    };
+    if silent_for < folder.takeover_wait() {
+        return Err(TakeoverDelay::Silence(folder.takeover_wait()));
     }
 
     // The takeover needs a snapshot that contains at least this version.
-    let min_version = match (evidence.loss, &holder.state) {
-        (Loss::Announced, HolderState::Closed(last)) => {
-            return Some(HolderState::Released(last.clone()));
-        }
-        // A holder that announced its leave without a final snapshot has later data than any copy.
-        // And if this node did not see the holder fail, the holder may well still be running.
-        (Loss::Announced | Loss::Unseen, _) => return None,
-        (Loss::Seen { silent_for }, _) if silent_for < folder.takeover_wait() => return None,
-        (Loss::Seen { .. }, HolderState::Closed(last) | HolderState::Released(last)) => last,
-        (Loss::Seen { .. }, HolderState::Open | HolderState::Lost(_)) => {
+    let min_version = match &holder.state {
+        HolderState::Closed(last) | HolderState::Released(last) => last,
+        HolderState::Open | HolderState::Lost(_) => {
             // Only a current record of the holder tells which version is recent enough.
             if !evidence.is_informed {
-                return None;
+                return Err(TakeoverDelay::NoCurrentCopy);
             }
 
-            let record = lineage.record(holder.node)?;
+            let record = lineage.record(holder.node).ok_or(TakeoverDelay::NoCurrentCopy)?;
             let holder_folder = record
                 .folder
                 .as_ref()
-                .filter(|state| state.holder.term == holder.term)?;
+                .filter(|state| state.holder.term == holder.term)
+                .ok_or(TakeoverDelay::NoCurrentCopy)?;
             if holder_folder.is_open() {
-                record.current.as_ref()?
+                record.current.as_ref().ok_or(TakeoverDelay::NoCurrentCopy)?
             } else {
                 &holder_folder.version
             }
         }
     };
 
-    lineage.latest_from(min_version).map(HolderState::Lost)
+    let version = lineage.latest_from(min_version).ok_or(TakeoverDelay::NoCurrentCopy)?;
+    Ok((HolderState::Lost(version), TakeoverReason::Seen { silent_for }))
 }
 
 /// Returns a copy of `holder` with the new `state`, in a later round if that is needed to supersede

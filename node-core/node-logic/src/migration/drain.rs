@@ -27,7 +27,7 @@ use crate::{
         MigrationContext,
         outgoing::{EndedHandOff, HandOffCause, OutgoingHandOffs, snapshot_failure},
     },
-    outbox::{InternalEvent, Outbox},
+    outbox::{InternalEvent, Outbox, StopReason},
     records::{DrainProgress, MigrationFailure},
     supervision::{
         DesiredState, LocalView, desired_state, moves_by_hand_off, placement::PlacementCandidate,
@@ -345,7 +345,8 @@ impl Evacuation {
     /// Stops an agent on this node without a hand-off.
     fn release(&mut self, name: &Name, out: &mut Outbox) {
         self.stopping.insert(name.clone());
-        out.internal_event(InternalEvent::AgentReleased(name.clone()));
+        let reason = StopReason::Released(self.until.cause());
+        out.internal_event(InternalEvent::AgentReleased(name.clone(), reason));
     }
 }
 

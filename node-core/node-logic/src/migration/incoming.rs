@@ -25,7 +25,7 @@ use crate::{
         plan::supports_hand_off,
         transfer::{Chunk, ChunkResult, IncomingTransfer, send},
     },
-    outbox::{Effect, InternalEvent, Outbox},
+    outbox::{Effect, InternalEvent, LogEntry, Outbox},
     records::RecordVersion,
     supervision::{Update, desired_state, exclusions_of, status_of},
 };
@@ -218,6 +218,7 @@ impl IncomingHandOffs {
         // The new instance needs a higher epoch than the instance at the source to win the name.
         out.observe_epoch(now, epoch, from);
         let epoch = out.epoch(now);
+        out.log(LogEntry::HandOff { name: name.clone(), from, to: self.me, cause });
         out.internal_event(InternalEvent::Arrives(name.clone(), epoch, generation));
 
         let incoming = IncomingHandOff {

@@ -21,7 +21,7 @@ use covey_types::{
 use crate::{
     message::{MigrationMessage, TransferId},
     migration::transfer::{OutgoingTransfer, new_transfer_id, send},
-    outbox::{Effect, HandOffStep, InternalEvent, Outbox},
+    outbox::{Effect, HandOffStep, InternalEvent, LogEntry, Outbox},
     records::{ForwardingRecord, NodeRecord, NodeRecordKey, RecordVersion},
     supervision::{LocalView, data_record, desired_state, moves_by_hand_off, status_of},
 };
@@ -283,6 +283,12 @@ impl OutgoingHandOffs {
             cause: Some(cause.for_target()),
         };
         send(to, offer, out);
+        out.log(LogEntry::HandOff {
+            name: name.clone(),
+            from: self.me,
+            to,
+            cause: cause.for_target(),
+        });
 
         debug_assert!(!self.hand_offs.contains_key(name), "V1: {name} has two hand-offs");
         self.hand_offs.insert(name.clone(), outgoing);

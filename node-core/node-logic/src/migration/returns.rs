@@ -11,6 +11,7 @@ use std::{
 
 use covey_types::{
     agent::AgentPhase,
+    event::MoveCause,
     ids::{Name, NodeId},
     time::{Instant, Now},
 };
@@ -21,7 +22,7 @@ use crate::{
         outgoing::{HandOffCause, OutgoingHandOffs},
         plan::obstacle,
     },
-    outbox::{InternalEvent, Outbox},
+    outbox::{InternalEvent, Outbox, StopReason},
     supervision::{
         DesiredState, LocalView, desired_state, freeze_of, moves_by_hand_off, status_of,
     },
@@ -161,7 +162,8 @@ impl Returns {
             } else {
                 // The agent has no hand-off and is stopped. Placement then starts it on `to`,
                 // because it makes the same choice as above.
-                out.internal_event(InternalEvent::AgentReleased(name));
+                let reason = StopReason::Released(MoveCause::Return);
+                out.internal_event(InternalEvent::AgentReleased(name, reason));
             }
         }
     }

@@ -20,7 +20,7 @@ use super::default_names;
 use crate::{
     crdt::CrdtScope,
     node::Node,
-    outbox::{CommandOutcome, Effect, ExportedState, InternalEvent, StoreRecord},
+    outbox::{CommandOutcome, Effect, ExportedState, InternalEvent, StopReason, StoreRecord},
     records::{SharedKey, SharedValue},
     supervision::{intent_of, owner_of, spec_of},
 };
@@ -237,7 +237,10 @@ impl Node {
             (Some(_), Some(_)) => {
                 // The local instances would otherwise compete with the cluster's agent.
                 for instance in agent.spec.instances() {
-                    self.out.internal_event(InternalEvent::AgentReleased(instance));
+                    self.out.internal_event(InternalEvent::AgentReleased(
+                        instance,
+                        StopReason::NameTaken,
+                    ));
                 }
 
                 self.imported.remove(name);

@@ -19,7 +19,7 @@ use covey_types::{
 use crate::{
     membership::Roster,
     node::{Node, joining::OwnAgents},
-    outbox::InternalEvent,
+    outbox::{InternalEvent, StopReason},
     records::{SharedKey, SharedValue, write_id},
     supervision::spec_of,
 };
@@ -196,7 +196,8 @@ impl Node {
         }
 
         for instance in instances {
-            self.out.internal_event(InternalEvent::AgentReleased(instance));
+            self.out
+                .internal_event(InternalEvent::AgentReleased(instance, StopReason::Voided));
         }
     }
 }

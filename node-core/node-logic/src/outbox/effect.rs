@@ -25,7 +25,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication},
-    outbox::{CommandError, CommandOutcome, Detours, Entrance, ExportedState, Route},
+    outbox::{
+        CommandError, CommandOutcome, Detours, Entrance, ExportedState, LogEntry, Route,
+        StartReason, StopReason,
+    },
     records::{LocalVariable, SharedKey, SharedWrite, Snapshot},
 };
 
@@ -88,6 +91,7 @@ pub enum Effect {
         epoch: Epoch,
         /// Fencing token, if granted by the Raft group.
         token: Option<u64>,
+        reason: StartReason,
     },
     /// Requests the lease of an exclusive agent or of this node's names from the Raft group, and
     /// renews it until [`Self::Release`]; every response is an
@@ -132,6 +136,7 @@ pub enum Effect {
         epoch: Epoch,
         /// Timeout before the kill.
         grace: Duration,
+        reason: StopReason,
     },
     /// Sets the route of messages for `name`, or removes the route with `None`.
     Route { name: Name, route: Option<Route> },
@@ -162,6 +167,8 @@ pub enum Effect {
     /// Sets the virtual addresses that this computer should hold; ends in
     /// [`Input::Addresses`](crate::Input::Addresses).
     HoldAddresses(Box<AddressPlan>),
+    /// Writes an entry to the node's log.
+    Log(LogEntry),
     /// Answers a command.
     Reply { ticket: Ticket, result: Result<CommandOutcome, CommandError> },
 }

@@ -13,14 +13,14 @@ use std::{ops::RangeInclusive, sync::Arc};
 use covey_types::{
     agent::{AgentPhase, AgentSpec, replica::base_of},
     certificate::Role,
-    event::PlacementReason,
     ids::{Name, NodeId},
 };
 
 use crate::{
+    outbox::{PlacementRule, StopReason},
     records::SharedKey,
     supervision::{
-        DesiredState, Lineage, TargetChoice,
+        DesiredState, HoldReason, Lineage, TargetChoice,
         decision_inputs::DecisionInputs,
         hosted_agent::{HostedAgent, MigrationStage},
         placement::{self, MemberReachability, PlacementCandidate},
@@ -36,12 +36,14 @@ pub(super) enum Decision {
     Nothing,
     /// Evaluates the agent again after a change or a while.
     Wait,
+    /// Like `Wait`, for an agent whose start is held back.
+    Hold(HoldReason),
     /// Stops the local instance.
-    Stop,
+    Stop(StopReason),
     /// Stops the local instance, and excludes this node because of the given fault.
     GiveUp(String),
     /// Restarts the local instance.
-    Restart,
+    Restart(StopReason),
     /// Replaces the local instance on request of a user. `Some` holds the specification and
     /// generation of the new instance on this node; with `None`, a different node starts it.
     Renew(Option<(Arc<AgentSpec>, u64)>),
@@ -55,7 +57,9 @@ pub(super) enum Decision {
         /// Generations since a user last restarted the agent; each move in between has added one.
         /// The new instance gets the last, and exits in any of them count toward the restart limit.
         generations: RangeInclusive<u64>,
-        reason: PlacementReason,
+        rule: PlacementRule,
+        /// Offline node with which the agent went down, if this is a takeover.
+        lost: Option<NodeId>,
     },
     /// Requests the lease of an exclusive agent from the Raft group.
     Claim(Arc<AgentSpec>),
@@ -78,15 +82,15 @@ impl DecisionInputs<'_> {
         settled: bool,
     ) -> Decision {
         if let Some(hosted) = hosted
-            && !self.has_precedence(hosted)
+            && let Some(winner) = self.superseding_host(hosted)
         {
-            return Decision::Stop;
+            return Decision::Stop(StopReason::Duplicate(winner));
         }
 
         let Some(desired) = self.desired_state(name) else {
             // The agent has been removed.
             return match hosted {
-                Some(_) => Decision::Stop,
+                Some(_) => Decision::Stop(StopReason::Removed),
                 None if self.must_unassign(name) => Decision::Unassign,
                 None => Decision::Nothing,
             };
@@ -96,7 +100,11 @@ impl DecisionInputs<'_> {
             // A finished agent stays listed until it is removed or started again.
             let must_stop =
                 hosted.is_some_and(|hosted| hosted.status.phase != AgentPhase::Finished);
-            return if must_stop { Decision::Stop } else { Decision::Nothing };
+            return if must_stop {
+                Decision::Stop(StopReason::Requested)
+            } else {
+                Decision::Nothing
+            };
         }
 
         if let Some(hosted) = hosted {
@@ -116,15 +124,21 @@ impl DecisionInputs<'_> {
         if let Some(verdict) = self.judge_unplaced(desired) {
             return verdict;
         }
-        if !settled || self.is_elsewhere(&desired.name) || !self.hold_reasons(desired).is_empty() {
+        if !settled {
+            return Decision::Hold(HoldReason::Settling);
+        }
+        if self.is_elsewhere(&desired.name) {
             return Decision::Wait;
+        }
+        if let Some(hold) = self.hold_reasons(desired).into_iter().next() {
+            return Decision::Hold(hold);
         }
 
         let generation = desired.intent.generation;
         let target = match self.choose_or_retry(desired) {
             TargetChoice::Node(node) => node,
             TargetChoice::Assign(nodes) => return Decision::Assign { nodes, generation },
-            TargetChoice::Nowhere(_) => return Decision::Wait,
+            TargetChoice::Nowhere(hold) => return Decision::Hold(hold),
         };
 
         // Every node computes the target, and only the target itself starts the agent.
@@ -134,22 +148,27 @@ impl DecisionInputs<'_> {
         if desired.spec.is_synchronous()
             && Lineage::of(&desired.name, self.view).awaits_standby(self.me)
         {
-            return Decision::Wait;
+            return Decision::Hold(HoldReason::NoStandby);
         }
         if self.lacks_lease(desired) {
             return Decision::Claim(desired.instance_spec());
         }
 
         let generations = generation.saturating_sub(desired.intent.moves)..=generation;
-        let reason = self.start_reason(desired);
-        Decision::Start { spec: desired.instance_spec(), generations, reason }
+        let rule = self.own_placement_rule(desired);
+        let lost = self.lost_host(desired);
+        Decision::Start { spec: desired.instance_spec(), generations, rule, lost }
     }
 
     /// Decides about the local instance of an agent that should run.
     fn decide_hosted(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> Decision {
         let is_outdated = hosted.status.generation < desired.intent.generation;
         if hosted.migration == MigrationStage::Arriving {
-            return if is_outdated { Decision::Stop } else { Decision::Nothing };
+            return if is_outdated {
+                Decision::Stop(StopReason::Outdated)
+            } else {
+                Decision::Nothing
+            };
         }
         if is_outdated {
             return self.decide_outdated(desired);
@@ -166,13 +185,13 @@ impl DecisionInputs<'_> {
         // so that the agent starts afresh as soon as the new files are in place.
         if desired.spec.data.is_some() && Lineage::of(&desired.name, self.view).is_being_replaced()
         {
-            return Decision::Stop;
+            return Decision::Stop(StopReason::DataReplaced);
         }
 
         // The agent's owner has lost the right to a secret. If we kept the agent, its next restart
         // would hand it the secret's newest value.
         if !self.may_use_secrets(&hosted.spec, desired.intent.owner) {
-            return Decision::Stop;
+            return Decision::Stop(StopReason::SecretDenied);
         }
 
         match self.check_running_conditions(hosted, desired) {
@@ -180,15 +199,15 @@ impl DecisionInputs<'_> {
                 Decision::Nothing => self.decide_return(hosted, desired),
                 step => step,
             },
-            HostedDecision::Stop => Decision::Stop,
-            HostedDecision::Restart => Decision::Restart,
+            HostedDecision::Stop(reason) => Decision::Stop(reason),
+            HostedDecision::Restart(reason) => Decision::Restart(reason),
         }
     }
 
     /// Decides about a local instance that was started before the latest restart or move.
     fn decide_outdated(&self, desired: &DesiredState<'_>) -> Decision {
         if self.is_refused(desired) {
-            return Decision::Stop;
+            return Decision::Stop(StopReason::NotPermitted);
         }
 
         // If the agent is pinned to another node that can run it, that node starts it.
@@ -239,34 +258,35 @@ impl DecisionInputs<'_> {
             .any(|name| self.view.secret_rights().denies_use(name, owner))
     }
 
-    /// Returns `false` if the local instance has ended and another node now hosts the agent. If
-    /// both instances are running, `name_registry` decides which one stays.
-    fn has_precedence(&self, hosted: &HostedAgent) -> bool {
-        hosted.status.phase.is_active()
-            || hosted.migration == MigrationStage::Arriving
-            || self.holder(&hosted.spec.name).is_none_or(|(node, _)| node == self.me)
+    /// Returns the other node that hosts the agent, if the local instance has ended. If both
+    /// instances are running, `name_registry` decides which one stays.
+    fn superseding_host(&self, hosted: &HostedAgent) -> Option<NodeId> {
+        if hosted.status.phase.is_active() || hosted.migration == MigrationStage::Arriving {
+            return None;
+        }
+
+        let (node, _) = self.holder(&hosted.spec.name)?;
+        if node == self.me { None } else { Some(node) }
     }
 
-    /// Returns the reason for starting an agent that no online node hosts. If an offline node last
-    /// reported it as alive, and no restart was requested since, the agent went down with that
-    /// node.
-    fn start_reason(&self, desired: &DesiredState<'_>) -> PlacementReason {
-        let was_lost = self.holders.all(&desired.name, self.view.gossip).any(|(_, status)| {
-            status.generation == desired.intent.generation
-                && matches!(
-                    status.phase,
-                    AgentPhase::Starting
-                        | AgentPhase::Running
-                        | AgentPhase::Migrating
-                        | AgentPhase::BackingOff
-                )
-        });
+    /// Returns the node with which an agent without an online host went down: an offline node that
+    /// last reported it as alive, if no restart was requested since.
+    fn lost_host(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
+        let alive = self
+            .holders
+            .all(&desired.name, self.view.gossip)
+            .filter(|(_, status)| {
+                status.generation == desired.intent.generation
+                    && matches!(
+                        status.phase,
+                        AgentPhase::Starting
+                            | AgentPhase::Running
+                            | AgentPhase::Migrating
+                            | AgentPhase::BackingOff
+                    )
+            });
 
-        if was_lost {
-            PlacementReason::NodeDown
-        } else {
-            PlacementReason::Unplaced
-        }
+        alive.max_by_key(|(_, status)| status.epoch).map(|(node, _)| node)
     }
 
     /// Returns `true` if this node, as steward, has to delete the assignment of a removed agent.

@@ -246,6 +246,7 @@ impl DecisionInputs<'_> {
             HoldReason::BackingOff => "restarting after a delay".to_owned(),
             HoldReason::Retrying => "keeps crashing: starts again after a pause".to_owned(),
             HoldReason::Failed => "keeps crashing: restart it manually".to_owned(),
+            HoldReason::NoStandby => "waits for its last computer to choose a standby".to_owned(),
             HoldReason::DataAway(node) => {
                 format!("waits for {}, which may have its newest data", title(node))
             }

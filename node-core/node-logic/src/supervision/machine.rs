@@ -13,6 +13,7 @@ mod retries;
 mod spares;
 mod stacks;
 mod successors;
+mod waits;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,11 +37,11 @@ use self::{retries::FailedStart, spares::Spares, stacks::LocalStacks};
 use crate::{
     gossip::GossipState,
     membership::{Membership, Roster},
-    outbox::{Effect, InternalEvent, Outbox},
+    outbox::{Effect, InternalEvent, LogEntry, Outbox, StopReason},
     records::{AgentAssignment, NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        AgentLeases, DecisionInputs, HostedAgent, PartitionTracker, PendingAssignments, Relations,
-        ReportingNodes,
+        AgentLeases, DecisionInputs, HoldReason, HostedAgent, PartitionTracker, PendingAssignments,
+        Relations, ReportingNodes,
         decision::Decision,
         desired::amend,
         is_leaving,
@@ -100,6 +101,8 @@ pub struct Supervision {
     /// Agents that were told to wait, usually because they cannot start yet. Appending this set to
     /// `dirty` has them all evaluated again.
     waiting: BTreeSet<Name>,
+    /// Reasons why agents cannot start, as last logged.
+    logged_waits: BTreeMap<Name, HoldReason>,
     holders: ReportingNodes,
     moves: MoveTracker,
     pub(super) relations: Relations,
@@ -153,6 +156,7 @@ impl Supervision {
             hosted: BTreeMap::new(),
             dirty: BTreeSet::new(),
             waiting: BTreeSet::new(),
+            logged_waits: BTreeMap::new(),
             holders: ReportingNodes::default(),
             moves: MoveTracker::default(),
             relations: Relations::default(),
@@ -349,9 +353,11 @@ impl Supervision {
             }
 
             // Instances that lose their name or move between nodes.
-            InternalEvent::ClaimLost { name, epoch, .. }
-            | InternalEvent::ArrivalCancelled(name, epoch) => {
-                self.on_claim_lost(now, name, *epoch, out);
+            InternalEvent::ClaimLost { name, epoch, winner } => {
+                self.on_claim_lost(now, name, *epoch, StopReason::Duplicate(*winner), out);
+            }
+            InternalEvent::ArrivalCancelled(name, epoch) => {
+                self.on_claim_lost(now, name, *epoch, StopReason::MoveCancelled, out);
             }
             InternalEvent::HandOff(name, epoch, step) => {
                 self.on_hand_off(now, name, *epoch, *step, out);
@@ -360,9 +366,8 @@ impl Supervision {
                 self.on_incoming_agent(now, name, *epoch, *generation, view, out);
             }
             InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
-            InternalEvent::AgentReleased(name) => {
-                let replacement = None;
-                self.stop(now, name, replacement, out);
+            InternalEvent::AgentReleased(name, reason) => {
+                self.stop(now, name, reason.clone(), out);
             }
             _ => {}
         }
@@ -487,6 +492,9 @@ impl Supervision {
             let inputs = self.decision_inputs(view, &candidates);
             let decision =
                 inputs.decide(&name, self.hosted.get(&name), may_place && !is_announcing);
+            if !is_announcing {
+                self.log_wait(&name, &decision, view, &candidates, out);
+            }
             self.execute(now, &name, decision, view.gossip, out);
 
             // An unused lease would keep every other node from running the agent.
@@ -514,23 +522,30 @@ impl Supervision {
     ) {
         match decision {
             Decision::Nothing => self.assignments.remove(name),
-            Decision::Wait => {
+            Decision::Wait | Decision::Hold(_) => {
                 self.waiting.insert(name.clone());
             }
-            Decision::Stop => {
-                let replacement = None;
-                self.stop(now, name, replacement, out);
+            Decision::Stop(reason) => {
+                self.stop(now, name, reason, out);
             }
             Decision::GiveUp(fault) => self.give_up(now, name, fault, out),
-            Decision::Restart => {
+            Decision::Restart(reason) => {
                 let Some(hosted) = self.hosted.get(name) else { return };
                 let grace = hosted.spec.stop_grace();
-                self.end_instance(now, name, Some(PlacementReason::Relation), grace, out);
+                self.end_instance(now, name, reason, Some(PlacementReason::Relation), grace, out);
             }
-            Decision::Renew(replacement) => self.stop(now, name, replacement, out),
+            Decision::Renew(Some((spec, generation))) => {
+                self.renew(now, name, spec, generation, out)
+            }
+            Decision::Renew(None) => self.stop(now, name, StopReason::Outdated, out),
             Decision::Update(step) => self.execute_update(now, name, step, out),
             Decision::Finish => amend(gossip, name, |amendment| amendment.finished = true, out),
-            Decision::Start { spec, generations, reason } => {
+            Decision::Start { spec, generations, rule, lost } => {
+                out.log(LogEntry::Placed { name: name.clone(), rule, lost });
+                let reason = match lost {
+                    Some(_) => PlacementReason::NodeDown,
+                    None => PlacementReason::Unplaced,
+                };
                 self.start(now, spec, generations, reason, out);
             }
             Decision::Claim(spec) => {

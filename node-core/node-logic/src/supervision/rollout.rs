@@ -14,13 +14,16 @@ use covey_types::{
     time::Instant,
 };
 
-use crate::supervision::{
-    DecisionInputs, DesiredState, HostedAgent, Successor, SuccessorStage, TRIAL_TIME, TargetChoice,
-    Update,
-    decision::Decision,
-    needs_restart,
-    start_failure::start_failure,
-    update::{FailedTrial, may_share_node},
+use crate::{
+    outbox::StopReason,
+    supervision::{
+        DecisionInputs, DesiredState, HostedAgent, Successor, SuccessorStage, TRIAL_TIME,
+        TargetChoice, Update,
+        decision::Decision,
+        needs_restart,
+        start_failure::start_failure,
+        update::{FailedTrial, may_share_node},
+    },
 };
 
 /// Length of the trial when an automatic update installs a newer image. A service counts as failing
@@ -152,7 +155,7 @@ impl DecisionInputs<'_> {
             return Decision::Wait;
         }
         if self.is_refused(desired) {
-            return Decision::Stop;
+            return Decision::Stop(StopReason::NotPermitted);
         }
 
         let step = if !is_outdated {

@@ -12,9 +12,12 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use crate::supervision::{
-    DataGate, DesiredState, HostedAgent, Lineage, decision_inputs::DecisionInputs,
-    majority::PartitionSide, stored_agent,
+use crate::{
+    outbox::StopReason,
+    supervision::{
+        DataGate, DesiredState, HostedAgent, Lineage, decision_inputs::DecisionInputs,
+        majority::PartitionSide, stored_agent,
+    },
 };
 
 /// Reason why an agent does not run although it should.
@@ -83,17 +86,19 @@ pub enum HoldReason {
     DataAway(NodeId),
     /// The given node has not reported the last snapshot of the agent's data yet.
     LastSnapshot(NodeId),
+    /// The node with the data of a synchronous agent has not named a standby yet.
+    NoStandby,
 }
 
 /// Decision about a hosted agent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum HostedDecision {
     /// Continues to run.
     Keep,
     /// Stops until the preconditions hold again.
-    Stop,
+    Stop(StopReason),
     /// Restarts on this node.
-    Restart,
+    Restart(StopReason),
 }
 
 impl DecisionInputs<'_> {
@@ -190,8 +195,8 @@ impl DecisionInputs<'_> {
         if !matches!(phase, AgentPhase::Starting | AgentPhase::Running | AgentPhase::BackingOff) {
             return HostedDecision::Keep;
         }
-        if self.has_lost_precondition(hosted, desired) {
-            return HostedDecision::Stop;
+        if let Some(reason) = self.lost_precondition(hosted, desired) {
+            return HostedDecision::Stop(reason);
         }
 
         // An instance that is backing off is going to restart anyway.
@@ -207,7 +212,9 @@ impl DecisionInputs<'_> {
             }
             let oldest_epoch = self.running(&dependency.on).map(|(_, epoch)| epoch).min();
             if oldest_epoch > Some(epoch) {
-                return HostedDecision::Restart;
+                return HostedDecision::Restart(StopReason::DependencyRestarted(
+                    dependency.on.clone(),
+                ));
             }
         }
 
@@ -215,36 +222,47 @@ impl DecisionInputs<'_> {
             // An agent that cannot restart at once is stopped, which frees its place on this node.
             let must_wait = !self.hold_reasons(desired).is_empty();
             return if must_wait {
-                HostedDecision::Stop
+                HostedDecision::Stop(StopReason::SiblingFailed)
             } else {
-                HostedDecision::Restart
+                HostedDecision::Restart(StopReason::SiblingFailed)
             };
         }
 
         HostedDecision::Keep
     }
 
-    /// Returns `true` if a hosted instance may no longer run on this node.
-    fn has_lost_precondition(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> bool {
+    /// Returns the reason why a hosted instance may no longer run on this node, if any.
+    fn lost_precondition(
+        &self,
+        hosted: &HostedAgent,
+        desired: &DesiredState<'_>,
+    ) -> Option<StopReason> {
         if desired.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
-            return true;
+            return Some(StopReason::Minority);
         }
-        if self.lacks_lease(desired) || self.is_barred_away(desired) {
-            return true;
+        if self.lacks_lease(desired) {
+            return Some(StopReason::LeaseLost);
+        }
+        if self.is_barred_away(desired) {
+            return Some(StopReason::Away);
         }
 
         // Another node may have taken over the agent's data while we were cut off.
         let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
         if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
-            return true;
+            return Some(StopReason::DataSuperseded);
         }
 
         for dependency in &desired.spec.depends_on {
             if dependency.loss == OnLoss::Stop && self.running(&dependency.on).next().is_none() {
-                return true;
+                return Some(StopReason::DependencyLost(dependency.on.clone()));
             }
         }
 
-        desired.spec.group.is_some() && self.failed_sibling(desired).is_some()
+        if desired.spec.group.is_some() && self.failed_sibling(desired).is_some() {
+            return Some(StopReason::SiblingFailed);
+        }
+
+        None
     }
 }

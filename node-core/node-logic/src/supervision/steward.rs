@@ -16,12 +16,15 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use crate::supervision::{
-    DataGate, DesiredState, HoldReason, Lineage,
-    decision_inputs::DecisionInputs,
-    placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
-    proven_host::fallback_host,
-    start_failure::{data_exclusion, excluding_failure, exclusions_of},
+use crate::{
+    outbox::PlacementRule,
+    supervision::{
+        DataGate, DesiredState, HoldReason, Lineage,
+        decision_inputs::DecisionInputs,
+        placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
+        proven_host::fallback_host,
+        start_failure::{data_exclusion, excluding_failure, exclusions_of},
+    },
 };
 
 /// Identifies a zone, the unit across which replicas are spread. It holds the bytes of a node id,
@@ -337,6 +340,25 @@ impl DecisionInputs<'_> {
     /// set, the result is the one that the steward would get, even if this node is not the steward.
     #[must_use]
     pub fn choose_capable(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
+        let (target, _rule) = self.choose_by_rule(desired, as_steward);
+        target
+    }
+
+    /// Returns the rule by which this node has become the target of an agent.
+    pub(super) fn own_placement_rule(&self, desired: &DesiredState<'_>) -> PlacementRule {
+        let as_steward = false;
+        match self.choose_by_rule(desired, as_steward) {
+            (TargetChoice::Node(node), rule) if node == self.me => rule,
+            _ => PlacementRule::LastResort,
+        }
+    }
+
+    /// Returns the result of [`Self::choose_capable`], and the rule that has decided.
+    fn choose_by_rule(
+        &self,
+        desired: &DesiredState<'_>,
+        as_steward: bool,
+    ) -> (TargetChoice, PlacementRule) {
         // The lineage (the history of the agent's data) matters only while no node hosts the agent.
         let is_unplaced = desired.spec.data.is_some() && self.holder(&desired.name).is_none();
         let lineage = if is_unplaced {
@@ -349,40 +371,45 @@ impl DecisionInputs<'_> {
         if let Some(lineage) = &lineage
             && let Some(target) = self.target_by_data(desired, lineage)
         {
-            return target;
+            return (target, PlacementRule::Data);
         }
         if let Some(target) = self.frozen_target(desired) {
-            return target;
+            return (target, PlacementRule::Frozen);
         }
         if let Some(target) = self.target_by_preference(desired) {
-            return target;
+            let rule = match desired.intent.pin {
+                Some(_) => PlacementRule::Preferred,
+                None => PlacementRule::ProvenHost,
+            };
+            return (target, rule);
         }
         if desired.spec.is_pinned() {
             let hold = desired.intent.pin.map_or(HoldReason::NoPin, HoldReason::PinAway);
-            return TargetChoice::Nowhere(hold);
+            return (TargetChoice::Nowhere(hold), PlacementRule::Preferred);
         }
 
         if let Some(lineage) = &lineage
             && let Some(node) = self.first_folder_host(desired, lineage)
         {
-            return TargetChoice::Node(node);
+            return (TargetChoice::Node(node), PlacementRule::Data);
         }
         if self.needs_steward(desired.spec, &desired.name) {
-            return self.assigned_or_picked(desired, as_steward);
+            return (self.assigned_or_picked(desired, as_steward), PlacementRule::Steward);
         }
 
         // Prefer the node that has the data folder already, then the one where the stack was set
         // up.
         let data_home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
-        for home in [data_home, self.origin_of_stack(desired.spec)] {
+        let origin = self.origin_of_stack(desired.spec);
+        for (home, rule) in [(data_home, PlacementRule::Data), (origin, PlacementRule::Origin)] {
             if let Some(home) = home
                 && exclusions_of(self.view, desired, home).is_empty()
             {
-                return TargetChoice::Node(home.node);
+                return (TargetChoice::Node(home.node), rule);
             }
         }
 
-        self.target_by_hashing(desired)
+        (self.target_by_hashing(desired), PlacementRule::Hashing)
     }
 
     /// Returns the target that the agent's data dictates; `None` if the data leaves a choice.

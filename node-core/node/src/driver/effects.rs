@@ -44,6 +44,8 @@ impl Driver {
     }
 
     async fn execute(&mut self, effect: Effect) {
+        self.log.on_effect(&effect, &self.node, self.clock);
+
         match effect {
             // Networks.
             Effect::Send { to, message } => self.parts.net.send(to, &message),
@@ -88,10 +90,9 @@ impl Driver {
             Effect::Release { claim, .. } => self.lease_tasks.release(claim),
 
             // Agents and their data.
-            Effect::StartAgent { spec, epoch, token } => self.start_agent(spec, epoch, token),
+            Effect::StartAgent { spec, epoch, token, .. } => self.start_agent(spec, epoch, token),
             Effect::RestoreAgent { name, epoch, state } => self.restore_agent(name, epoch, state),
             Effect::SuspendAgent { name, epoch } => {
-                tracing::debug!(agent = %name, epoch = epoch.0, "suspending an agent");
                 self.parts.host.suspend_agent(&name, epoch);
             }
             Effect::MergeAgent { name, epoch, state } => {
@@ -119,8 +120,7 @@ impl Driver {
             Effect::DetachAgent { name, epoch, grace } => {
                 self.parts.host.detach_agent(&name, epoch, grace);
             }
-            Effect::StopAgent { name, epoch, grace } => {
-                tracing::debug!(agent = %name, epoch = epoch.0, "stopping an agent");
+            Effect::StopAgent { name, epoch, grace, .. } => {
                 self.parts.host.stop_agent(&name, epoch, grace);
             }
 
@@ -141,6 +141,8 @@ impl Driver {
             Effect::ProbeUplink => self.uplink_probes.start(&self.parts.listen, &self.results),
             Effect::AdmitNetworks(networks) => self.lan_services.admit(networks),
 
+            // The entry was written above.
+            Effect::Log(_) => {}
             Effect::Reply { ticket, result } => self.reply(ticket, result),
         }
     }
@@ -193,7 +195,6 @@ impl Driver {
 
     /// Starts an instance. `token` is the fencing token of an agent that runs under a lease.
     fn start_agent(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: Option<u64>) {
-        tracing::debug!(agent = %spec.name, epoch = epoch.0, ?token, "starting an agent");
         match token {
             Some(token) => self.parts.host.start_exclusive(spec, epoch, token),
             None => self.parts.host.start_agent(spec, epoch),

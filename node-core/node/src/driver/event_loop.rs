@@ -35,6 +35,7 @@ use super::{
     NodeParts, StopCause, adapters,
     inputs::{DriverInput, DriverInputs, InputSource},
     lease_tasks::{LeaseTasks, watch_voters},
+    log::DecisionLog,
     names::NameLeaseFollower,
     problems::ShellProblems,
     route_requests::{RouteRequests, is_useful, may_run},
@@ -57,6 +58,7 @@ pub(crate) struct Driver {
     pub(super) parts: NodeParts,
     pub(super) views: ViewPublisher,
     problems: ShellProblems,
+    pub(super) log: DecisionLog,
     /// Queue through which short background tasks send their results back to the loop.
     pub(super) results: mpsc::Sender<Input>,
     /// Requesters that wait for the result of a command.
@@ -123,6 +125,7 @@ impl Driver {
             parts,
             views,
             problems: ShellProblems::default(),
+            log: DecisionLog::default(),
             results: base.inputs.clone(),
             replies: HashMap::new(),
             last_ticket: 0,
@@ -198,6 +201,7 @@ impl Driver {
                     return StopCause::Broken { message: panic.to_string() };
                 }
                 self.sample().await;
+                self.log.renew_limit(now);
                 sample_at = now + Self::SAMPLE_INTERVAL;
             }
 
@@ -373,6 +377,7 @@ impl Driver {
 
             DriverInput::Host(event) => {
                 tracing::debug!(?event, "host event");
+                self.log.on_host_event(&event, &self.node);
                 self.handle(adapters::to_input(event)).await;
             }
             DriverInput::Request(request) => return self.on_request(request).await,

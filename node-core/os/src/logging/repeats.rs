@@ -5,7 +5,7 @@
 //! instead of writing them all.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::{self, Write},
     time::{Duration, Instant},
 };
@@ -19,6 +19,7 @@ use super::recent;
 
 /// Writes the log to standard error, and suppresses repeats. Warnings and errors that differ only
 /// in digits count as repeats; only the 1st, 10th, 100th and so on within a minute are written.
+/// The first one about each agent is written too, because `web1` and `web2` differ only in digits.
 #[derive(Debug, Default)]
 pub(super) struct FoldingLogWriter {
     repeats: Mutex<Repeats>,
@@ -42,6 +43,8 @@ struct Repeats {
 struct Occurrences {
     first_seen: Instant,
     count: u32,
+    /// Agents about which the warning was written.
+    agents: BTreeSet<String>,
 }
 
 impl<'a> MakeWriter<'a> for FoldingLogWriter {
@@ -124,10 +127,23 @@ fn starts_with_colour(text: &str) -> bool {
     matches!(code, "0" | "1" | "2" | "3" | "31" | "32" | "33" | "34" | "35")
 }
 
+/// Returns the agent that a formatted event names, in its span or in a field.
+fn agent_of(event: &[u8]) -> Option<String> {
+    let text = String::from_utf8_lossy(event);
+    let text = ansi::strip(&text);
+    let (_, rest) = text
+        .split_once(" agent{name=")
+        .or_else(|| text.split_once(" agent="))?;
+    rest.split([' ', '}', '\n']).next().map(str::to_owned)
+}
+
 impl Repeats {
     const WINDOW: Duration = Duration::from_mins(1);
     /// Maximum number of distinct warnings; more than a node emits.
     const CAPACITY: usize = 256;
+    /// Maximum number of agents that get their own line of one warning. If more have the same fault,
+    /// it is not theirs.
+    const MAX_AGENTS: usize = 32;
 
     /// Counts an event. Returns the count of its repeats so far if the event should be written, and
     /// `None` if it is suppressed.
@@ -141,11 +157,19 @@ impl Repeats {
             return Some(1);
         }
 
-        let seen = self
-            .by_text
-            .entry(key)
-            .or_insert(Occurrences { first_seen: now, count: 0 });
+        let seen = self.by_text.entry(key).or_insert(Occurrences {
+            first_seen: now,
+            count: 0,
+            agents: BTreeSet::new(),
+        });
         seen.count = seen.count.saturating_add(1);
+
+        if seen.agents.len() < Self::MAX_AGENTS
+            && let Some(agent) = agent_of(event)
+            && seen.agents.insert(agent)
+        {
+            return Some(1);
+        }
 
         let is_power_of_ten = 10_u32.pow(seen.count.ilog10()) == seen.count;
         if is_power_of_ten { Some(seen.count) } else { None }
@@ -169,6 +193,19 @@ mod tests {
         assert_eq!(written_counts.collect::<Vec<_>>(), [1, 10, 100]);
         assert_eq!(record_after(2, "12:07 WARN the disk is full"), Some(1));
         assert_eq!(record_after(61, "13:07 WARN agent-7 fell"), Some(1));
+    }
+
+    #[test]
+    fn warning_about_a_second_agent_is_no_repeat() {
+        for form in ["WARN \x1b[1magent\x1b[0m{name=NAME}: fell\n", "WARN fell agent=NAME\n"] {
+            let mut repeats = Repeats::default();
+            let now = Instant::now();
+
+            let counts = ["web1", "web2", "web1", "web2"]
+                .map(|name| repeats.record(form.replace("NAME", name).as_bytes(), now));
+
+            assert_eq!(counts, [Some(1), Some(1), None, None], "{form}");
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@ use covey_types::{
     Epoch, Name, NodeId,
     agent::{AgentSpec, CommitPolicy, HolderState},
 };
+use tracing::Instrument as _;
 
 use super::Host;
 use crate::{
@@ -15,6 +16,7 @@ use crate::{
         commit::{self, CommitError},
         table::InstanceLookup,
     },
+    span::agent_span,
 };
 
 impl Host {
@@ -61,7 +63,7 @@ impl Host {
     /// Emits [`HostEvent::Data`](crate::HostEvent::Data) before it acknowledges a commit.
     pub async fn receive_commits(self, name: Name, from: NodeId, tunnel: Box<dyn CommitTunnel>) {
         let service = commit::serve(&self.inner, &self.commits, &name, from, tunnel);
-        if let Err(error) = Box::pin(service).await {
+        if let Err(error) = Box::pin(service).instrument(agent_span(&name)).await {
             tracing::debug!(agent = %name, peer = ?from, %error, "tunnel for commits ended");
         }
     }
@@ -72,7 +74,9 @@ impl Host {
         if spec.is_synchronous() {
             let barrier = self.commits.open(&spec.name, agent.instance.epoch);
             let commits = commit::run(Arc::clone(&self.inner), Arc::clone(agent), barrier);
-            self.inner.tasks.spawn_critical("commits", commits);
+            self.inner
+                .tasks
+                .spawn_critical("commits", commits.instrument(agent_span(&spec.name)));
         }
     }
 

@@ -21,11 +21,13 @@ use covey_types::{
     },
 };
 use tokio::sync::oneshot;
+use tracing::Instrument as _;
 
 use super::Host;
 use crate::{
     node_api::FetchError,
     runtime::{container::places::recreate_volume, process::tree, table::InstanceLookup},
+    span::agent_span,
 };
 
 impl Host {
@@ -54,6 +56,12 @@ impl Host {
     /// Performs an operation on the data of an agent, and emits
     /// [`HostEvent::Data`](crate::HostEvent::Data).
     pub async fn operate_on_data(&self, name: Name, operation: DataOperation) {
+        let span = agent_span(&name);
+        self.perform(name, operation).instrument(span).await;
+    }
+
+    async fn perform(&self, name: Name, operation: DataOperation) {
+        let title = title_of(&operation);
         let host = &self.inner;
         let agent = name.clone();
 
@@ -80,6 +88,9 @@ impl Host {
                 };
 
                 let failure = result.err().map(|error| error.to_string());
+                if let Some(error) = &failure {
+                    tracing::warn!(operation = title, %error, "data operation failed");
+                }
                 return host
                     .report_data(&name, DataOutcome::ReplacementStep { id, failure })
                     .await;
@@ -126,7 +137,7 @@ impl Host {
         };
 
         if let Err(error) = result {
-            tracing::warn!(agent = %name, %error, "data operation failed; retrying");
+            tracing::warn!(operation = title, %error, "data operation failed; retrying");
         }
         host.report_data(&name, DataOutcome::Done).await;
     }
@@ -243,7 +254,7 @@ impl Host {
         let agent = name.clone();
         let staging = host.on_disk(move |folders| folders.stage_replacement(&agent, &replacement));
         if let Err(error) = staging.await {
-            tracing::debug!(agent = %name, %error, "new files are staged only after the stop");
+            tracing::debug!(%error, "new files are staged only after the stop");
         }
 
         let stage = ReplacementStage::Prepared { id, content };
@@ -288,15 +299,32 @@ impl Host {
         if let Some(parent) = &base.snapshot
             && let Err(error) = self.inner.store_snapshot(&name, parent, &base.sources).await
         {
-            tracing::info!(
-                agent = %name,
-                %error,
-                "cannot fetch the replaced snapshot; it stays on its nodes only"
-            );
+            tracing::info!(%error, "cannot fetch the replaced snapshot; it stays on its nodes only");
         }
 
         self.inner
             .on_disk(move |folders| folders.apply_replacement(&name, &base, &replacement))
             .await
+    }
+}
+
+/// Names an operation for the log.
+fn title_of(operation: &DataOperation) -> &'static str {
+    match operation {
+        DataOperation::Fetch { .. } => "copy a snapshot",
+        DataOperation::RecordHolder(_) => "record which computer used the data last",
+        DataOperation::RecordCopies(_) => "record the copies on other computers",
+        DataOperation::RecordSynchronousStandby(_) => "record the standby",
+        DataOperation::Confirm(_) => "record whether another computer may have taken over",
+        DataOperation::Close(_) => "take the final snapshot",
+        DataOperation::Retire(_) => "delete the unused data folder",
+        DataOperation::ReleaseEdits(_) => "allow overwriting the edited folder",
+        DataOperation::EndStandby => "delete the files kept for a takeover",
+        DataOperation::Forget(_) => "delete snapshots",
+        DataOperation::EndTrial(_) => "record the end of an update",
+        DataOperation::Replace(_, ReplacementStep::Prepare) => "prepare a restore or an import",
+        DataOperation::Replace(_, ReplacementStep::Apply(_)) => "apply a restore or an import",
+        DataOperation::AbandonReplacement(_) => "cancel a restore or an import",
+        DataOperation::SetCommitPolicy(_) => "set the policy for commits",
     }
 }

@@ -221,6 +221,9 @@ impl World {
         }
         for effect in effects {
             self.trace.effect(self.now, machine, &effect);
+            if let Some(effects) = &mut self.recorded_effects {
+                effects.push((machine, effect.clone()));
+            }
             if !self.is_dropped_by_bug(machine, &effect) {
                 self.perform(machine, effect);
             }
@@ -292,6 +295,7 @@ impl World {
             Effect::SetHello(_)
             | Effect::LobbyLocated { .. }
             | Effect::Archive(_)
+            | Effect::Log(_)
             | Effect::ListenForContainers(_)
             | Effect::AdmitNetworks(_)
             | Effect::HoldAddresses(_)
@@ -352,7 +356,7 @@ impl World {
             Effect::Data { name, operation } => {
                 self.schedule_data_step(machine, name, DataStep::Operate(operation));
             }
-            Effect::StopAgent { name, epoch, grace }
+            Effect::StopAgent { name, epoch, grace, .. }
             | Effect::DetachAgent { name, epoch, grace } => {
                 self.stop_agent(machine, name, epoch, grace);
             }

@@ -11,7 +11,7 @@ use crate::{
     event_store::StoreContext,
     membership::{Membership, Roster},
     node::Node,
-    outbox::{Effect, InternalEvent},
+    outbox::{Effect, InternalEvent, LogEntry},
     records::{NodeRecordKey, SharedKey, SharedValue},
     routes::RoutePublisher,
 };
@@ -124,6 +124,12 @@ impl Node {
     /// Offers an internal event to every service, in the order listed in the documentation of
     /// `node`.
     fn offer(&mut self, now: Now, event: InternalEvent) {
+        if let InternalEvent::Event(_, kind) = &event
+            && let Some(entry) = LogEntry::of_event(kind)
+        {
+            self.out.log(entry);
+        }
+
         // The node itself reacts first. The arms that return consume the event.
         match &event {
             InternalEvent::PublishRecord(..) | InternalEvent::WriteShared(..) => {

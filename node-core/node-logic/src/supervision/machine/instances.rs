@@ -25,7 +25,9 @@ use covey_types::{
 
 use super::retries::FailedStart;
 use crate::{
-    outbox::{Effect, HandOffStep, HostReport, InternalEvent, Outbox},
+    outbox::{
+        Effect, HandOffStep, HostReport, InternalEvent, LogEntry, Outbox, StartReason, StopReason,
+    },
     records::{NodeRecord, NodeRecordKey},
     supervision::{
         HostedAgent, LocalView, MigrationStage, Supervision, desired_state, needs_restart,
@@ -213,6 +215,10 @@ impl Supervision {
         }
 
         record_exit(name, exit.reason.clone(), next_phase, out);
+        if consequence == ExitConsequence::Park {
+            let reason = "keeps crashing, and has reached its restart limit".to_owned();
+            out.log(LogEntry::Waits { name: name.clone(), reason });
+        }
 
         if consequence != ExitConsequence::Finish {
             hosted.status.crash_epoch = out.epoch(now);
@@ -274,7 +280,14 @@ impl Supervision {
     }
 
     /// Ends an instance that has lost the agent's name, or whose move to this node was cancelled.
-    pub(super) fn on_claim_lost(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
+    pub(super) fn on_claim_lost(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        reason: StopReason,
+        out: &mut Outbox,
+    ) {
         let Some(hosted) = self.hosted.get(name) else { return };
         if hosted.status.epoch != epoch {
             return;
@@ -283,8 +296,7 @@ impl Supervision {
         if hosted.migration == MigrationStage::Sent {
             self.stop_after_move(now, name, out);
         } else {
-            let replacement = None;
-            self.stop(now, name, replacement, out);
+            self.stop(now, name, reason, out);
         }
     }
 
@@ -310,8 +322,7 @@ impl Supervision {
         if is_replacement_lost {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         } else {
-            let replacement = None;
-            self.stop(now, name, replacement, out);
+            self.stop(now, name, StopReason::Moved, out);
         }
     }
 
@@ -323,8 +334,7 @@ impl Supervision {
                 .entry(name.clone())
                 .or_insert(now.at + Self::FINISH_TIME);
         } else {
-            let replacement = None;
-            self.stop(now, name, replacement, out);
+            self.stop(now, name, StopReason::Moved, out);
         }
     }
 
@@ -427,7 +437,12 @@ impl Supervision {
 
         let epoch = hosted.status.epoch;
         self.tcp_ports.close(&hosted.spec, out);
-        out.effect(Effect::StartAgent { spec: Arc::clone(&hosted.spec), epoch, token });
+        out.effect(Effect::StartAgent {
+            spec: Arc::clone(&hosted.spec),
+            epoch,
+            token,
+            reason: StartReason::Placed(reason),
+        });
         set_phase(now, hosted, AgentPhase::Starting, out);
 
         if hosted.spec.data.is_some() {
@@ -437,36 +452,39 @@ impl Supervision {
         }
     }
 
-    /// Stops an agent of this node; `replacement` holds the specification and generation of a new
-    /// instance to start here.
-    pub(super) fn stop(
+    /// Stops an agent, and gives it up.
+    pub(super) fn stop(&mut self, now: Now, name: &Name, reason: StopReason, out: &mut Outbox) {
+        let Some(hosted) = self.hosted.get(name) else { return };
+        let grace = hosted.spec.stop_grace();
+        let no_restart = None;
+        self.end_instance(now, name, reason, no_restart, grace, out);
+    }
+
+    /// Replaces the instance of an agent by one of `spec`, on request of a user.
+    pub(super) fn renew(
         &mut self,
         now: Now,
         name: &Name,
-        replacement: Option<(Arc<AgentSpec>, u64)>,
+        spec: Arc<AgentSpec>,
+        generation: u64,
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else {
             return;
         };
 
-        // The old instance stops by its own specification, which may be replaced below.
+        // The old instance stops by its own specification.
         let grace = hosted.spec.stop_grace();
+        hosted.spec = spec;
+        hosted.status.generation = generation;
 
-        let mut restart_reason = None;
-        if let Some((spec, generation)) = replacement {
-            restart_reason = Some(PlacementReason::Requested);
+        // A restart by a user forgives all earlier crashes.
+        hosted.status.restarts = 0;
+        hosted.crashes = 0;
+        hosted.status.exit_times.clear();
 
-            hosted.spec = spec;
-            hosted.status.generation = generation;
-
-            // A restart by a user forgives all earlier crashes.
-            hosted.status.restarts = 0;
-            hosted.crashes = 0;
-            hosted.status.exit_times.clear();
-        }
-
-        self.end_instance(now, name, restart_reason, grace, out);
+        let restart_reason = Some(PlacementReason::Requested);
+        self.end_instance(now, name, StopReason::Outdated, restart_reason, grace, out);
     }
 
     /// Ends the instance of an agent on this node. With a `restart_reason`, a new instance starts
@@ -475,6 +493,7 @@ impl Supervision {
         &mut self,
         now: Now,
         name: &Name,
+        reason: StopReason,
         restart_reason: Option<PlacementReason>,
         grace: Duration,
         out: &mut Outbox,
@@ -489,7 +508,7 @@ impl Supervision {
         match hosted.status.phase {
             AgentPhase::Arriving => {
                 out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
-                out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+                out.effect(Effect::StopAgent { name: name.clone(), epoch, grace, reason });
             }
             AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating => {
                 out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
@@ -499,7 +518,7 @@ impl Supervision {
                 if is_update && hosted.spec.outlives_node() {
                     out.effect(Effect::DetachAgent { name: name.clone(), epoch, grace });
                 } else {
-                    out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+                    out.effect(Effect::StopAgent { name: name.clone(), epoch, grace, reason });
                 }
                 set_phase(now, hosted, AgentPhase::Stopping, out);
             }
@@ -565,8 +584,7 @@ impl Supervision {
             .get(name)
             .is_some_and(|hosted| live_phases.contains(&hosted.status.phase))
         {
-            let replacement = None;
-            self.stop(now, name, replacement, out);
+            self.stop(now, name, StopReason::LeaseLost, out);
         }
         self.dirty.insert(name.clone());
     }
@@ -652,7 +670,12 @@ impl Supervision {
         };
 
         self.tcp_ports.close(&spec, out);
-        out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
+        out.effect(Effect::StartAgent {
+            spec: Arc::clone(&spec),
+            epoch,
+            token: None,
+            reason: StartReason::HandOff,
+        });
 
         let hosted = HostedAgent::new(spec, status, MigrationStage::Arriving);
         publish_status(name, Some(&hosted.status), out);

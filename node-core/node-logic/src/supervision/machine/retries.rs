@@ -13,7 +13,7 @@ use covey_types::{
 };
 
 use crate::{
-    outbox::Outbox,
+    outbox::{Outbox, StopReason},
     records::{NodeRecord, NodeRecordKey, StartFailure},
     supervision::{
         DesiredState, Lineage, LocalView, Supervision, desired_state, proven_host::fallback_host,
@@ -164,8 +164,7 @@ impl Supervision {
         if let Some(failure) = self.start_failures.get_mut(name) {
             failure.has_crashed = true;
         }
-        let replacement = None;
-        self.stop(now, name, replacement, out);
+        self.stop(now, name, StopReason::KeepsCrashing, out);
     }
 
     /// Withdraws the expired failures, and offers the attempts that are due.

@@ -25,7 +25,7 @@ use covey_types::{
 use super::instances::set_phase;
 use crate::{
     membership::{Loss, Membership},
-    outbox::{Detours, Effect, HostReport, Outbox, Route},
+    outbox::{Detours, Effect, HostReport, Outbox, Route, StartReason, StopReason},
     records::{NodeRecord, NodeRecordKey, PeerState},
     supervision::{
         DecisionInputs, DesiredState, HostedAgent, LocalView, MigrationStage, Supervision,
@@ -153,7 +153,12 @@ impl Supervision {
         let epoch = out.epoch(now);
         out.event(EventKind::AgentPlaced { name: name.clone(), reason: PlacementReason::Spare });
         self.tcp_ports.close(&spec, out);
-        out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
+        out.effect(Effect::StartAgent {
+            spec: Arc::clone(&spec),
+            epoch,
+            token: None,
+            reason: StartReason::Placed(PlacementReason::Spare),
+        });
 
         let spare = Spare {
             spec,
@@ -401,7 +406,12 @@ impl Spare {
 
         self.enter(SpareStage::Stopping, out);
         let name = self.spec.name.clone();
-        out.effect(Effect::StopAgent { name, epoch: self.epoch, grace: self.spec.stop_grace() });
+        out.effect(Effect::StopAgent {
+            name,
+            epoch: self.epoch,
+            grace: self.spec.stop_grace(),
+            reason: StopReason::SpareUnneeded,
+        });
     }
 
     /// Changes the stage. The record of the spare exists exactly while the spare serves.

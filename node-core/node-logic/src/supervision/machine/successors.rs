@@ -15,7 +15,7 @@ use covey_types::{
 
 use super::instances::{record_exit, set_phase};
 use crate::{
-    outbox::{Effect, HostReport, InternalEvent, Outbox},
+    outbox::{Effect, HostReport, InternalEvent, Outbox, StartReason, StopReason},
     records::{SharedKey, SharedValue},
     supervision::{Successor, SuccessorStage, Supervision, rollout::UpdateStep},
 };
@@ -50,7 +50,12 @@ impl Supervision {
                     return;
                 };
                 let epoch = out.epoch(now);
-                out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
+                out.effect(Effect::StartAgent {
+                    spec: Arc::clone(&spec),
+                    epoch,
+                    token: None,
+                    reason: StartReason::Placed(PlacementReason::Update),
+                });
                 hosted.successor = Some(Successor { spec, epoch, stage: SuccessorStage::Starting });
             }
             UpdateStep::CancelSuccessor => self.cancel_successor(name, out),
@@ -80,7 +85,7 @@ impl Supervision {
         hosted.status.restarts = 0;
         hosted.status.exit_times.clear();
 
-        self.end_instance(now, name, Some(PlacementReason::Update), grace, out);
+        self.end_instance(now, name, StopReason::Update, Some(PlacementReason::Update), grace, out);
     }
 
     /// Makes the successor the instance of its agent. The former instance finishes its requests.
@@ -132,7 +137,12 @@ impl Supervision {
         let grace = spec.stop_grace();
         self.retired
             .insert((name.clone(), epoch), RetiredInstance { stops_at: None, grace });
-        out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+        out.effect(Effect::StopAgent {
+            name: name.clone(),
+            epoch,
+            grace,
+            reason: StopReason::UpdateCancelled,
+        });
     }
 
     /// Handles a report of the runner about a successor or a retired instance.
@@ -172,6 +182,7 @@ impl Supervision {
                     name: name.clone(),
                     epoch: *epoch,
                     grace: retired.grace,
+                    reason: StopReason::Update,
                 });
             }
         }

@@ -80,6 +80,10 @@ impl DataOperations {
         self.spawn(async move {
             let outcome = work.await;
             let agents = claim.own_names.clone();
+            if let Err(error) = &outcome {
+                log_failure(&agents, error);
+            }
+
             // The names are released first, so that the caller can start its next operation at
             // once.
             drop(claim);
@@ -111,6 +115,13 @@ impl DataOperations {
         // A `JoinSet` keeps finished tasks until they are joined.
         while tasks.try_join_next().is_some() {}
         tasks.spawn(task);
+    }
+}
+
+fn log_failure(names: &BTreeSet<Name>, error: &dyn Display) {
+    for name in names {
+        let _entered = covey_runner::agent_span(name).entered();
+        tracing::warn!(%error, "command on the data has failed");
     }
 }
 

@@ -60,6 +60,10 @@ where
         }
 
         let result = flush().await;
+        if let Err(error) = &result {
+            tracing::warn!(%error, "cannot flush the data folder to the disk");
+        }
+
         barrier.update(|progress| {
             progress.flushed = ticket;
             // The system reports a failed write only once, and it may belong to a later ticket.
@@ -163,7 +167,7 @@ impl Rounds<'_> {
                 }
                 Err(error) => error,
             };
-            tracing::debug!(%error, "round of commits failed");
+            tracing::warn!(%error, "commit has not reached the standby");
 
             // The last snapshot of an instance gets one attempt.
             if phase != Phase::Running {

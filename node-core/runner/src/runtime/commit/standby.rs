@@ -85,7 +85,10 @@ impl Standby<'_> {
             let storing = Box::pin(self.store(push));
             let reply = match with_progress(&mut writer, storing, has_progressed).await {
                 Ok(()) => Reply::Stored,
-                Err(error) => Reply::Refused(error.to_string()),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot store a commit as the standby");
+                    Reply::Refused(error.to_string())
+                }
             };
             message::write(&mut writer, &reply).await?;
         }

@@ -15,12 +15,18 @@ use crate::{
     event::HostEvent,
     node_api::FetchError,
     runtime::{folders::DataFolders, host_state::HostInner},
+    span::agent_span,
 };
 
 impl HostInner {
     /// Reports an agent's catalog to the node. If old snapshots of any agent were deleted to free
     /// space since the last report, the node is told about those first.
     pub(crate) async fn report_data(&self, name: &Name, outcome: DataOutcome) {
+        if let DataOutcome::SnapshotFailed(error) = &outcome {
+            // Snapshots of stopped agents are taken outside of any span.
+            agent_span(name).in_scope(|| tracing::warn!(%error, "cannot take a snapshot"));
+        }
+
         for (agent, count) in self.programs.folders.take_shed_counts() {
             self.emit_report(agent, DataOutcome::HistoryShed(count)).await;
         }
@@ -98,9 +104,13 @@ impl HostInner {
         operation: impl FnOnce(&DataFolders) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         let folders = Arc::clone(&self.programs.folders);
-        tokio::task::spawn_blocking(move || operation(&folders))
-            .await
-            .map_err(io::Error::other)?
+        let span = tracing::Span::current();
+        tokio::task::spawn_blocking(move || {
+            let _entered = span.enter();
+            operation(&folders)
+        })
+        .await
+        .map_err(io::Error::other)?
     }
 
     /// Fetches a snapshot and reports the outcome. The standby, the node on which the agent would
@@ -112,7 +122,12 @@ impl HostInner {
         sources: &[NodeId],
         is_standby: bool,
     ) {
-        let outcome = match self.store_snapshot(name, snapshot, sources).await {
+        let result = self.store_snapshot(name, snapshot, sources).await;
+        if let Err(error) = &result {
+            tracing::warn!(%error, "cannot copy a snapshot to this computer");
+        }
+
+        let outcome = match result {
             Ok(()) => DataOutcome::Fetched,
             Err(FetchError::Unavailable(_)) => DataOutcome::Unavailable,
             Err(error) => DataOutcome::Refused(error.to_string()),
