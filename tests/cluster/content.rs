@@ -20,11 +20,11 @@ const COMPARE_BYTES: usize = 1 << 20;
 #[test]
 fn files_arrive_although_their_source_is_killed_half_way() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    let [source, holder, reader] = &mut cluster.nodes[..] else {
+    let [source, provider, reader] = &mut cluster.nodes[..] else {
         panic!("three nodes")
     };
     let file = StoredFile::new(&source.caller().unwrap(), FILE_BYTES, TIMEOUT).unwrap();
-    drop(file.fetch(&holder.caller().unwrap(), TIMEOUT).unwrap());
+    drop(file.fetch(&provider.caller().unwrap(), TIMEOUT).unwrap());
 
     let caller = reader.caller().unwrap();
     let fetch_result = thread::scope(|scope| {

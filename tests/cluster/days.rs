@@ -108,17 +108,17 @@ fn person_continues_from_the_standby_after_a_power_cut() {
     let scratch = tempfile::tempdir().unwrap();
     let journals = [Journal::with_defaults(&cluster.nodes[0], "sqlite", scratch.path())];
     await_stable(&cluster, &journals);
-    let holder_index = cluster.host_index("sqlite");
+    let host_index = cluster.host_index("sqlite");
     let journal = &journals[0];
     let report_count = journal.await_entries(300);
-    let Wall(snapshot_ms) = cluster.nodes[1 - holder_index].agent("sqlite").data.unwrap().taken;
+    let Wall(snapshot_ms) = cluster.nodes[1 - host_index].agent("sqlite").data.unwrap().taken;
 
     cluster.nodes.iter().for_each(Node::unplug);
     volumes.iter().for_each(Volume::cut_power);
     cluster.nodes.iter_mut().for_each(Node::kill);
     cluster.await_processes::<0>("sqlite");
-    volumes[1 - holder_index].remount();
-    let standby = &mut cluster.nodes[1 - holder_index];
+    volumes[1 - host_index].remount();
+    let standby = &mut cluster.nodes[1 - host_index];
     standby.plug();
     standby.start();
     eventually("the agent waits for a person", RECOVERY_TIMEOUT, || {

@@ -109,7 +109,7 @@ fn many_interfaces_and_a_taken_port_are_reported_and_block_no_peer() {
 }
 
 #[test]
-fn taken_port_is_named_with_its_holder() {
+fn taken_port_is_named_with_its_owner() {
     let Some(lan) = Lan::new(1) else { return };
     let listener = lan.inside(1, || TcpListener::bind("0.0.0.0:4700").unwrap());
     let mut node = Node::new(&lan, 1, "a", "");

@@ -114,7 +114,7 @@ fn outage_with_a_lost_disk() -> History {
     let steps = vec![
         Step::Wait(Duration::from_secs(15)),
         Step::Outage(Duration::ZERO),
-        Step::Event(Target::Holder, Event::Destroy),
+        Step::Event(Target::Primary, Event::Destroy),
     ];
     History { home: two_computers(), steps }
 }

@@ -74,11 +74,11 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     let _volume = Volume::under(&cluster.nodes[2].data(), VOLUME_MIB);
     cluster.nodes[2].start();
     cluster.await_all();
-    let [source, holder, full_node] = &cluster.nodes[..] else {
+    let [source, provider, full_node] = &cluster.nodes[..] else {
         panic!("three nodes")
     };
-    let [source_caller, holder_caller, full_caller] =
-        [source, holder, full_node].map(|node| node.caller().unwrap());
+    let [source_caller, provider_caller, full_caller] =
+        [source, provider, full_node].map(|node| node.caller().unwrap());
 
     let large_file = StoredFile::new(&source_caller, LARGE_FILE_BYTES, TIMEOUT).unwrap();
     let error = large_file.fetch(&full_caller, TIMEOUT).unwrap_err();
@@ -88,20 +88,20 @@ fn full_disk_damage_and_quota_stop_nothing_else() {
     await_ok("the node takes part in consensus", || increment_counter(full_node));
 
     let small_file = StoredFile::new(&source_caller, SMALL_FILE_BYTES, TIMEOUT).unwrap();
-    drop(small_file.fetch(&holder_caller, TIMEOUT).unwrap());
-    for part in object_files(holder) {
+    drop(small_file.fetch(&provider_caller, TIMEOUT).unwrap());
+    for part in object_files(provider) {
         let file = File::options()
             .read(true)
             .write(true)
-            .open(holder.data().join(part))
+            .open(provider.data().join(part))
             .unwrap();
         let mut byte = [0];
         file.read_exact_at(&mut byte, 0).unwrap();
         file.write_all_at(&[byte[0] ^ 1], 0).unwrap();
     }
-    let address = format!("{}?from={}", small_file.address, holder.id());
+    let address = format!("{}?from={}", small_file.address, provider.id());
     small_file.compare(full_caller.content("GET", &address, &[], TIMEOUT).unwrap());
-    assert!(holder.log().contains("object of the content store is damaged"));
+    assert!(provider.log().contains("object of the content store is damaged"));
 
     source.cli_ok(&["setting", "set", &format!("content.quota={QUOTA_MIB}"), "--here"]);
     let check_quota = || match size(source) {

@@ -15,7 +15,7 @@ fn sqlite_keeps_every_acknowledged_write() {
     };
     trial.set_synchronous(true);
 
-    trial.survive(1, [Loss::Reboot, Loss::Standby, Loss::Holder]);
+    trial.survive(1, [Loss::Reboot, Loss::Standby, Loss::Primary]);
 }
 
 #[test]
@@ -25,7 +25,7 @@ fn postgres_keeps_every_acknowledged_write_and_its_port() {
     };
     trial.set_synchronous(true);
 
-    trial.survive(2, [Loss::Holder]);
+    trial.survive(2, [Loss::Primary]);
 
     trial.set_synchronous(false);
     trial.assert_nothing_is_lost();
@@ -41,10 +41,10 @@ mod series {
     };
 
     /// Losses after which the other computer must continue alone.
-    const TAKEOVERS: &[Loss] = &[Loss::Holder, Loss::Holder, Loss::Standby];
-    /// Losses in which the holder comes back with the disk that the power loss has left. They begin
-    /// with a takeover so that both computers have each role.
-    const REBOOTS: &[Loss] = &[Loss::Holder, Loss::Reboot, Loss::Both, Loss::LateReboot];
+    const TAKEOVERS: &[Loss] = &[Loss::Primary, Loss::Primary, Loss::Standby];
+    /// Losses in which the primary comes back with the disk that the power loss has left. They
+    /// begin with a takeover so that both computers have each role.
+    const REBOOTS: &[Loss] = &[Loss::Primary, Loss::Reboot, Loss::Both, Loss::LateReboot];
 
     #[test]
     fn sqlite_survives_takeovers_and_reboots() {
@@ -95,8 +95,9 @@ mod series {
 mod variants {
     use super::{Loss, application};
 
-    /// Losses that test the copy on the standby, and the holder's own disk, on each computer.
-    const LOSSES: [Loss; 5] = [Loss::Both, Loss::Holder, Loss::Reboot, Loss::Standby, Loss::Holder];
+    /// Losses that test the copy on the standby, and the primary's own disk, on each computer.
+    const LOSSES: [Loss; 5] =
+        [Loss::Both, Loss::Primary, Loss::Reboot, Loss::Standby, Loss::Primary];
 
     #[test]
     fn writes_through_a_mapping_are_kept() {
@@ -129,7 +130,8 @@ mod variants {
         };
         trial.set_synchronous(true);
 
-        trial.survive(10, [Loss::AfterStandby, Loss::AfterCutCable, Loss::InCatchUp, Loss::Holder]);
+        trial
+            .survive(10, [Loss::AfterStandby, Loss::AfterCutCable, Loss::InCatchUp, Loss::Primary]);
     }
 
     #[test]
@@ -138,7 +140,7 @@ mod variants {
             return;
         };
 
-        trial.repeat_until_rows_are_lost(Loss::Holder);
+        trial.repeat_until_rows_are_lost(Loss::Primary);
     }
 
     /// Shows that the disks of these tests do discard writes.
@@ -157,6 +159,6 @@ mod variants {
             return;
         };
 
-        trial.repeat_until_rows_are_lost(Loss::Holder);
+        trial.repeat_until_rows_are_lost(Loss::Primary);
     }
 }

@@ -85,7 +85,7 @@ test("waiting agent names its computer, and starts after a confirmation", async 
       .rows("nodes")
       .map(({ name }) => name);
     const offer = { node: nodeId(1), taken: Date.now() - 22 * MINUTE_MS };
-    historyOf(node).wait = { holder: nodeId(2), offer };
+    historyOf(node).wait = { primary: nodeId(2), offer };
     node.patch("agents", "notes", {
       phase: null,
       node: null,

@@ -72,10 +72,10 @@ fn epoch_after_a_power_cut_is_later_than_all_before() {
         let agent = name("one");
         world.jump_clock(2, YEAR_MS);
         world.run_for(Duration::from_secs(25));
-        let holder = run_agent(&mut world, 2, &agent);
+        let host = run_agent(&mut world, 2, &agent);
         world.jump_clock(2, -YEAR_MS);
         world.run_for(Duration::from_mins(5));
-        assert!(world.crash_agent(holder, &agent));
+        assert!(world.crash_agent(host, &agent));
         settle(&mut world, Duration::from_secs(10))?;
         let old_epoch = epoch(&world, &agent);
 

@@ -60,13 +60,13 @@ fn data_stays_on_its_system_unless_the_agent_lists_others_for_every_seed() {
             assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}");
             assert!(world.call(0, &agent).is_some(), "seed {seed}");
             world.run_for(Duration::from_secs(5));
-            let holder = machine_of(&world, &agent);
-            let other = 1 - holder;
+            let primary = machine_of(&world, &agent);
+            let other = 1 - primary;
 
             let to = Some(world.id(other));
             drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to }));
             world.run_for(SOON);
-            world.command(holder, Command::Leave);
+            world.command(primary, Command::Leave);
             world.run_for(Duration::from_secs(90));
 
             let has_moved = world.instances(&agent).iter().any(|(at, _)| *at == other);
@@ -80,17 +80,17 @@ fn data_stays_on_its_system_unless_the_agent_lists_others_for_every_seed() {
     });
 }
 
-/// After a power failure, the holder stays off.
+/// After a power failure, the primary stays off.
 #[test]
-fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
+fn waiting_agent_is_a_problem_and_protects_its_primary_for_every_seed() {
     each_seed("data::waiting_agent_is", 0..10, |seed| {
         let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let holder = machine_of(&world, &agent);
-        let observer = (holder + 1) % 3;
-        let retire = Operation::Retire(world.id(holder));
+        let primary = machine_of(&world, &agent);
+        let observer = (primary + 1) % 3;
+        let retire = Operation::Retire(world.id(primary));
         // Returns whether the open problem offers a snapshot (`None` without a problem), and the
-        // number of agents whose data the holder's retirement would endanger.
+        // number of agents whose data the primary's retirement would endanger.
         let state = |world: &World| {
             let node = world.node(observer).unwrap();
             let wait = node
@@ -104,7 +104,7 @@ fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
 
         (0..3).for_each(|index| world.power_off(index));
         (0..3)
-            .filter(|index| *index != holder)
+            .filter(|index| *index != primary)
             .for_each(|index| world.boot(index));
         world.run_for(Duration::from_secs(60));
         let while_waiting = state(&world);
@@ -124,35 +124,35 @@ fn waiting_agent_is_a_problem_and_protects_its_holder_for_every_seed() {
 fn member_that_stays_off_after_a_restart_of_all_keeps_its_name() {
     let (mut world, agent) = cluster_with_written_agent(0, PartitionClass::default());
     world.run_for(Duration::from_secs(5));
-    let holder = machine_of(&world, &agent);
-    let observer = (holder + 1) % 3;
-    let holder_name = world.node_view(observer, holder).unwrap().name;
-    assert_ne!(holder_name, world.id(holder).short());
+    let primary = machine_of(&world, &agent);
+    let observer = (primary + 1) % 3;
+    let primary_name = world.node_view(observer, primary).unwrap().name;
+    assert_ne!(primary_name, world.id(primary).short());
 
     (0..3).for_each(|index| world.power_off(index));
     (0..3)
-        .filter(|index| *index != holder)
+        .filter(|index| *index != primary)
         .for_each(|index| world.boot(index));
     world.run_for(Duration::from_secs(60));
 
     let placement = world.node(observer).unwrap().explain(&agent).unwrap();
-    let reason = format!("waits for {holder_name}, which may have its newest data");
+    let reason = format!("waits for {primary_name}, which may have its newest data");
     assert!(placement.waiting.contains(&reason), "{placement:?}");
     assert!(
         placement
             .candidates
             .iter()
-            .any(|candidate| candidate.name == holder_name)
+            .any(|candidate| candidate.name == primary_name)
     );
 }
 
 #[test]
 fn reported_risk_outlasts_the_stop_of_its_agent() {
     let (mut world, agent) = cluster_with_written_agent(0, PartitionClass::default());
-    let holder = machine_of(&world, &agent);
+    let primary = machine_of(&world, &agent);
     let has_risk = |world: &World| {
         world
-            .node(holder)
+            .node(primary)
             .unwrap()
             .data_status(&agent)
             .unwrap()
@@ -160,11 +160,11 @@ fn reported_risk_outlasts_the_stop_of_its_agent() {
             .is_some()
     };
     world.run_for(SOON);
-    world.unplug(holder);
-    assert!(world.call(holder, &agent).is_some());
+    world.unplug(primary);
+    assert!(world.call(primary, &agent).is_some());
     assert!(world.run_until(Duration::from_mins(2), has_risk));
 
-    drop(world.ask(holder, Command::StopAgent { name: agent.clone() }));
+    drop(world.ask(primary, Command::StopAgent { name: agent.clone() }));
 
     assert!(!world.run_until(SOON, |world| !has_risk(world)));
 }
@@ -347,11 +347,11 @@ fn person_starts_an_agent_whose_loss_nobody_saw_for_every_seed() {
     each_seed("data::person_starts", 0..50, |seed| {
         let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let holder = machine_of(&world, &agent);
-        let survivor = (holder + 1) % 3;
+        let primary = machine_of(&world, &agent);
+        let survivor = (primary + 1) % 3;
         (0..3).for_each(|index| world.power_off(index));
         (0..3)
-            .filter(|index| *index != holder)
+            .filter(|index| *index != primary)
             .for_each(|index| world.boot(index));
         world.run_for(Duration::from_secs(90));
         let wait = world
@@ -359,12 +359,12 @@ fn person_starts_an_agent_whose_loss_nobody_saw_for_every_seed() {
             .unwrap()
             .data_status(&agent)
             .and_then(|status| status.wait);
-        let offer = wait.map(|wait| (wait.holder, wait.offer.map(|offer| offer.files.size)));
+        let offer = wait.map(|wait| (wait.primary, wait.offer.map(|offer| offer.files.size)));
 
         drop(world.ask(survivor, Command::AcceptDataLoss { name: agent.clone() }));
         world.run_for(Duration::from_secs(5));
 
-        let expected = (Some((world.id(holder), Some(WRITE_COUNT))), Some(WRITE_COUNT));
+        let expected = (Some((world.id(primary), Some(WRITE_COUNT))), Some(WRITE_COUNT));
         expect("starts from the offer", (offer, world.count(&agent)), expected)
     });
 }
@@ -375,22 +375,26 @@ fn agent_whose_snapshots_fail_stays_with_its_data_for_every_seed() {
     each_seed("data::agent_whose_snapshots", 0..50, |seed| {
         let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
         world.run_for(Duration::from_secs(5));
-        let holder = machine_of(&world, &agent);
-        let node = world.id(holder);
-        let to = Some(world.id((holder + 1) % 3));
-        world.full_disks.insert(holder);
+        let primary = machine_of(&world, &agent);
+        let node = world.id(primary);
+        let to = Some(world.id((primary + 1) % 3));
+        world.full_disks.insert(primary);
         assert!(world.call(0, &agent).is_some(), "seed {seed}");
 
         drop(world.ask(0, Command::MoveAgent { name: agent.clone(), to }));
         drop(world.ask(0, Command::Drain { node, deadline: Duration::from_secs(5) }));
         world.run_for(Duration::from_secs(15));
         let after_drain = (machine_of(&world, &agent), world.count(&agent));
-        world.command(holder, Command::Leave);
+        world.command(primary, Command::Leave);
         world.run_for(Duration::from_secs(20));
-        world.kill(holder);
+        world.kill(primary);
         world.run_for(Duration::from_secs(90));
 
-        expect("stays", (after_drain, world.count(&agent)), ((holder, Some(WRITE_COUNT + 1)), None))
+        expect(
+            "stays",
+            (after_drain, world.count(&agent)),
+            ((primary, Some(WRITE_COUNT + 1)), None),
+        )
     });
 }
 
@@ -400,15 +404,15 @@ fn snapshot_of_a_clock_that_was_ahead_rolls_nothing_back_for_every_seed() {
     const LEAD_MS: i64 = 2 * 3_600_000;
     each_seed("data::snapshot_of_a_clock", 0..20, |seed| {
         let (mut world, agent) = cluster_with_written_agent(seed, PartitionClass::default());
-        let first_holder = machine_of(&world, &agent);
-        let node = world.id(first_holder);
-        world.jump_clock(first_holder, LEAD_MS);
+        let first_primary = machine_of(&world, &agent);
+        let node = world.id(first_primary);
+        world.jump_clock(first_primary, LEAD_MS);
         world.run_for(Duration::from_secs(25));
-        assert!(world.crash_agent(first_holder, &agent), "seed {seed}");
+        assert!(world.crash_agent(first_primary, &agent), "seed {seed}");
         world.run_for(Duration::from_secs(10));
         assert!(world.call(0, &agent).is_some(), "seed {seed}");
         world.run_for(Duration::from_secs(5));
-        world.jump_clock(first_holder, -LEAD_MS);
+        world.jump_clock(first_primary, -LEAD_MS);
         world.run_for(Duration::from_secs(70));
         drop(world.ask(0, Command::Drain { node, deadline: Duration::from_secs(5) }));
         world.run_for(Duration::from_secs(15));
@@ -432,15 +436,15 @@ fn data_of_a_stopped_agent_leaves_drained_nodes_for_every_seed() {
         drop(world.ask(0, Command::StopAgent { name: agent.clone() }));
         world.run_for(Duration::from_secs(5));
         let before = versions(&world, &agent);
-        let holders: Vec<usize> = (0..3).filter(|index| before[*index].is_some()).collect();
-        let third = 3 - holders[0] - holders[1];
+        let primaries: Vec<usize> = (0..3).filter(|index| before[*index].is_some()).collect();
+        let third = 3 - primaries[0] - primaries[1];
 
-        for holder in holders {
-            let node = world.id(holder);
+        for primary in primaries {
+            let node = world.id(primary);
             let deadline = Duration::from_secs(5);
             drop(world.ask(third, Command::Drain { node, deadline }));
             world.run_for(Duration::from_secs(5));
-            world.power_off(holder);
+            world.power_off(primary);
         }
         world.run_for(Duration::from_secs(15));
         drop(world.ask(third, Command::ResumeAgent { name: agent.clone() }));

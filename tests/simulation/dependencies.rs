@@ -135,8 +135,8 @@ fn temporary_and_transient_agents_end_by_their_policy() {
         start_agent(&mut world, 0, spec);
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
 
-        let holder = machine_of(&world, &agent);
-        world.crash_agent(holder, &agent);
+        let host = machine_of(&world, &agent);
+        world.crash_agent(host, &agent);
         world.run_for(Duration::from_secs(5));
 
         assert_eq!(starts(&world, &agent), instances, "{policy:?}");
@@ -164,9 +164,9 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
             start_agent(&mut world, 1, AgentSpec { class: PartitionClass::AnyPartition, ..spec });
         }
         let is_running = all_run(&mut world, &[db.clone(), web.clone()], SOON);
-        let first_holder = world.instances(&db)[0].0;
-        hold_name_and_join_group(&mut world, first_holder, &db);
-        let cut = world.isolate(&[first_holder]);
+        let first_host = world.instances(&db)[0].0;
+        hold_name_and_join_group(&mut world, first_host, &db);
+        let cut = world.isolate(&[first_host]);
         let both_run_twice =
             |world: &World| [&db, &web].iter().all(|agent| world.instances(agent).len() == 2);
         let was_split = world.run_until(Duration::from_secs(15), both_run_twice);
@@ -178,8 +178,8 @@ fn losing_instance_takes_its_tree_along_for_every_seed() {
         world.restore_link(cut);
 
         settle(&mut world, Duration::from_secs(20))?;
-        let (holder, epoch) = world.instances(&db)[0];
-        let id = world.id(holder);
+        let (host, epoch) = world.instances(&db)[0];
+        let id = world.id(host);
         let is_consistent = (0..4).all(|index| {
             let registry = world.node(index).unwrap().registry();
             let names = (0..4).map(|machine| name(&format!("queue-{machine}")));

@@ -29,9 +29,9 @@ fn exit_restarts_the_siblings_that_the_strategy_selects() {
     ] {
         for seed in 0..10 {
             let (mut world, members) = group(seed, strategy);
-            let holder = machine_of(&world, &members[1]);
+            let host = machine_of(&world, &members[1]);
 
-            world.crash_agent(holder, &members[1]);
+            world.crash_agent(host, &members[1]);
             world.run_for(Duration::from_secs(2));
 
             assert!(all_run(&mut world, &members, SOON), "seed {seed} {strategy:?}");
@@ -45,10 +45,10 @@ fn exit_restarts_the_siblings_that_the_strategy_selects() {
 fn node_loss_counts_as_an_exit_of_its_agents() {
     each_seed("groups::node_loss_counts_as", 0..1_000, |seed| {
         let (mut world, members) = group(seed, GroupStrategy::OneForAll);
-        let holder = machine_of(&world, &members[0]);
+        let host = machine_of(&world, &members[0]);
         let old_epochs: Vec<_> = members.iter().map(|agent| world.instances(agent)[0].1).collect();
 
-        world.kill(holder);
+        world.kill(host);
         world.run_for(Duration::from_secs(3));
 
         assert!(all_run(&mut world, &members, SOON), "seed {seed}");
@@ -82,8 +82,8 @@ fn parked_sibling_stops_those_that_need_it_until_a_person_restarts_it() {
     }
     assert!(all_run(&mut world, &members, SOON));
     for _ in 0..2 {
-        let holder = machine_of(&world, &members[1]);
-        world.crash_agent(holder, &members[1]);
+        let host = machine_of(&world, &members[1]);
+        world.crash_agent(host, &members[1]);
         world.run_for(Duration::from_secs(2));
     }
 

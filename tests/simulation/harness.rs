@@ -219,10 +219,10 @@ pub(crate) fn waiting_reasons(world: &World, name: &Name) -> Option<Vec<String>>
 /// Returns `true` if an agent has one instance, and every live node knows both its status and its
 /// route, which are replicated separately.
 pub(crate) fn runs_everywhere(world: &World, name: &Name) -> bool {
-    let [(holder, _)] = world.instances(name)[..] else {
+    let [(host, _)] = world.instances(name)[..] else {
         return false;
     };
-    let id = world.id(holder);
+    let id = world.id(host);
     world.live().all(|(index, _)| {
         let view = world.agent(index, name);
         let runs = view.is_some_and(|view| {

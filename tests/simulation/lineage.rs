@@ -20,13 +20,13 @@ const SOON: Duration = Duration::from_secs(20);
 const TAKEOVER_TIME: Duration = Duration::from_secs(150);
 
 #[test]
-fn holder_that_starts_alone_yields_at_first_for_every_seed() {
-    each_seed("lineage::holder_that_starts_alone", 0..20, |seed| {
-        let (mut world, holder) = replaced_holder_alone(seed);
-        assert!(has_problem(&world, holder, ProblemKind::DataUnconfirmed), "seed {seed}");
+fn primary_that_starts_alone_yields_at_first_for_every_seed() {
+    each_seed("lineage::primary_that_starts_alone", 0..20, |seed| {
+        let (mut world, primary) = replaced_primary_alone(seed);
+        assert!(has_problem(&world, primary, ProblemKind::DataUnconfirmed), "seed {seed}");
         assert!(
             world
-                .node(holder)
+                .node(primary)
                 .unwrap()
                 .status()
                 .summary
@@ -37,21 +37,21 @@ fn holder_that_starts_alone_yields_at_first_for_every_seed() {
         world.run_for(2 * SOON);
 
         assert_eq!((world.count(&notes()), conflicts(&world)), (Some(3), vec![2]), "seed {seed}");
-        assert!(!has_problem(&world, holder, ProblemKind::DataUnconfirmed), "seed {seed}");
+        assert!(!has_problem(&world, primary, ProblemKind::DataUnconfirmed), "seed {seed}");
         Ok(())
     });
 }
 
 #[test]
-fn holder_that_ran_alone_for_an_hour_continues() {
-    let (mut world, holder) = replaced_holder_alone(1);
+fn primary_that_ran_alone_for_an_hour_continues() {
+    let (mut world, primary) = replaced_primary_alone(1);
     world.run_for(Confirmation::TIMEOUT + SOON);
 
     world.boot_all();
     world.run_for(2 * SOON);
 
     assert_eq!((world.count(&notes()), conflicts(&world)), (Some(2), vec![3]));
-    assert!(!has_problem(&world, holder, ProblemKind::DataUnconfirmed));
+    assert!(!has_problem(&world, primary, ProblemKind::DataUnconfirmed));
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn first_data_folder_is_added_only_where_the_program_ran() {
     execute(&mut world, 0, update(version("first")));
     world.run_for(SOON);
 
-    assert_eq!(status(&world).holder, Some(world.id(host)));
+    assert_eq!(status(&world).primary, Some(world.id(host)));
 }
 
 #[test]
@@ -182,20 +182,20 @@ fn agent_waits_for_the_record_of_its_first_files() {
 #[test]
 fn overwritten_update_is_reported_until_the_next_one() {
     let mut world = cluster_with_one_write(1, 2);
-    let holder = machine_of(&world, &notes());
-    world.unplug(1 - holder);
-    for (index, command) in [(1 - holder, "second"), (holder, "third"), (holder, "fourth")] {
+    let primary = machine_of(&world, &notes());
+    world.unplug(1 - primary);
+    for (index, command) in [(1 - primary, "second"), (primary, "third"), (primary, "fourth")] {
         execute(&mut world, index, update(version(command)));
         world.run_for(SOON);
     }
 
-    world.plug(1 - holder);
+    world.plug(1 - primary);
     world.run_for(TAKEOVER_TIME);
     assert!((0..2).all(|index| has_problem(&world, index, ProblemKind::UpdateFailed)));
 
-    execute(&mut world, 1 - holder, update(version("second")));
+    execute(&mut world, 1 - primary, update(version("second")));
     world.run_for(SOON);
-    assert!(!has_problem(&world, holder, ProblemKind::UpdateFailed));
+    assert!(!has_problem(&world, primary, ProblemKind::UpdateFailed));
 }
 
 #[test]
@@ -222,17 +222,17 @@ fn stale_command_that_switches_the_data_is_a_conflict() {
 fn rollback_with_data_needs_its_computer_alone_for_every_seed() {
     each_seed("lineage::rollback_with_data", 0..20, |seed| {
         let mut world = cluster_with_one_write(seed, 3);
-        let holder = machine_of(&world, &notes());
-        let user = if holder == 1 { 2 } else { 1 };
+        let primary = machine_of(&world, &notes());
+        let user = if primary == 1 { 2 } else { 1 };
         execute(&mut world, user, update(version("second")));
         world.run_for(SOON);
         assert_eq!(world.call(0, &notes()), Some(2), "seed {seed}");
-        let rollback = rollback_with_data(&mut world, holder);
+        let rollback = rollback_with_data(&mut world, primary);
         world.writing_at_start.insert(notes());
 
         execute(&mut world, user, rollback);
         assert!(
-            world.run_until(SOON, |world| world.route(holder, &notes()).is_none()),
+            world.run_until(SOON, |world| world.route(primary, &notes()).is_none()),
             "seed {seed}"
         );
         world.power_off(user);
@@ -251,19 +251,19 @@ fn rollback_with_data_needs_its_computer_alone_for_every_seed() {
 fn rollback_with_data_fails_with_the_loss_of_its_computer_for_every_seed() {
     each_seed("lineage::rollback_with_data_fails", 0..10, |seed| {
         let mut world = cluster_with_one_write(seed, 3);
-        let holder = machine_of(&world, &notes());
-        let user = (holder + 1) % 3;
+        let primary = machine_of(&world, &notes());
+        let user = (primary + 1) % 3;
         execute(&mut world, user, update(version("second")));
         world.run_for(SOON);
         assert_eq!(world.call(user, &notes()), Some(2), "seed {seed}");
         world.run_for(SOON);
-        let rollback = rollback_with_data(&mut world, holder);
+        let rollback = rollback_with_data(&mut world, primary);
 
-        world.power_off(holder);
+        world.power_off(primary);
         execute(&mut world, user, rollback);
         world.run_for(TAKEOVER_TIME);
         assert!(has_problem(&world, user, ProblemKind::UpdateFailed), "seed {seed}");
-        world.boot(holder);
+        world.boot(primary);
         world.run_for(2 * SOON);
 
         assert_eq!(**world.node(user).unwrap().spec(&notes()).unwrap(), version("second"));
@@ -276,23 +276,23 @@ fn rollback_with_data_fails_with_the_loss_of_its_computer_for_every_seed() {
 fn version_fits_the_side_that_continues_after_a_rollback_for_every_seed() {
     each_seed("lineage::version_fits_the_side", 0..12, |seed| {
         let mut world = cluster_with_one_write(seed, 3);
-        let holder = machine_of(&world, &notes());
-        let other = (holder + 1) % 3;
-        execute(&mut world, holder, update(version("second")));
+        let primary = machine_of(&world, &notes());
+        let other = (primary + 1) % 3;
+        execute(&mut world, primary, update(version("second")));
         world.run_for(SOON);
         assert_eq!(world.call(other, &notes()), Some(2), "seed {seed}");
         world.run_for(SOON);
-        let rollback = rollback_with_data(&mut world, holder);
+        let rollback = rollback_with_data(&mut world, primary);
         let successor_works = seed.is_multiple_of(2);
 
-        world.unplug(holder);
-        execute(&mut world, holder, rollback);
+        world.unplug(primary);
+        execute(&mut world, primary, rollback);
         world.run_for(TAKEOVER_TIME);
         if successor_works {
             assert_eq!(world.call(other, &notes()), Some(3), "seed {seed}");
         }
         world.run_for(SOON);
-        world.plug(holder);
+        world.plug(primary);
         world.run_for(TAKEOVER_TIME);
 
         let (command, count) = if successor_works { ("second", 3) } else { ("first", 1) };
@@ -305,8 +305,8 @@ fn version_fits_the_side_that_continues_after_a_rollback_for_every_seed() {
 }
 
 /// Returns the command that restores the first version with its data.
-fn rollback_with_data(world: &mut World, holder: usize) -> Command {
-    let before = world.catalog(holder, &notes()).ways_back().next().cloned().unwrap();
+fn rollback_with_data(world: &mut World, primary: usize) -> Command {
+    let before = world.catalog(primary, &notes()).ways_back().next().cloned().unwrap();
     let (_, restore) = world.restore_command(&notes(), &before, false);
     let Command::ReplaceData { name, mut replacement } = restore else {
         unreachable!()
@@ -322,23 +322,23 @@ fn rollback_with_data(world: &mut World, holder: usize) -> Command {
 }
 
 /// Returns a world in which a successor has worked without clients and is off, and the machine of
-/// the former holder, which has started alone and has served one write.
-fn replaced_holder_alone(seed: u64) -> (World, usize) {
+/// the former primary, which has started alone and has served one write.
+fn replaced_primary_alone(seed: u64) -> (World, usize) {
     let mut world = cluster_with_one_write(seed, 2);
-    let holder = machine_of(&world, &notes());
-    world.power_off(holder);
+    let primary = machine_of(&world, &notes());
+    world.power_off(primary);
     world.run_for(TAKEOVER_TIME);
     for _ in 0..2 {
-        world.write_unasked(1 - holder, &notes());
+        world.write_unasked(1 - primary, &notes());
     }
     world.run_for(SOON);
 
-    world.power_off(1 - holder);
-    world.boot(holder);
+    world.power_off(1 - primary);
+    world.boot(primary);
     assert!(all_run(&mut world, &[notes()], TAKEOVER_TIME), "seed {seed}");
-    assert_eq!(world.call(holder, &notes()), Some(2), "seed {seed}");
+    assert_eq!(world.call(primary, &notes()), Some(2), "seed {seed}");
     world.run_for(SOON);
-    (world, holder)
+    (world, primary)
 }
 
 fn cluster(seed: u64, size: usize) -> World {

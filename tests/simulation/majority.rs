@@ -50,8 +50,8 @@ fn majority_takes_over_and_minority_reports_why_it_stopped() {
         let agent = name("ledger");
         start_agent(&mut world, 0, majority_only(&agent));
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
-        let holder = machine_of(&world, &agent);
-        let side = [holder, (holder + 1) % 5];
+        let host = machine_of(&world, &agent);
+        let side = [host, (host + 1) % 5];
 
         world.isolate(&side);
         let stopped =
@@ -60,7 +60,7 @@ fn majority_takes_over_and_minority_reports_why_it_stopped() {
         let moved = world.run_until(TAKEOVER_TIMEOUT, |world| world.instances(&agent).len() == 1);
 
         assert!(moved && !side.contains(&machine_of(&world, &agent)), "seed {seed}");
-        let reason = world.agent(holder, &agent).unwrap().waiting;
+        let reason = world.agent(host, &agent).unwrap().waiting;
         assert_eq!(reason[0], "needs more than half of the computers: 2 of 5 are reachable");
         Ok(())
     });
@@ -74,12 +74,12 @@ fn failed_agent_gets_no_further_attempt_in_a_minority() {
     spec.restart.max_restarts = 0;
     start_agent(&mut world, 0, spec);
     assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
-    let holder = machine_of(&world, &agent);
-    world.crash_agent(holder, &agent);
+    let host = machine_of(&world, &agent);
+    world.crash_agent(host, &agent);
     world.run_for(Duration::from_secs(1));
 
-    world.isolate(&[holder]);
-    let runs_there = |world: &World| world.instances(&agent).iter().any(|copy| copy.0 == holder);
+    world.isolate(&[host]);
+    let runs_there = |world: &World| world.instances(&agent).iter().any(|copy| copy.0 == host);
 
     assert!(!world.run_until(Duration::from_secs(60), |world| runs_there(world)));
 }
@@ -112,9 +112,9 @@ fn certain_death_skips_the_waiting_period() {
         let agent = name("ledger");
         start_agent(&mut world, 0, majority_only(&agent));
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON));
-        let holder = machine_of(&world, &agent);
+        let host = machine_of(&world, &agent);
 
-        world.kill(holder);
+        world.kill(host);
 
         assert!(
             all_run(&mut world, std::slice::from_ref(&agent), Duration::from_secs(2)),

@@ -184,17 +184,17 @@ fn agents_of_a_node_that_leaves_run_elsewhere_at_once() {
     each_seed("membership::agents_of_a_node_that", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
-        let holder = run_agent(&mut world, 0, &agent);
+        let host = run_agent(&mut world, 0, &agent);
 
-        world.command(holder, Command::Leave);
+        world.command(host, Command::Leave);
 
         let moved = world.run_until(
             Duration::from_secs(1),
-            |world| matches!(world.instances(&agent)[..], [(machine, _)] if machine != holder),
+            |world| matches!(world.instances(&agent)[..], [(machine, _)] if machine != host),
         );
         assert!(moved, "seed {seed}: {:?}", world.instances(&agent));
-        world.kill(holder);
-        world.boot(holder);
+        world.kill(host);
+        world.boot(host);
         settle(&mut world, Duration::from_secs(10)).unwrap();
         Ok(())
     });

@@ -29,10 +29,10 @@ use crate::harness::{each_seed, name, runs_everywhere, settle, setup};
 fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
     each_seed("migration::moved_agent_keeps_its_count", 0..1_000, |seed| {
         let (mut world, agent) = cluster_with_counter(seed, 3);
-        let holder = holder_of(&world, &agent);
-        let to = (holder + 1) % 3;
+        let host = host_of(&world, &agent);
+        let to = (host + 1) % 3;
         let target = Some(world.id(to));
-        world.command(holder, Command::MoveAgent { name: agent.clone(), to: target });
+        world.command(host, Command::MoveAgent { name: agent.clone(), to: target });
 
         let mut calls = 100;
         let mut longest_gap_ms = 0;
@@ -47,12 +47,12 @@ fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
         }
 
         assert_eq!(world.instances(&agent).len(), 1, "seed {seed}");
-        assert_eq!(holder_of(&world, &agent), to, "seed {seed}");
+        assert_eq!(host_of(&world, &agent), to, "seed {seed}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         // Up to 50 ms for pending calls, 20 ms to restore the state, and the network latency.
         assert!(longest_gap_ms < 120, "seed {seed}: no answer for {longest_gap_ms} ms");
         let lost_claims =
-            count_events(&world, holder, |kind| matches!(kind, EventKind::ClaimLost { .. }));
+            count_events(&world, host, |kind| matches!(kind, EventKind::ClaimLost { .. }));
         assert_eq!(lost_claims, 0, "seed {seed}");
         Ok(())
     });
@@ -80,7 +80,7 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
         let machines = [3, 4, 5][usize::try_from(seed % 3).unwrap()];
         let (mut world, agent) = cluster_with_counter(seed, machines);
         world.run_for(Duration::from_millis(2_500));
-        let source = holder_of(&world, &agent);
+        let source = host_of(&world, &agent);
         let target = (source + 1) % machines;
         let to = Some(world.id(target));
         world.command(source, Command::MoveAgent { name: agent.clone(), to });
@@ -121,8 +121,8 @@ fn hand_off_with_a_kill_at_any_step_leaves_one_instance_for_every_seed() {
 fn failed_hand_off_leaves_the_agent_running_with_its_count() {
     each_seed("migration::failed_hand_off_leaves_the", 0..1_000, |seed| {
         let (mut world, agent) = cluster_with_counter(seed, 3);
-        let holder = holder_of(&world, &agent);
-        let to = (holder + 1) % 3;
+        let host = host_of(&world, &agent);
+        let to = (host + 1) % 3;
         world.bad_states = if seed % 2 == 0 { 1_000 } else { 400 };
         let target = Some(world.id(to));
         world.command(0, Command::MoveAgent { name: agent.clone(), to: target });
@@ -134,11 +134,11 @@ fn failed_hand_off_leaves_the_agent_running_with_its_count() {
         }
 
         let failure_count =
-            count_events(&world, holder, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
+            count_events(&world, host, |kind| matches!(kind, EventKind::HandOverFailed { .. }));
         assert!(failure_count == 1 || seed % 2 == 1, "the hand-off failed without an event");
-        let expected_holder = if failure_count == 1 { holder } else { to };
+        let expected_host = if failure_count == 1 { host } else { to };
         assert_eq!(world.instances(&agent).len(), 1, "seed {seed}");
-        assert_eq!(holder_of(&world, &agent), expected_holder, "seed {seed}");
+        assert_eq!(host_of(&world, &agent), expected_host, "seed {seed}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         assert_eq!(world.agent(2, &agent).unwrap().phase, Some(AgentPhase::Running), "seed {seed}");
         Ok(())
@@ -156,10 +156,10 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
                 world.run_for(Duration::from_millis(10));
                 world.call(0, &agent);
             }
-            let holder = holder_of(&world, &agent);
-            let newest = newest_count_elsewhere(&world, &agent, holder);
+            let host = host_of(&world, &agent);
+            let newest = newest_count_elsewhere(&world, &agent, host);
 
-            world.kill(holder);
+            world.kill(host);
 
             let runs =
                 world.run_until(Duration::from_secs(3), |world| runs_everywhere(world, &agent));
@@ -170,7 +170,7 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
                 ));
             }
             check_count_at_least(&world, &agent, newest)?;
-            world.boot(holder);
+            world.boot(host);
             settle(&mut world, Duration::from_secs(20))?;
             check_count_at_least(&world, &agent, newest)?;
         }
@@ -198,19 +198,19 @@ fn snapshots_survive_a_full_shutdown() {
 fn two_nodes_keep_the_snapshot() {
     each_seed("migration::two_nodes_keep_the_snapshot", 0..200, |seed| {
         let (mut world, agent) = cluster_with_counter(seed, 5);
-        let holder = holder_of(&world, &agent);
-        world.kill(holder);
+        let host = host_of(&world, &agent);
+        world.kill(host);
         world.run_for(Duration::from_secs(3));
-        world.call((holder + 1) % 5, &agent);
-        world.boot(holder);
+        world.call((host + 1) % 5, &agent);
+        world.boot(host);
         settle(&mut world, Duration::from_secs(20)).unwrap();
 
-        let holders: Vec<_> = (0..5)
+        let hosts: Vec<_> = (0..5)
             .filter_map(|index| world.node(index)?.snapshot_version(&agent))
             .collect();
 
-        assert_eq!(holders.len(), 2, "seed {seed}: {holders:?}");
-        assert_eq!(holders[0], holders[1], "seed {seed}");
+        assert_eq!(hosts.len(), 2, "seed {seed}: {hosts:?}");
+        assert_eq!(hosts[0], hosts[1], "seed {seed}");
         Ok(())
     });
 }
@@ -220,7 +220,7 @@ fn two_nodes_keep_the_snapshot() {
 fn state_of_the_losing_instance_is_offered_to_the_winner_once_for_every_seed() {
     each_seed("migration::state_of_the_losing", 0..1_000, |seed| {
         let (mut world, agent) = cluster_with_counter(seed, 5);
-        let loser = holder_of(&world, &agent);
+        let loser = host_of(&world, &agent);
         let cut = world.isolate(&[loser]);
         let ran_twice =
             world.run_until(Duration::from_secs(10), |world| running_count(world, &agent) == 2);
@@ -365,9 +365,9 @@ fn draining_node_takes_no_names_and_no_agents_until_it_is_uncordoned() {
 fn node_that_leaves_hands_its_agents_over_first() {
     for seed in 0..30 {
         let (mut world, agent) = cluster_with_counter(seed, 3);
-        let holder = holder_of(&world, &agent);
-        let peers: Vec<_> = (0..3).filter(|index| *index != holder).collect();
-        let ticket = world.command(holder, Command::Leave);
+        let host = host_of(&world, &agent);
+        let peers: Vec<_> = (0..3).filter(|index| *index != host).collect();
+        let ticket = world.command(host, Command::Leave);
         let mut calls = 100;
         let mut reply_step = None;
         for step in 0..3_000 {
@@ -381,11 +381,7 @@ fn node_that_leaves_hands_its_agents_over_first() {
         assert!(reply_step.is_some_and(|step| step < 1_000), "seed {seed}: {reply_step:?}");
         assert_eq!(world.count(&agent), Some(calls), "seed {seed}");
         for index in peers {
-            assert_eq!(
-                world.node_view(index, holder).unwrap().state,
-                NodeState::Left,
-                "seed {seed}"
-            );
+            assert_eq!(world.node_view(index, host).unwrap().state, NodeState::Left, "seed {seed}");
             let is_alarm = |kind: &EventKind| {
                 matches!(kind, EventKind::MemberDown { .. } | EventKind::MemberSuspected { .. })
             };
@@ -426,7 +422,7 @@ fn newcomer_gets_its_share_and_nothing_else_for_every_seed() {
                 spec.placement.redistribute = redistribute;
                 start(&mut world, spec);
                 let count = (0..n).filter_map(|_| world.call(0, &agent)).last().unwrap_or(0);
-                before.insert(agent.clone(), (holder_of(&world, &agent), count));
+                before.insert(agent.clone(), (host_of(&world, &agent), count));
             }
         }
         let start_count = world.starts.len();
@@ -435,9 +431,9 @@ fn newcomer_gets_its_share_and_nothing_else_for_every_seed() {
         for _ in 0..1_000 {
             world.run_for(Duration::from_millis(15));
             let mut moving_counts = BTreeMap::<usize, usize>::new();
-            for (agent, (holder, _)) in &before {
+            for (agent, (host, _)) in &before {
                 let is_moving = world.agent(0, agent).is_some_and(|view| view.moving_to.is_some());
-                *moving_counts.entry(*holder).or_default() += usize::from(is_moving);
+                *moving_counts.entry(*host).or_default() += usize::from(is_moving);
             }
             // Allows two agents whose exit is not known here yet, and one that is about to start.
             if moving_counts.values().any(|count| *count > 3) {
@@ -447,13 +443,13 @@ fn newcomer_gets_its_share_and_nothing_else_for_every_seed() {
 
         let newcomer = world.id(3);
         let mut moved_count = 0;
-        for (agent, (holder, count)) in &before {
+        for (agent, (host, count)) in &before {
             let explanation = world.node(0).unwrap().explain(agent).unwrap();
             let belongs_to_newcomer =
                 explanation.candidates[0].node == newcomer && agent.as_str().ends_with("true-true");
-            let expected = if belongs_to_newcomer { 3 } else { *holder };
+            let expected = if belongs_to_newcomer { 3 } else { *host };
             moved_count += usize::from(belongs_to_newcomer);
-            if holder_of(&world, agent) != expected || world.count(agent) != Some(*count) {
+            if host_of(&world, agent) != expected || world.count(agent) != Some(*count) {
                 let details = (world.instances(agent), world.count(agent), expected, count);
                 return Err(Violation::new("share", format!("{agent}: {details:?}")));
             }
@@ -614,8 +610,8 @@ fn check_count_at_least(world: &World, agent: &Name, min_count: u64) -> Result<(
 }
 
 /// Newest count of an agent on the disks of other machines.
-fn newest_count_elsewhere(world: &World, agent: &Name, holder: usize) -> u64 {
-    let others = world.live().filter(|(index, _)| *index != holder);
+fn newest_count_elsewhere(world: &World, agent: &Name, host: usize) -> u64 {
+    let others = world.live().filter(|(index, _)| *index != host);
     let counts = others.filter_map(|(index, _)| {
         Some(count_of(&world.machine(index).disk.snapshots.get(agent)?.state))
     });
@@ -670,7 +666,7 @@ fn stateful(name: &Name) -> AgentSpec {
     AgentSpec { handoff, ..workload::spec(name.clone()) }
 }
 
-fn holder_of(world: &World, agent: &Name) -> usize {
+fn host_of(world: &World, agent: &Name) -> usize {
     world.instances(agent)[0].0
 }
 

@@ -43,11 +43,11 @@ fn agent_is_placed_by_its_strategy() {
                 all_run(&mut world, std::slice::from_ref(&agent), SOON),
                 "seed {seed} {strategy:?}"
             );
-            let holder = machine_of(&world, &agent);
-            assert_eq!(world.route(1, &agent).map(|route| route.node), Some(world.id(holder)));
+            let host = machine_of(&world, &agent);
+            assert_eq!(world.route(1, &agent).map(|route| route.node), Some(world.id(host)));
             if strategy == PlacementStrategy::Rendezvous {
                 let explanation = world.node(1).unwrap().explain(&agent).unwrap();
-                assert_eq!(explanation.candidates[0].node, world.id(holder));
+                assert_eq!(explanation.candidates[0].node, world.id(host));
                 assert!(explanation.candidates[0].hosts);
             }
         }
@@ -77,9 +77,9 @@ fn lowest_ask_gets_the_agent() {
         assert!(all_run(&mut world, std::slice::from_ref(&agent), SOON), "seed {seed}");
 
         let after = asks(&world);
-        let holder = world.id(machine_of(&world, &agent));
+        let host = world.id(machine_of(&world, &agent));
         let has_lowest_ask =
-            |asks: &BTreeMap<NodeId, Option<Ask>>| asks[&holder] == *asks.values().min().unwrap();
+            |asks: &BTreeMap<NodeId, Option<Ask>>| asks[&host] == *asks.values().min().unwrap();
         assert!(
             has_lowest_ask(&before) || has_lowest_ask(&after),
             "seed {seed}: {before:?} {after:?}"
@@ -298,10 +298,10 @@ fn affinity_and_anti_affinity_hold() {
             );
             assert_ne!(machine_of(&world, &a), machine_of(&world, &b), "seed {seed} round {round}");
             assert_eq!(machine_of(&world, &b), machine_of(&world, &c), "seed {seed} round {round}");
-            let holder = machine_of(&world, &b);
-            world.kill(holder);
+            let host = machine_of(&world, &b);
+            world.kill(host);
             world.run_for(Duration::from_secs(3));
-            world.boot(holder);
+            world.boot(host);
             settle(&mut world, Duration::from_secs(15)).unwrap();
         }
         Ok(())
@@ -377,11 +377,11 @@ fn six_hundred_agents_survive_a_kill() {
 
         assert!(wait_for_all(&mut world), "seed {seed}: {:?}", agents_per_machine(&world));
         for agent in &agents {
-            let [(holder, epoch)] = world.instances(agent)[..] else {
+            let [(host, epoch)] = world.instances(agent)[..] else {
                 panic!("seed {seed}: {agent} runs as {:?}", world.instances(agent))
             };
             let route = world.route(1, agent).unwrap();
-            assert_eq!((route.node, route.epoch), (world.id(holder), epoch));
+            assert_eq!((route.node, route.epoch), (world.id(host), epoch));
         }
         Ok(())
     });
@@ -448,7 +448,7 @@ fn agent_stopped_from_any_node_stays_stopped() {
     for index in 0..3 {
         let mut world = World::cluster(setup(1, 3));
         let agent = name("counter");
-        let holder = run_agent(&mut world, 0, &agent);
+        let host = run_agent(&mut world, 0, &agent);
 
         world.ask(index, Command::StopAgent { name: agent.clone() });
 
@@ -456,8 +456,8 @@ fn agent_stopped_from_any_node_stays_stopped() {
             world.instances(&agent).is_empty() && (0..3).all(|n| world.route(n, &agent).is_none())
         });
         assert!(is_gone);
-        world.kill(holder);
-        world.boot(holder);
+        world.kill(host);
+        world.boot(host);
         world.run_for(Duration::from_secs(10));
         assert_eq!(starts(&world, &agent), 1);
     }

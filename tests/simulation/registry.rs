@@ -57,8 +57,8 @@ fn agent_that_survives_on_both_sides_runs_once_after_healing() {
         let mut world = World::cluster(setup(seed, 5));
         world.ask(0, workload::start(name.clone(), false));
         settle(&mut world, Duration::from_secs(5))?;
-        let holder = world.instances(&name).first().map_or(0, |(holder, _)| *holder);
-        let cut = world.isolate(&[holder, (holder + 1) % 5]);
+        let host = world.instances(&name).first().map_or(0, |(host, _)| *host);
+        let cut = world.isolate(&[host, (host + 1) % 5]);
         let runs_twice =
             world.run_until(Duration::from_secs(10), |w| w.instances(&name).len() == 2);
         expect(&world.instances(&name), runs_twice)?;

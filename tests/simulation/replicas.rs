@@ -100,8 +100,8 @@ fn one_replica_is_stopped_restarted_and_crashed_alone() {
     assert!(world.run_until(SOON, |world| world.instances(&replicas[1]).is_empty()));
     world.ask(2, Command::RestartAgent { name: replicas[1].clone() });
     assert!(all_run(&mut world, &replicas, SOON));
-    let holder = machine_of(&world, &replicas[2]);
-    world.crash_agent(holder, &replicas[2]);
+    let host = machine_of(&world, &replicas[2]);
+    world.crash_agent(host, &replicas[2]);
     world.run_for(Duration::from_secs(1));
     assert!(all_run(&mut world, &replicas, SOON));
 

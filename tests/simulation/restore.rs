@@ -155,7 +155,7 @@ fn restore_needs_the_right_to_run_commands() {
 }
 
 #[test]
-fn snapshot_is_not_current_while_its_holder_is_missing() {
+fn snapshot_is_not_current_while_its_primary_is_missing() {
     let (mut world, ..) = cluster(0);
     let lags = |world: &World| world.node(LAPTOP).unwrap().data_lag(&notes()).is_some();
     assert!(!lags(&world));

@@ -34,24 +34,24 @@ fn data_is_not_called_safe_during_its_first_copy_or_a_later_one() {
 #[test]
 fn copy_of_a_stopped_agent_on_an_absent_computer_does_not_count() {
     let mut world = pair_with(with_data());
-    let holder = machine_of(&world, &notes());
+    let primary = machine_of(&world, &notes());
     world.call(0, &notes()).unwrap();
     world.command(0, Command::StopAgent { name: notes() });
     world.run_for(SOON);
-    assert!(summary(&world, holder).ends_with(ALL_COPIED));
+    assert!(summary(&world, primary).ends_with(ALL_COPIED));
 
-    world.power_off(1 - holder);
+    world.power_off(1 - primary);
     world.run_for(SOON * 2);
 
-    assert!(summary(&world, holder).ends_with("isn't reachable."), "{}", summary(&world, holder));
+    assert!(summary(&world, primary).ends_with("isn't reachable."), "{}", summary(&world, primary));
 }
 
 #[test]
 fn only_copy_of_a_removed_agent_is_named_as_an_exception() {
     let mut world = pair_with(with_data());
-    let holder = machine_of(&world, &notes());
-    world.call(holder, &notes()).unwrap();
-    world.command(holder, Command::RemoveAgent { name: notes() });
+    let primary = machine_of(&world, &notes());
+    world.call(primary, &notes()).unwrap();
+    world.command(primary, Command::RemoveAgent { name: notes() });
 
     start_agent(&mut world, 0, AgentSpec { name: name("wiki"), ..with_data() });
     world.run_for(SOON);
@@ -64,16 +64,16 @@ fn only_copy_of_a_removed_agent_is_named_as_an_exception() {
 #[test]
 fn damaged_copy_counts_on_no_computer_until_it_is_repaired() {
     let mut world = pair_with(with_data());
-    let holder = machine_of(&world, &notes());
+    let primary = machine_of(&world, &notes());
     world.call(0, &notes()).unwrap();
     // The write must be older than those that a takeover may lose.
     world.run_for(Duration::from_mins(6));
-    let copy = |world: &World| world.agent(holder, &notes()).unwrap().data.unwrap();
+    let copy = |world: &World| world.agent(primary, &notes()).unwrap().data.unwrap();
     let content = copy(&world).content;
 
     for damaged in [vec![content], Vec::new()] {
         let is_damaged = !damaged.is_empty();
-        world.send_input(1 - holder, Input::DamagedContent(damaged));
+        world.send_input(1 - primary, Input::DamagedContent(damaged));
         world.run_for(SOON);
 
         let ending = if is_damaged {
@@ -83,9 +83,9 @@ fn damaged_copy_counts_on_no_computer_until_it_is_repaired() {
         };
         assert!((0..2).all(|index| summary(&world, index).ends_with(ending)));
         assert_eq!(copy(&world).nodes.is_empty(), is_damaged);
-        let node = world.node(holder).unwrap();
+        let node = world.node(primary).unwrap();
         assert_eq!(node.takeovers().is_empty(), is_damaged);
-        assert_eq!(node.data_only_on(world.id(holder)).is_empty(), !is_damaged);
+        assert_eq!(node.data_only_on(world.id(primary)).is_empty(), !is_damaged);
     }
 }
 

@@ -20,16 +20,16 @@ fn agent_of_a_killed_node_runs_elsewhere_within_a_second() {
     each_seed("supervision::agent_of_a_killed_node", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
-        let mut holder = run_agent(&mut world, 0, &agent);
+        let mut host = run_agent(&mut world, 0, &agent);
         for round in 0..ROUNDS {
-            world.kill(holder);
+            world.kill(host);
 
             let moved = world.run_until(Duration::from_secs(1), |w| runs_everywhere(w, &agent));
 
             assert!(moved, "seed {seed} round {round}: {:?}", describe_agent(&world, &agent));
-            world.boot(holder);
+            world.boot(host);
             settle(&mut world, Duration::from_secs(15)).unwrap();
-            holder = world.instances(&agent)[0].0;
+            host = world.instances(&agent)[0].0;
         }
         Ok(())
     });
@@ -98,19 +98,19 @@ fn agent_behind_a_pulled_cable_runs_elsewhere_within_eight_seconds() {
     each_seed("supervision::agent_behind_a_pulled", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
-        let mut holder = run_agent(&mut world, 0, &agent);
+        let mut host = run_agent(&mut world, 0, &agent);
         for round in 0..ROUNDS {
-            let cut = world.isolate(&[holder]);
+            let cut = world.isolate(&[host]);
 
             let moved = world.run_until(Duration::from_secs(8), |world| {
-                world.instances(&agent).iter().any(|(machine, _)| *machine != holder)
+                world.instances(&agent).iter().any(|(machine, _)| *machine != host)
             });
 
             assert!(moved, "seed {seed} round {round}: {:?}", describe_agent(&world, &agent));
             world.run_for(Duration::from_secs(2));
             world.restore_link(cut);
             settle(&mut world, Duration::from_secs(15)).unwrap();
-            holder = world.instances(&agent)[0].0;
+            host = world.instances(&agent)[0].0;
         }
         Ok(())
     });
@@ -184,13 +184,13 @@ fn freeze_of_two_seconds_moves_nothing() {
     each_seed("supervision::freeze_of_two_seconds", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
-        let holder = run_agent(&mut world, 0, &agent);
+        let host = run_agent(&mut world, 0, &agent);
         let old_starts = world.starts.clone();
 
         for _ in 0..ROUNDS {
-            world.freeze(holder);
+            world.freeze(host);
             world.run_for(Duration::from_secs(2));
-            world.thaw(holder);
+            world.thaw(host);
             world.run_for(Duration::from_secs(8));
         }
 
@@ -204,11 +204,11 @@ fn long_freeze_ends_with_one_instance() {
     each_seed("supervision::long_freeze_ends_with", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
-        let holder = run_agent(&mut world, 0, &agent);
+        let host = run_agent(&mut world, 0, &agent);
 
-        world.freeze(holder);
+        world.freeze(host);
         world.run_for(Duration::from_secs(20));
-        world.thaw(holder);
+        world.thaw(host);
 
         settle(&mut world, Duration::from_secs(15))
             .unwrap_or_else(|violation| panic!("{seed}: {violation}"));
@@ -220,13 +220,13 @@ fn long_freeze_ends_with_one_instance() {
 fn crashed_agent_starts_again_where_it_was() {
     let mut world = World::cluster(setup(1, 3));
     let agent = name("counter");
-    let holder = run_agent(&mut world, 0, &agent);
+    let host = run_agent(&mut world, 0, &agent);
 
-    world.crash_agent(holder, &agent);
+    world.crash_agent(host, &agent);
 
     world.run_for(Duration::from_secs(2));
     assert!(runs_everywhere(&world, &agent));
-    assert_eq!(world.instances(&agent)[0].0, holder);
+    assert_eq!(world.instances(&agent)[0].0, host);
     assert_eq!(world.agent(0, &agent).unwrap().restarts, 1);
 }
 
@@ -241,7 +241,7 @@ fn restart_count_and_last_exit_follow_an_agent_to_its_next_node() {
         let start = Command::StartAgent { spec: Box::new(spec), pin: None, replace: false };
         assert_eq!(world.ask(0, start), Some(Ok(CommandOutcome::Done)));
         assert!(world.run_until(Duration::from_secs(2), |world| runs_everywhere(world, &agent)));
-        let (holder, _) = world.instances(&agent)[0];
+        let (host, _) = world.instances(&agent)[0];
         let crash = |world: &mut World| {
             let (machine, _) = world.instances(&agent)[0];
             world.crash_agent(machine, &agent);
@@ -250,14 +250,14 @@ fn restart_count_and_last_exit_follow_an_agent_to_its_next_node() {
         crash(&mut world);
         crash(&mut world);
 
-        let next_holder = (holder + 1) % 3;
-        world.ask(0, Command::MoveAgent { name: agent.clone(), to: Some(world.id(next_holder)) });
+        let next_host = (host + 1) % 3;
+        world.ask(0, Command::MoveAgent { name: agent.clone(), to: Some(world.id(next_host)) });
         world.run_for(Duration::from_secs(5));
         crash(&mut world);
-        world.kill(next_holder);
+        world.kill(next_host);
         world.run_for(Duration::from_secs(5));
 
-        let observer = (0..3).find(|index| *index != next_holder).unwrap();
+        let observer = (0..3).find(|index| *index != next_host).unwrap();
         let view = world.agent(observer, &agent).unwrap();
         assert_eq!((view.phase, view.restarts), (Some(AgentPhase::Running), 3), "seed {seed}");
         assert_eq!(view.last_exit.unwrap().reason, ExitReason::Exited { code: 1 });
@@ -324,10 +324,10 @@ fn restarted_agent_has_a_new_handle_under_the_same_name() {
     each_seed("supervision::restarted_agent_has_a", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
-        let holder = run_agent(&mut world, 0, &agent);
+        let host = run_agent(&mut world, 0, &agent);
         let old_epoch = world.instances(&agent)[0].1;
 
-        world.crash_agent(holder, &agent);
+        world.crash_agent(host, &agent);
 
         world.run_for(Duration::from_secs(2));
         let [(_, new_epoch)] = world.instances(&agent)[..] else {
@@ -336,7 +336,7 @@ fn restarted_agent_has_a_new_handle_under_the_same_name() {
         assert!(new_epoch > old_epoch, "seed {seed}");
         for index in 0..3 {
             let route = world.route(index, &agent).unwrap();
-            assert_eq!((route.node, route.epoch), (world.id(holder), new_epoch), "seed {seed}");
+            assert_eq!((route.node, route.epoch), (world.id(host), new_epoch), "seed {seed}");
             let owner = world.node(index).unwrap().registry().owner(&agent).unwrap();
             assert_eq!(owner.epoch, new_epoch, "seed {seed}");
         }
@@ -403,8 +403,8 @@ fn moved_agent_runs_where_it_was_moved() {
     each_seed("supervision::moved_agent_runs_where", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         let agent = name("counter");
-        let holder = run_agent(&mut world, 0, &agent);
-        let to = (holder + 1) % 3;
+        let host = run_agent(&mut world, 0, &agent);
+        let to = (host + 1) % 3;
         let target = Some(world.id(to));
 
         world.ask(0, Command::MoveAgent { name: agent.clone(), to: target });

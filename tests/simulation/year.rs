@@ -42,10 +42,10 @@ fn ordinary_days_lose_nothing_for_every_seed() {
 }
 
 #[test]
-fn histories_of_a_replaced_holder_lose_nothing_for_every_seed() {
+fn histories_of_a_replaced_primary_lose_nothing_for_every_seed() {
     each_seed("year::histories", 0..100, |seed| {
         let mut home = Home::new(seed, PartitionClass::default());
-        home.run_day(("standby wakes before the holder dies", Home::standby_wakes_late))?;
+        home.run_day(("standby wakes before the primary dies", Home::standby_wakes_late))?;
         home.run_day(("replaced computer starts first", Home::replaced_starts_first))
     });
 }
@@ -86,7 +86,7 @@ const FAULTS: &[Fault] = &[
     ("members lose each other", Home::split),
     ("move", Home::agent_moves),
     ("computer leaves and joins", Home::leaves_and_joins),
-    ("standby wakes before the holder dies", Home::standby_wakes_late),
+    ("standby wakes before the primary dies", Home::standby_wakes_late),
     ("replaced computer starts first", Home::replaced_starts_first),
 ];
 
@@ -230,7 +230,7 @@ impl Home {
     /// write, and its machine must have been lost. Then discards the conflicts, as a person would.
     fn check_data(&mut self) -> Result<(), Violation> {
         for agent in self.agents.clone() {
-            let folder = self.world.folder(self.holder_of(&agent), &agent);
+            let folder = self.world.folder(self.primary_of(&agent), &agent);
             let conflicts = self.node(0).data_status(&agent).unwrap_or_default().conflicts;
             let conflict_writes: Vec<Vec<usize>> = conflicts
                 .iter()
@@ -470,25 +470,25 @@ impl Home {
         drop(self.world.ask(0, Command::Cordon { node, on: false }));
     }
 
-    /// Wakes the standbys shortly before the holder dies. No standby may take over from the stale
+    /// Wakes the standbys shortly before the primary dies. No standby may take over from the stale
     /// snapshot that it had before its sleep.
     fn standby_wakes_late(&mut self) {
-        let holder = self.holder();
+        let primary = self.primary();
         let wait_ms = self.rng.below(4_000);
-        let standbys: Vec<usize> = self.machines().filter(|machine| *machine != holder).collect();
+        let standbys: Vec<usize> = self.machines().filter(|machine| *machine != primary).collect();
         standbys.iter().for_each(|machine| self.world.sleep(*machine, false));
         self.is_busy = true;
         self.run_seconds(100);
         let asleep_until = self.world.now();
         standbys.iter().for_each(|machine| self.world.wake_up(*machine, true));
         self.world.run_for(Duration::from_millis(wait_ms));
-        self.world.power_off(holder);
+        self.world.power_off(primary);
         self.run_seconds(90);
         self.lost.extend(self.machines());
         let agent = &self.agents[0];
         let is_late = |write: &usize| {
             let write = &self.world.writes()[*write];
-            write.machine == holder && write.at + REPORT_TIME > asleep_until
+            write.machine == primary && write.at + REPORT_TIME > asleep_until
         };
         let has_written = (0..self.world.writes().len())
             .any(|index| is_late(&index) && self.world.writes()[index].name == *agent);
@@ -500,20 +500,20 @@ impl Home {
         }
     }
 
-    /// Replaces a dead holder, accepting the loss of data if necessary, and later starts the former
-    /// holder first. The writes of the successor must survive.
+    /// Replaces a dead primary, accepting the loss of data if necessary, and later starts the
+    /// former primary first. The writes of the successor must survive.
     fn replaced_starts_first(&mut self) {
-        let former_holder = self.holder();
-        self.world.power_off(former_holder);
-        self.run_while_absent(former_holder, 45, 60);
-        let survivor = (former_holder + 1) % self.machines().len();
+        let former_primary = self.primary();
+        self.world.power_off(former_primary);
+        self.run_while_absent(former_primary, 45, 60);
+        let survivor = (former_primary + 1) % self.machines().len();
         for name in self.agents.clone() {
             drop(self.world.ask(survivor, Command::AcceptDataLoss { name }));
         }
         self.is_busy = true;
         self.run_seconds(30);
         self.machines().for_each(|machine| self.world.power_off(machine));
-        self.morning(Some(former_holder));
+        self.morning(Some(former_primary));
     }
 
     fn move_to(&mut self, agent: &Name, machine: usize) {
@@ -536,21 +536,21 @@ impl Home {
         }
     }
 
-    /// Picks the machine that a fault hits: mostly the holder of the first agent, otherwise a
+    /// Picks the machine that a fault hits: mostly the primary of the first agent, otherwise a
     /// random one.
     fn pick_victim(&mut self) -> usize {
         if self.rng.chance(600) {
-            self.holder()
+            self.primary()
         } else {
             self.random_machine()
         }
     }
 
-    fn holder(&self) -> usize {
-        self.holder_of(&self.agents[0])
+    fn primary(&self) -> usize {
+        self.primary_of(&self.agents[0])
     }
 
-    fn holder_of(&self, agent: &Name) -> usize {
+    fn primary_of(&self, agent: &Name) -> usize {
         self.world.instances(agent).first().map_or(0, |(machine, _)| *machine)
     }
 

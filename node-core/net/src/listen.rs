@@ -225,9 +225,9 @@ mod tests {
     use crate::{config::SourceScope, lobby};
 
     #[tokio::test]
-    async fn preferred_port_is_bound_once_its_holder_exits() {
-        let port_holder = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-        let preferred_port = port_holder.local_addr().unwrap().port();
+    async fn preferred_port_is_bound_once_its_owner_exits() {
+        let port_owner = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let preferred_port = port_owner.local_addr().unwrap().port();
         let mut swarm = lobby::swarm(&Keypair::generate_ed25519(), SourceScope::Local).unwrap();
         let ips = vec![Ipv4Addr::LOCALHOST.into()];
         let mut listeners =
@@ -244,7 +244,7 @@ mod tests {
             is_still_missing(&mut swarm) && is_still_missing(&mut swarm),
             "the port is still in use"
         );
-        drop(port_holder);
+        drop(port_owner);
         assert!(is_still_missing(&mut swarm), "the port is free for the first time");
         assert!(!is_still_missing(&mut swarm));
 

@@ -1,8 +1,8 @@
-//! Data folders of agents: their holders, their snapshots on a second node, and takeovers.
+//! Data folders of agents: their primaries, their snapshots on a second node, and takeovers.
 //!
 //! # Terms
 //!
-//! - The *holder* of an agent's data is the node that used the folder last. A node that takes the
+//! - The *primary* of an agent's data is the node that used the folder last. A node that takes the
 //!   agent over becomes its *successor*.
 //! - A folder is *open* while it may have changes that are in no snapshot. It is *closed* once the
 //!   program has stopped and a final snapshot was taken.
@@ -20,24 +20,25 @@
 //!
 //! # Invariants
 //!
-//! - **D1 No start from stale data.** While the last holder is offline, an agent starts in only
-//!   three cases: the holder's final version was released for others to use, a member saw the
-//!   holder fail and a recent enough snapshot exists, or a person chose to go ahead.
-//! - **D2 Snapshot first.** No other node starts an agent while an online holder has changes that
+//! - **D1 No start from stale data.** While the last primary is offline, an agent starts in only
+//!   three cases: the primary's final version was released for others to use, a member saw the
+//!   primary fail and a recent enough snapshot exists, or a person chose to go ahead.
+//! - **D2 Snapshot first.** No other node starts an agent while an online primary has changes that
 //!   are in no snapshot, and a folder is snapshotted before it is compared, replaced or deleted.
 //! - **D3 Changes prevail.** When two copies meet, an unchanged copy never displaces a changed one.
 //! - **D4 Nothing vanishes.** A snapshot without a descendant is deleted only after a person
 //!   discarded it, and a folder only once another member stores its version or a descendant.
-//! - **D5 Silence is not consent.** A restarted holder that has not heard from its standby yields
+//! - **D5 Silence is not consent.** A restarted primary that has not heard from its standby yields
 //!   to a successor during its first hour.
 //! - **D6 Originals first.** A stack with original folders starts on another node only from a
 //!   snapshot.
 //! - **D7 Edits wait for a person.** Someone may edit a stack's original folders after the stack is
 //!   known to have continued on another node. Such edits do not displace the running stack, and are
 //!   not overwritten. This does not apply to changes that the stack's crashed instance made.
-//! - **D8 Takeover under a lease.** With synchronous replication, a member declares the holder lost
-//!   only under a lease, during which the holder acknowledges no write that this member lacks.
-//! - **D9 No start behind a successor.** With synchronous replication, a holder that has restarted
+//! - **D8 Takeover under a lease.** With synchronous replication, a member declares the primary
+//!   lost only under a lease, during which the primary acknowledges no write that this member
+//!   lacks.
+//! - **D9 No start behind a successor.** With synchronous replication, a primary that has restarted
 //!   or slept does not continue by itself while another member may have taken over.
 //!
 //! `tests/simulation/year.rs`, `tests/simulation/lineage.rs` and `tests/simulation/originals.rs`

@@ -16,7 +16,7 @@
 //!   the agent to a preferred node. Raising the intent's *generation* restarts the agent.
 //! - An *instance* is one run of an agent. Its *epoch* is a number that grows with each run.
 //! - A member is *present* while this node considers it online, and *absent* otherwise.
-//! - The *holder* of an agent is the online node that hosts it. The holder of its data is the node
+//! - The *host* of an agent is the online node that runs it. The *primary* of its data is the node
 //!   that used the data folder last, and may be offline.
 //! - A *stack* is an agent that consists of containers, as described by a compose file.
 //! - A *parked* agent has crashed too often, and is no longer restarted right away.
@@ -78,7 +78,6 @@ mod exec;
 mod explain;
 mod freeze;
 mod groups;
-mod holders;
 mod hosted_agent;
 mod lineage;
 mod machine;
@@ -88,6 +87,7 @@ pub mod placement;
 mod proven_host;
 mod relations;
 mod replacement;
+mod reporting_nodes;
 mod requirements;
 mod rollout;
 mod run_conditions;
@@ -113,8 +113,6 @@ pub use desired::{
 pub(crate) use exec::check_exec;
 pub use explain::{Explanation, FailoverTarget};
 pub(crate) use freeze::freeze_of;
-pub(crate) use holders::is_leaving;
-pub use holders::{ReportingNodes, status_of};
 pub use hosted_agent::{HostedAgent, MigrationStage, Successor, SuccessorStage};
 pub(crate) use lineage::discarded;
 pub use lineage::{DataGate, Lineage, data_record};
@@ -122,9 +120,11 @@ pub use machine::{DetachReason, LocalView, StackLeases, Supervision, name_of, su
 pub use majority::{PartitionSide, PartitionTracker};
 pub use relations::Relations;
 pub(crate) use replacement::{has_lapsed, open_order, replacement_of};
+pub(crate) use reporting_nodes::is_leaving;
+pub use reporting_nodes::{ReportingNodes, status_of};
 pub(crate) use requirements::unmet_of;
 pub use run_conditions::HoldReason;
-pub(crate) use stack_lease::{holder_loss, lease_hold};
+pub(crate) use stack_lease::{lease_hold, primary_loss};
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use stopped_services::{record_first_stopped, stopped_services};

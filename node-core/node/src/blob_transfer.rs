@@ -1,9 +1,10 @@
 //! Transfers stored files (*content*) between members.
 //!
 //! A *tree* is a folder, such as a program's files or a snapshot, that `covey_blobs` stores as
-//! *objects* addressed by their hashes. A member that has a tree is its *holder*. It announces this
-//! in the members' distributed hash table, so that any node can find the tree by its id. A node
-//! *keeps* a tree by pinning it in its store. All other content is only cached, and may be evicted.
+//! *objects* addressed by their hashes. A member that has a tree is its *provider*. It announces
+//! this in the members' distributed hash table, so that any node can find the tree by its id. A
+//! node *keeps* a tree by pinning it in its store. All other content is only cached, and may be
+//! evicted.
 
 mod copies;
 mod download;
@@ -28,7 +29,7 @@ use crate::base::{
     tunnel::{self, TunnelRequest},
 };
 
-/// Number of objects that a holder reads from its store in one step; two megabytes at most.
+/// Number of objects that a provider reads from its store in one step; two megabytes at most.
 const READ_AHEAD: usize = 8;
 
 /// Access to this node's content store, and to those of the other members; cheap to clone.
@@ -68,7 +69,7 @@ impl TunnelRequest for ContentRequest {
 pub enum ContentFetchError {
     /// No reachable member has the missing parts. The remedy is to start a computer that has them.
     #[error("no reachable computer has all of the content {0}: start the one that it comes from")]
-    NoHolder(ContentId),
+    NoProvider(ContentId),
     /// The store of this node failed.
     #[error(transparent)]
     Store(#[from] ContentError),
@@ -108,7 +109,7 @@ impl Content {
         Self { store, net, damaged: Arc::default(), last_sent: Arc::default() }
     }
 
-    /// Announces this node as a holder of all trees that it keeps. This runs at every start,
+    /// Announces this node as a provider of all trees that it keeps. This runs at every start,
     /// because the other members forget what a node announced before it restarted.
     async fn announce_kept_trees(self) {
         match self.run(ContentStore::owners).await {
@@ -156,7 +157,7 @@ impl Content {
         *self.last_sent.lock()
     }
 
-    /// Announces this node as a holder of a tree.
+    /// Announces this node as a provider of a tree.
     pub fn provide(&self, id: ContentId) {
         self.net.provide(id);
     }
@@ -166,19 +167,19 @@ impl Content {
     pub(crate) async fn restore(
         &self,
         id: ContentId,
-        holders: &[NodeId],
+        providers: &[NodeId],
         folder: PathBuf,
     ) -> Result<(), ContentFetchError> {
         // The fetched objects must not be evicted before their files are written.
         let _guard = self.store.guard();
         let restore = move |store: &ContentStore| store.restore(id, &folder);
 
-        self.fetch(id, holders).await?;
+        self.fetch(id, providers).await?;
         let mut result = self.run(restore.clone()).await;
 
         if matches!(result, Err(ContentError::Missing(_))) {
             tracing::warn!(%id, "stored content is damaged; fetching it again");
-            self.fetch(id, holders).await?;
+            self.fetch(id, providers).await?;
             result = self.run(restore).await;
         }
 

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 /// Rights that a key gives.
 pub(crate) trait KeyScope: Clone + PartialEq + Serialize + DeserializeOwned {
     /// Kind of client that holds such a key, as a noun for messages.
-    const HOLDER: &'static str;
+    const OWNER: &'static str;
 }
 
 /// Keys of this node; cheap to clone. The methods that return a result block on the disk.
@@ -74,7 +74,7 @@ impl<S: KeyScope> KeyFile<S> {
 
         // Reading the file also fills `valid`.
         if let Err(error) = keys.list() {
-            tracing::warn!(%error, holder = S::HOLDER, "no key is valid");
+            tracing::warn!(%error, owner = S::OWNER, "no key is valid");
         }
 
         keys
@@ -110,7 +110,7 @@ impl<S: KeyScope> KeyFile<S> {
 
         self.update(|keys| {
             let Err(index) = keys.binary_search_by(|key| key.name.cmp(&name)) else {
-                return Err(KeyFileError::Exists(S::HOLDER, name));
+                return Err(KeyFileError::Exists(S::OWNER, name));
             };
 
             let digest = digest_of(&secret);
@@ -125,7 +125,7 @@ impl<S: KeyScope> KeyFile<S> {
 
         self.update(|keys| {
             let Some(key) = keys.iter_mut().find(|key| key.name == *name) else {
-                return Err(KeyFileError::Unknown(S::HOLDER, name.clone()));
+                return Err(KeyFileError::Unknown(S::OWNER, name.clone()));
             };
 
             key.digest = digest_of(&secret);
@@ -138,7 +138,7 @@ impl<S: KeyScope> KeyFile<S> {
     pub(crate) fn revoke(&self, name: &Name) -> Result<(), KeyFileError> {
         self.update(|keys| {
             let Some(index) = keys.iter().position(|key| key.name == *name) else {
-                return Err(KeyFileError::Unknown(S::HOLDER, name.clone()));
+                return Err(KeyFileError::Unknown(S::OWNER, name.clone()));
             };
 
             keys.remove(index);
@@ -204,7 +204,7 @@ mod tests {
     struct Level(u8);
 
     impl KeyScope for Level {
-        const HOLDER: &'static str = "client";
+        const OWNER: &'static str = "client";
     }
 
     #[test]

@@ -9,7 +9,7 @@
 //! # Invariants
 //!
 //! - **T1 Admins sign.** Only admins get the authority's private key, and each is recorded as a
-//!   holder of the key before it gets it.
+//!   custodian of the key before it gets it.
 //! - **T2 Constrained.** The authority is valid only for its domains, and for no IP address.
 //! - **T3 Own panel.** A certificate for the panel of a member is issued to that member alone.
 //!

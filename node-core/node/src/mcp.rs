@@ -46,7 +46,7 @@ pub(crate) type McpKeys = KeyFile<McpScope>;
 pub(crate) type McpKey = ClientKey<McpScope>;
 
 impl KeyScope for McpScope {
-    const HOLDER: &'static str = "assistant";
+    const OWNER: &'static str = "assistant";
 }
 
 /// Cached tools, prompts and resources of each server, by the name of the server's agent.

@@ -133,8 +133,8 @@ impl Host {
 
     /// Returns the running program that holds the access token `token`.
     #[must_use]
-    pub fn token_holder(&self, token: &str) -> Option<ProgramIdentity> {
-        self.inner.programs.tokens.holder(token)
+    pub fn token_owner(&self, token: &str) -> Option<ProgramIdentity> {
+        self.inner.programs.tokens.owner(token)
     }
 
     /// Returns the id of this node.

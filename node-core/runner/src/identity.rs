@@ -109,7 +109,7 @@ mod tokens {
         }
 
         /// Returns the program that holds `token`.
-        pub(crate) fn holder(&self, token: &str) -> Option<ProgramIdentity> {
+        pub(crate) fn owner(&self, token: &str) -> Option<ProgramIdentity> {
             self.0.lock().get(&key_of(token)).cloned()
         }
     }
@@ -123,8 +123,8 @@ mod tokens {
 
     impl Drop for ProgramToken {
         fn drop(&mut self) {
-            let holder = self.tokens.0.lock().remove(&key_of(&self.text));
-            if let Some(ProgramIdentity::Job(job)) = holder {
+            let owner = self.tokens.0.lock().remove(&key_of(&self.text));
+            if let Some(ProgramIdentity::Job(job)) = owner {
                 job.has_ended.store(true, Ordering::Release);
             }
         }
@@ -145,11 +145,11 @@ mod tests {
         let job = Arc::new(JobIdentity::new(17, NodeId([1; 32]), &JobSpec::default()));
         let token = tokens.issue(ProgramIdentity::Job(Arc::clone(&job))).unwrap();
         let text = token.reveal().to_owned();
-        assert!(tokens.holder(&text).is_some() && !job.has_ended());
-        assert!(tokens.holder("").is_none());
+        assert!(tokens.owner(&text).is_some() && !job.has_ended());
+        assert!(tokens.owner("").is_none());
 
         drop(token);
 
-        assert!(tokens.holder(&text).is_none() && job.has_ended());
+        assert!(tokens.owner(&text).is_none() && job.has_ended());
     }
 }

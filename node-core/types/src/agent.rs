@@ -48,7 +48,7 @@ pub use continuity::ContinuityError;
 pub use data::{CommitPolicy, DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
 pub use kind::AgentKind;
 pub use lineage::{
-    Amendment, Change, DataSetId, DataSnapshot, DataTrial, Holder, HolderState, SnapshotCause,
+    Amendment, Change, DataSetId, DataSnapshot, DataTrial, Primary, PrimaryState, SnapshotCause,
     SnapshotFiles, SnapshotId, Version,
 };
 pub use log::{LogFilter, LogLine, LogPosition, LogStream};

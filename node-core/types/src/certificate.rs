@@ -9,7 +9,7 @@
 //! [`Revocations::accept_successions`] is called for it.
 //!
 //! A role is taken away again by a [`Revocation`], which an admin sets, or by the [`Departure`] of
-//! a node that leaves by itself. The **holder** of a certificate is the node in its last link.
+//! a node that leaves by itself. The **subject** of a certificate is the node in its last link.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -62,7 +62,7 @@ pub struct Link {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate {
     pub cluster: ClusterId,
-    /// Chain, from the link signed by the cluster key to the link of the holder.
+    /// Chain, from the link signed by the cluster key to the link of the subject.
     pub links: Vec<Link>,
 }
 
@@ -139,8 +139,8 @@ pub enum CertificateError {
     /// Certificate of a different cluster.
     #[error("it is for cluster {0:?}")]
     OtherCluster(ClusterId),
-    /// Link not signed by the holder of the preceding link, or first link not signed by the cluster
-    /// key.
+    /// Link not signed by the subject of the preceding link, or first link not signed by the
+    /// cluster key.
     #[error("a link does not lead back to the cluster key")]
     BrokenChain,
     /// Link signed by a node without the admin role.
@@ -168,7 +168,7 @@ impl Certificate {
         Self { cluster, links: vec![link] }
     }
 
-    /// Issues a certificate for `node`, signed with `key`, the key of this certificate's holder.
+    /// Issues a certificate for `node`, signed with `key`, the key of this certificate's subject.
     #[must_use]
     pub fn issue(
         &self,
@@ -186,7 +186,7 @@ impl Certificate {
         Self { cluster: self.cluster, links }
     }
 
-    /// Extends the chain by a succession, which the holder signs with `key`.
+    /// Extends the chain by a succession, which the subject signs with `key`.
     ///
     /// The new link keeps the old time of issue. Any certificate that an admin has issued since
     /// then therefore counts as newer, and replaces this one.
@@ -203,7 +203,7 @@ impl Certificate {
         self.links.last().filter(|link| link.is_succession())
     }
 
-    /// Returns the certificate that the holder had before its own successions.
+    /// Returns the certificate that the subject had before its own successions.
     #[must_use]
     pub fn before_succession(&self) -> Self {
         let mut certificate = self.clone();
@@ -213,7 +213,7 @@ impl Certificate {
         certificate
     }
 
-    /// Returns the holder; `None` if the chain is empty.
+    /// Returns the subject; `None` if the chain is empty.
     #[must_use]
     pub fn node(&self) -> Option<NodeId> {
         self.links.last().map(|link| link.node)
@@ -231,7 +231,7 @@ impl Certificate {
         self.links.last().map(|link| link.issued)
     }
 
-    /// Returns the nodes of the chain except the holder.
+    /// Returns the nodes of the chain except the subject.
     pub fn issuers(&self) -> impl Iterator<Item = NodeId> + '_ {
         let count = self.links.len().saturating_sub(1);
         self.links.iter().take(count).map(|link| link.node)
@@ -249,7 +249,7 @@ impl Certificate {
         self.issuers().zip(self.links.iter().skip(1))
     }
 
-    /// Verifies the chain against `cluster` and returns the holder and the role that it claims.
+    /// Verifies the chain against `cluster` and returns the subject and the role that it claims.
     /// This ignores revocations; [`Revocations::role`] returns the effective role.
     ///
     /// # Errors
@@ -284,12 +284,12 @@ impl Certificate {
         // Each link must be signed by the subject of the previous link, and the first link by the
         // cluster key.
         let mut issuer = cluster.0;
-        let mut holder = None;
+        let mut subject = None;
         for link in &self.links {
             if link.issuer != issuer {
                 return Err(CertificateError::BrokenChain);
             }
-            if let Some((node, role)) = holder
+            if let Some((node, role)) = subject
                 && role != Role::Admin
                 && !link.is_succession()
             {
@@ -302,10 +302,10 @@ impl Certificate {
             }
 
             issuer = link.node.0;
-            holder = Some((link.node, link.role));
+            subject = Some((link.node, link.role));
         }
 
-        holder.ok_or(CertificateError::Length(0))
+        subject.ok_or(CertificateError::Length(0))
     }
 }
 
@@ -320,7 +320,7 @@ impl Revocations {
         self.role_before_departure(certificate)
     }
 
-    /// Returns the role like [`Self::role`], as if the holder had not left.
+    /// Returns the role like [`Self::role`], as if the subject had not left.
     #[must_use]
     pub fn role_before_departure(&self, certificate: &Certificate) -> Option<Role> {
         for (issuer, link) in certificate.issued_links() {
@@ -336,16 +336,17 @@ impl Revocations {
             }
         }
 
-        let holder_link = certificate.links.last()?;
-        match self.limits.get(&holder_link.node) {
-            Some(revocation) => revocation.role.map(|max_role| max_role.min(holder_link.role)),
-            None => Some(holder_link.role),
+        let subject_link = certificate.links.last()?;
+        match self.limits.get(&subject_link.node) {
+            Some(revocation) => revocation.role.map(|max_role| max_role.min(subject_link.role)),
+            None => Some(subject_link.role),
         }
     }
 
-    /// Returns the part of `certificate` that this node accepts; `None` if the holder is no member.
+    /// Returns the part of `certificate` that this node accepts; `None` if the subject is no
+    /// member.
     ///
-    /// A succession that is not accepted yet is cut off, so the holder keeps its former role.
+    /// A succession that is not accepted yet is cut off, so the subject keeps its former role.
     #[must_use]
     pub fn valid_part(&self, certificate: &Certificate) -> Option<Certificate> {
         let parts = [certificate.clone(), certificate.before_succession()];

@@ -78,7 +78,7 @@ pub(crate) enum Area {
     DataLarge,
     /// Backups to a folder: first and unchanged run beside restic, and memory
     Backup,
-    /// Stored files: time to another node, from one holder and from three
+    /// Stored files: time to another node, from one provider and from three
     Store,
     /// MCP servers: duration of a call through the gateway
     Mcp,

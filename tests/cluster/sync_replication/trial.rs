@@ -33,21 +33,21 @@ const MAX_CONTROL_LOSSES: usize = 5;
 /// Power loss, and what happens until the service must answer again.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Loss {
-    /// The holder stays off.
-    Holder,
+    /// The primary stays off.
+    Primary,
     /// The standby stays off.
     Standby,
-    /// The holder boots at once.
+    /// The primary boots at once.
     Reboot,
-    /// The holder boots before, during or after the takeover.
+    /// The primary boots before, during or after the takeover.
     LateReboot,
-    /// Both computers go off and boot, so the holder is back before any takeover.
+    /// Both computers go off and boot, so the primary is back before any takeover.
     Both,
-    /// The holder has worked alone while the standby was off. The standby returns first.
+    /// The primary has worked alone while the standby was off. The standby returns first.
     AfterStandby,
     /// The same with a standby that has lost only its cable, and so remembers its lease.
     AfterCutCable,
-    /// The holder goes off just after the standby has returned.
+    /// The primary goes off just after the standby has returned.
     InCatchUp,
 }
 
@@ -129,8 +129,8 @@ impl<M: Machine> Trial<M> {
 
     /// Switches synchronous replication, and waits until the changed agent runs.
     pub(super) fn set_synchronous(&self, is_on: bool) {
-        let holder = self.machines[self.await_holder(|_| true)].node();
-        holder.cli_ok(&["agent", "set", AGENT, &format!("data.synchronous={is_on}")]);
+        let primary = self.machines[self.await_primary(|_| true)].node();
+        primary.cli_ok(&["agent", "set", AGENT, &format!("data.synchronous={is_on}")]);
     }
 
     /// Checks that the service continues with all rows after each loss, and after the return of the
@@ -143,7 +143,7 @@ impl<M: Machine> Trial<M> {
             self.boot_all();
         }
 
-        self.await_holder(AgentView::is_in_sync);
+        self.await_primary(AgentView::is_in_sync);
         self.assert_nothing_is_lost();
     }
 
@@ -173,13 +173,13 @@ impl<M: Machine> Trial<M> {
 
         let acknowledged = self.writer.writes().rows;
         // A stack may return to its first computer at any time.
-        let (holder, rows) = await_ok("the holder lists its rows", || {
-            let holder = self.await_holder(|_| true);
-            (self.protocol.list)(&self.sites[holder]).map(|rows| (holder, rows))
+        let (primary, rows) = await_ok("the primary lists its rows", || {
+            let primary = self.await_primary(|_| true);
+            (self.protocol.list)(&self.sites[primary]).map(|rows| (primary, rows))
         });
         let lost = &acknowledged - &rows;
 
-        let name = self.machines[holder].node().name();
+        let name = self.machines[primary].node().name();
         println!(
             "{name} serves after {wait:.1?}: {} of {} rows lost",
             lost.len(),
@@ -193,67 +193,67 @@ impl<M: Machine> Trial<M> {
         for machine in &self.machines {
             machine.node().await_witness(Witness::Router);
         }
-        self.await_holder(is_protected);
+        self.await_primary(is_protected);
         self.await_writes();
         hold(rng.duration(Duration::ZERO, LOSS_SPAN));
 
         // On a busy machine, the standby may have fallen behind meanwhile.
-        let holder = self.await_holder(is_protected);
-        let standby = 1 - holder;
-        println!("{loss:?}, while {} is the holder", self.machines[holder].node().name());
+        let primary = self.await_primary(is_protected);
+        let standby = 1 - primary;
+        println!("{loss:?}, while {} is the primary", self.machines[primary].node().name());
 
         match loss {
-            Loss::Holder => self.pull_plug(holder),
+            Loss::Primary => self.pull_plug(primary),
             Loss::Standby => self.pull_plug(standby),
             Loss::Reboot => {
-                self.pull_plug(holder);
-                self.boot(holder);
+                self.pull_plug(primary);
+                self.boot(primary);
             }
             Loss::LateReboot => {
-                self.pull_plug(holder);
+                self.pull_plug(primary);
                 hold(rng.duration(Duration::ZERO, TAKEOVER_SPAN));
-                self.boot(holder);
+                self.boot(primary);
             }
             Loss::Both => {
                 self.pull_plug(standby);
-                self.pull_plug(holder);
+                self.pull_plug(primary);
                 self.boot_all();
             }
             Loss::AfterStandby => {
                 self.pull_plug(standby);
                 self.await_writes();
-                self.pull_plug(holder);
+                self.pull_plug(primary);
                 self.boot(standby);
-                self.boot_after_chance_of_takeover(holder);
+                self.boot_after_chance_of_takeover(primary);
             }
             Loss::AfterCutCable => {
                 self.machines[standby].node().unplug();
                 self.await_writes();
-                self.pull_plug(holder);
+                self.pull_plug(primary);
                 self.machines[standby].node().plug();
-                self.boot_after_chance_of_takeover(holder);
+                self.boot_after_chance_of_takeover(primary);
             }
             Loss::InCatchUp => {
                 self.pull_plug(standby);
                 self.await_writes();
                 self.boot(standby);
-                self.machines[holder].node().await_alive(2);
+                self.machines[primary].node().await_alive(2);
                 hold(rng.duration(Duration::ZERO, LOSS_SPAN));
-                self.pull_plug(holder);
-                self.boot_after_chance_of_takeover(holder);
+                self.pull_plug(primary);
+                self.boot_after_chance_of_takeover(primary);
             }
         }
     }
 
     /// Leaves a standby that may be behind alone for a while. It may wait, or serve all rows.
-    fn boot_after_chance_of_takeover(&mut self, holder: usize) {
+    fn boot_after_chance_of_takeover(&mut self, primary: usize) {
         hold(2 * TAKEOVER_SPAN);
 
-        let standby = self.machines[1 - holder].node();
+        let standby = self.machines[1 - primary].node();
         if standby.agent(AGENT).runs_on(standby) {
             self.assert_nothing_is_lost();
         }
-        self.boot(holder);
+        self.boot(primary);
     }
 
     /// Waits for acknowledgements of requests that begin after this call.
@@ -261,9 +261,9 @@ impl<M: Machine> Trial<M> {
         self.writer.await_more(2 * CLIENTS);
     }
 
-    /// Returns the index of the holder, once all running nodes agree on it and on `is_expected`.
-    fn await_holder(&self, is_expected: fn(&AgentView) -> bool) -> usize {
-        await_ok("the nodes agree on the holder and its standby", || {
+    /// Returns the index of the primary, once all running nodes agree on it and on `is_expected`.
+    fn await_primary(&self, is_expected: fn(&AgentView) -> bool) -> usize {
+        await_ok("the nodes agree on the primary and its standby", || {
             let nodes = self.machines.each_ref().map(M::node);
             let running = nodes.iter().filter(|node| node.is_running());
             let views: Vec<_> = running.map(|node| node.agent(AGENT)).collect();
@@ -272,11 +272,11 @@ impl<M: Machine> Trial<M> {
                 return Err(views);
             }
 
-            let is_holder = |node: &Node| {
+            let is_primary = |node: &Node| {
                 node.is_running()
                     && views.iter().all(|view| view.runs_on(node) && is_expected(view))
             };
-            nodes.into_iter().position(is_holder).ok_or(views)
+            nodes.into_iter().position(is_primary).ok_or(views)
         })
     }
 

@@ -72,7 +72,7 @@ impl Generator {
     fn stack_away(&mut self) {
         let at_home = |event| Step::Event(Target::Founder, event);
         let move_to = |computer| {
-            Step::Command(Target::Holder, Command::Agent(Agent::Notes, Action::Move(computer)))
+            Step::Command(Target::Primary, Command::Agent(Agent::Notes, Action::Move(computer)))
         };
         let (departure, arrival) = match self.below(5) {
             0 | 1 => (at_home(Event::PowerOff), at_home(Event::PowerOn)),
@@ -149,13 +149,13 @@ impl Generator {
 
     /// Lets a computer that may have been replaced work alone for more than an hour.
     fn hour_alone(&mut self) {
-        let holder = Target::Offset(0);
+        let primary = Target::Offset(0);
         self.steps
-            .extend([Step::Recover, Step::Event(holder, Event::PowerOff)]);
+            .extend([Step::Recover, Step::Event(primary, Event::PowerOff)]);
         self.pass_time();
         self.pass_time();
         self.steps
-            .extend([Step::Outage(DAY), Step::Event(holder, Event::PowerOn)]);
+            .extend([Step::Outage(DAY), Step::Event(primary, Event::PowerOn)]);
         self.steps.push(Step::Wait(Duration::from_mins(65)));
     }
 
@@ -253,7 +253,7 @@ impl Generator {
 
     fn target(&mut self) -> Target {
         if self.chance(30) {
-            Target::Holder
+            Target::Primary
         } else {
             Target::Offset(self.below(self.computers))
         }

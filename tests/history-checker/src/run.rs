@@ -32,7 +32,7 @@ pub fn run(history: &History, driver: &mut dyn Driver) -> Result<String, Failure
         wishes: BTreeMap::new(),
         pending_restores: Vec::new(),
         load: Load::Clients,
-        holder: 0,
+        primary: 0,
         anchor: 0,
         unlogged: Vec::new(),
         log: vec![format!("{:?}", history.home)],
@@ -58,8 +58,8 @@ struct Run<'a> {
     /// Writes in the snapshots of restores that may still take effect.
     pending_restores: Vec<Vec<WriteId>>,
     load: Load,
-    /// Computer of [`Target::Holder`].
-    holder: Computer,
+    /// Computer of [`Target::Primary`].
+    primary: Computer,
     /// Computer from which [`Target::Offset`] counts.
     anchor: Computer,
     /// Writes since the last line of the log.
@@ -73,7 +73,7 @@ impl Run<'_> {
             self.command(0, &Command::Agent(agent, Action::Start), None);
         }
         self.await_agents()?;
-        self.anchor = self.resolve(Target::Holder);
+        self.anchor = self.resolve(Target::Primary);
         Ok(())
     }
 
@@ -113,10 +113,10 @@ impl Run<'_> {
 
     fn resolve(&mut self, target: Target) -> Computer {
         if let Some(instance) = self.driver.instances(Agent::Notes).first() {
-            self.holder = instance.computer;
+            self.primary = instance.computer;
         }
         match target {
-            Target::Holder => self.holder,
+            Target::Primary => self.primary,
             Target::Founder => 0,
             Target::Offset(offset) => (self.anchor + offset) % self.home.computers,
         }

@@ -74,10 +74,10 @@ pub enum Step {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
     /// Computer that ran [`Agent::Notes`] last.
-    Holder,
+    Primary,
     /// Computer 0.
     Founder,
-    /// Computer whose number is this much higher, in a circle, than that of the holder at the last
+    /// Computer whose number is this much higher, in a circle, than that of the primary at the last
     /// recovery.
     Offset(usize),
 }

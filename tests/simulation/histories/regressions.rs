@@ -27,7 +27,7 @@ fn computer_from_an_image_of_several_starts_ago_is_heard() {
 }
 
 #[test]
-fn holder_that_crashed_after_a_snapshot_yields_to_a_logger() {
+fn primary_that_crashed_after_a_snapshot_yields_to_a_logger() {
     let standby = Target::Offset(1);
     let steps = vec![
         Step::Event(standby, Event::SlowLink),
@@ -63,12 +63,12 @@ fn agent_can_be_created_again_after_a_concurrent_removal_and_edit() {
 }
 
 #[test]
-fn holder_yields_to_a_standby_whose_first_copy_it_has_not_seen() {
+fn primary_yields_to_a_standby_whose_first_copy_it_has_not_seen() {
     super::run(6_699, &History::generate(6_699)).unwrap_or_else(|report| panic!("{report}"));
 }
 
 #[test]
-fn last_writes_of_a_holder_that_slept_through_an_update_are_a_way_back() {
+fn last_writes_of_a_primary_that_slept_through_an_update_are_a_way_back() {
     super::run(7_245, &History::generate(7_245)).unwrap_or_else(|report| panic!("{report}"));
 }
 

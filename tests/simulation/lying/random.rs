@@ -102,9 +102,9 @@ impl Liar {
     fn attempts(&self, world: &World) -> Vec<Attempt> {
         let [me, admin, victim] = [LIAR, 0, VICTIM].map(|index| world.id(index));
         let issued = fresh_stamp(world, LIAR).wall;
-        let issue = |holder: NodeId, role: Role| {
+        let issue = |subject: NodeId, role: Role| {
             self.certificate
-                .issue(world.machine(LIAR).key(), holder, role, 7, issued, None)
+                .issue(world.machine(LIAR).key(), subject, role, 7, issued, None)
         };
         let member = |certificate: Certificate| SharedValue::Member(Arc::new(certificate));
         let limit =

@@ -6,20 +6,20 @@ use covey_types::agent::PlacementStrategy;
 use super::service::{Service, spec};
 use crate::harness::each_seed;
 
-/// Returns a service whose former holder is back, while the standby that continued it is off.
+/// Returns a service whose former primary is back, while the standby that continued it is off.
 fn waiting(seed: u64, is_handed_over: bool) -> (Service, usize) {
-    let (mut service, holder, standby) = Service::in_sync(seed);
+    let (mut service, primary, standby) = Service::in_sync(seed);
     if is_handed_over {
-        service.shut_down(holder);
+        service.shut_down(primary);
     } else {
-        service.world.power_off(holder);
+        service.world.power_off(primary);
     }
     assert!(service.answers_within(30));
 
     service.world.power_off(standby);
-    service.bring_back(holder);
+    service.bring_back(primary);
     assert!(!service.answers_within(120));
-    (service, holder)
+    (service, primary)
 }
 
 fn stop(service: &mut Service, machine: usize) {
@@ -42,29 +42,29 @@ fn reboot(service: &mut Service, machine: usize) {
 #[test]
 fn wait_outlasts_stop_start_and_restart_for_every_seed() {
     each_seed("synchronous::commands::wait_outlasts", 0..8, |seed| {
-        let (mut service, holder) = waiting(seed * 2, seed % 4 < 2);
+        let (mut service, primary) = waiting(seed * 2, seed % 4 < 2);
 
-        stop(&mut service, holder);
+        stop(&mut service, primary);
         if seed >= 4 {
-            reboot(&mut service, holder);
+            reboot(&mut service, primary);
         }
-        assert!(!resumes(&mut service, holder));
+        assert!(!resumes(&mut service, primary));
 
-        service.execute(holder, Command::RestartAgent { name: service.name.clone() });
+        service.execute(primary, Command::RestartAgent { name: service.name.clone() });
         assert!(!service.answers_within(60));
-        assert!(service.has_problem(holder, ProblemKind::DataWaiting));
+        assert!(service.has_problem(primary, ProblemKind::DataWaiting));
         service.recover()
     });
 }
 
 #[test]
 fn changes_that_would_end_a_wait_need_an_accepted_loss() {
-    let (mut service, holder) = waiting(0, false);
-    let (name, here) = (service.name.clone(), Some(service.world.id(holder)));
+    let (mut service, primary) = waiting(0, false);
+    let (name, here) = (service.name.clone(), Some(service.world.id(primary)));
     let switched_off = Box::new(spec(0, false));
     let mut pinned = Box::new(spec(0, true));
     pinned.placement.strategy = PlacementStrategy::Pinned;
-    service.execute(holder, Command::SetPortable { portable: Some(true) });
+    service.execute(primary, Command::SetPortable { portable: Some(true) });
     service.write_for(10);
 
     for command in [
@@ -73,35 +73,35 @@ fn changes_that_would_end_a_wait_need_an_accepted_loss() {
         Command::StartAgent { spec: pinned, pin: here, replace: true },
         Command::MoveAgent { name: name.clone(), to: here },
     ] {
-        let error = service.world.ask(holder, command).unwrap().unwrap_err();
+        let error = service.world.ask(primary, command).unwrap().unwrap_err();
         assert!(error.to_string().contains("covey data accept-loss notes"), "{error}");
     }
 
-    service.execute(holder, Command::SetPortable { portable: Some(false) });
+    service.execute(primary, Command::SetPortable { portable: Some(false) });
     service.write_for(10);
-    service.execute(holder, Command::UpdateAgent { spec: Box::new(spec(0, true)) });
-    service.execute(holder, Command::MoveAgent { name: name.clone(), to: here });
+    service.execute(primary, Command::UpdateAgent { spec: Box::new(spec(0, true)) });
+    service.execute(primary, Command::MoveAgent { name: name.clone(), to: here });
     let reply = service
         .world
-        .ask(holder, Command::SetPortable { portable: Some(true) });
+        .ask(primary, Command::SetPortable { portable: Some(true) });
     assert!(matches!(reply, Some(Err(_))), "{reply:?}");
     assert!(!service.answers_within(60));
 
-    service.execute(holder, Command::AcceptDataLoss { name });
+    service.execute(primary, Command::AcceptDataLoss { name });
     assert!(service.answers_within(30));
-    service.execute(holder, Command::UpdateAgent { spec: switched_off });
+    service.execute(primary, Command::UpdateAgent { spec: switched_off });
 }
 
 #[test]
 fn stopped_service_starts_with_either_computer_off_for_every_seed() {
     each_seed("synchronous::commands::stopped_service_starts", 0..16, |seed| {
-        let (mut service, holder, standby) = Service::in_sync(seed);
+        let (mut service, primary, standby) = Service::in_sync(seed);
         let (on, off) = if seed % 8 < 4 {
-            (holder, standby)
+            (primary, standby)
         } else {
-            (standby, holder)
+            (standby, primary)
         };
-        stop(&mut service, holder);
+        stop(&mut service, primary);
         if seed >= 8 {
             reboot(&mut service, off);
             reboot(&mut service, on);
@@ -118,8 +118,8 @@ fn stopped_service_starts_with_either_computer_off_for_every_seed() {
 #[test]
 fn computer_that_missed_a_start_does_not_trust_the_stop() {
     for off in [0, 1] {
-        let (mut service, holder, _) = Service::in_sync(0);
-        stop(&mut service, holder);
+        let (mut service, primary, _) = Service::in_sync(0);
+        stop(&mut service, primary);
         service.world.power_off(off);
         assert!(resumes(&mut service, 1 - off));
 
@@ -135,14 +135,14 @@ fn computer_that_missed_a_start_does_not_trust_the_stop() {
 }
 
 #[test]
-fn holder_that_stopped_alone_starts_alone_after_a_reboot() {
-    let (mut service, holder, standby) = Service::in_sync(0);
+fn primary_that_stopped_alone_starts_alone_after_a_reboot() {
+    let (mut service, primary, standby) = Service::in_sync(0);
     service.world.power_off(standby);
     service.write_for(25);
 
-    stop(&mut service, holder);
-    reboot(&mut service, holder);
+    stop(&mut service, primary);
+    reboot(&mut service, primary);
 
-    assert!(resumes(&mut service, holder));
+    assert!(resumes(&mut service, primary));
     service.recover().unwrap();
 }

@@ -52,16 +52,16 @@ impl Service {
         service
     }
 
-    /// Returns a replicated service, its holder and its standby.
+    /// Returns a replicated service, its primary and its standby.
     pub(super) fn in_sync(seed: u64) -> (Self, usize, usize) {
         let service = Self::start(seed, true);
         let Some(ReplicationStatus::InSync { standby }) = service.status() else {
             panic!("not in sync: {:?}", service.status());
         };
 
-        let holder = machine_of(&service.world, &service.name);
+        let primary = machine_of(&service.world, &service.name);
         let standby = service.world.index(standby).unwrap();
-        (service, holder, standby)
+        (service, primary, standby)
     }
 
     pub(super) fn status(&self) -> Option<ReplicationStatus> {

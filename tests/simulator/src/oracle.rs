@@ -212,8 +212,8 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
             vec![SharedKey::Address(usage.clone())]
         }
         Command::SetTlsAuthority { .. } => vec![SharedKey::TlsAuthority],
-        Command::AddTlsKeyHolder { authority, node } => {
-            vec![SharedKey::TlsKeyHolder(*authority, *node)]
+        Command::AddTlsKeyCustodian { authority, node } => {
+            vec![SharedKey::TlsKeyCustodian(*authority, *node)]
         }
         Command::SetServiceAccess { name, .. } => vec![SharedKey::ServiceAccess(name.clone())],
         Command::Revoke { node } => vec![SharedKey::Revoked(*node)],

@@ -63,8 +63,8 @@ pub(crate) async fn back_up_agent(
     live: &BTreeSet<String>,
 ) -> Result<SavedSnapshot, ContentsError> {
     let agent = name.clone();
-    let failure = match node.read(move |node| node.present_data_holder(&agent)).await? {
-        Some(holder) => refresh(node, name, holder).await?,
+    let failure = match node.read(move |node| node.present_primary(&agent)).await? {
+        Some(primary) => refresh(node, name, primary).await?,
         None => None,
     };
 
@@ -119,7 +119,7 @@ impl AgentBackup {
         if let (Some(data), Some(reason)) = (&data, lag) {
             time = time.min(data.taken);
             gaps.push(format!("The data may be out of date: {reason}."));
-            absence = node.present_data_holder(name).is_none().then_some(reason);
+            absence = node.present_primary(name).is_none().then_some(reason);
         }
 
         let secrets = state::secrets(
@@ -292,7 +292,7 @@ fn newest_data(
 
     let reason = match lag {
         Some(reason) => reason,
-        None if status.holder.is_some() => "switch on the computer that ran it last",
+        None if status.primary.is_some() => "switch on the computer that ran it last",
         None if spec.home_of_data().is_some() => "start the stack once",
         None => return Ok(None),
     };

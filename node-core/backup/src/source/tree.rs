@@ -17,7 +17,7 @@ use super::{Entries, SourceCall, SourceQueue, entry, on_thread};
 /// Maximum size of a file that is read into memory, in bytes.
 const MAX_READ_SIZE: u64 = 1 << 20;
 
-/// Tree that its holders keep for as long as this value or one of its entries exists.
+/// Tree that its providers keep for as long as this value or one of its entries exists.
 #[derive(Clone, Debug)]
 pub(crate) struct SourceTree(StreamedTree);
 

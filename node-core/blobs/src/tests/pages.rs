@@ -28,15 +28,15 @@ pub(super) fn many_files(
 
 #[test]
 fn changed_line_among_50_000_files_sends_less_than_100_kb() {
-    let (_holder_folder, holder) = store(AMPLE_QUOTA);
+    let (_provider_folder, provider) = store(AMPLE_QUOTA);
     let (_standby_folder, standby) = store(AMPLE_QUOTA);
-    let first = many_files(&holder, 50_000, |number| Some(bytes(number, 200)));
-    transfer(first, &holder, &standby);
+    let first = many_files(&provider, 50_000, |number| Some(bytes(number, 200)));
+    transfer(first, &provider, &standby);
     let changed_content = |number| Some(bytes(number, if number == 25_000 { 280 } else { 200 }));
 
-    let second = many_files(&holder, 50_000, changed_content);
+    let second = many_files(&provider, 50_000, changed_content);
 
-    let (count, size) = transfer(second, &holder, &standby);
+    let (count, size) = transfer(second, &provider, &standby);
     println!("{count} objects, {size} bytes");
     assert!(count <= 6 && size <= 100_000, "{count} objects, {size} bytes");
 }
@@ -109,15 +109,15 @@ fn changed_chunk_of_a_huge_file_changes_few_pages() {
 
 #[test]
 fn versions_of_a_file_share_most_chunks() {
-    let (_holder_folder, holder) = store(AMPLE_QUOTA);
+    let (_provider_folder, provider) = store(AMPLE_QUOTA);
     let (_standby_folder, standby) = store(AMPLE_QUOTA);
     let content = bytes(1, 4 << 20);
-    transfer(holder.put_bytes("a", &content).unwrap(), &holder, &standby);
+    transfer(provider.put_bytes("a", &content).unwrap(), &provider, &standby);
     let content = [&content[..1_000_000], b"an insertion", &content[1_000_000..]].concat();
 
-    let second = holder.put_bytes("a", &content).unwrap();
+    let second = provider.put_bytes("a", &content).unwrap();
 
-    assert!(transfer(second, &holder, &standby).1 < 400_000);
+    assert!(transfer(second, &provider, &standby).1 < 400_000);
 }
 
 #[cfg(target_os = "linux")]

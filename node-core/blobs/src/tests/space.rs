@@ -47,23 +47,23 @@ fn guarded_content_is_evicted_after_the_guard_is_dropped() {
 
 #[test]
 fn chunks_of_old_snapshots_are_freed_and_the_cache_stays() {
-    let (holder_folder, holder) = store(AMPLE_QUOTA);
+    let (provider_folder, provider) = store(AMPLE_QUOTA);
     let (standby_folder, standby) = store(AMPLE_QUOTA);
     let source = tempdir().unwrap();
-    let input = holder.put_bytes("input", &bytes(0, 300_000)).unwrap();
-    transfer(input, &holder, &standby);
+    let input = provider.put_bytes("input", &bytes(0, 300_000)).unwrap();
+    transfer(input, &provider, &standby);
 
     for version in 0..6 {
         write(&source, "db", bytes(version, 300_000));
-        let id = snapshot(&holder, source.path()).content;
-        transfer(id, &holder, &standby);
-        for store in [&holder, &standby] {
+        let id = snapshot(&provider, source.path()).content;
+        transfer(id, &provider, &standby);
+        for store in [&provider, &standby] {
             store.keep("data/db", &[id]).unwrap();
             store.trim().unwrap();
         }
     }
 
-    for (folder, store) in [(holder_folder, holder), (standby_folder, standby)] {
+    for (folder, store) in [(provider_folder, provider), (standby_folder, standby)] {
         store.trim().unwrap();
         let size: u64 = objects(&folder)
             .iter()
@@ -138,13 +138,13 @@ fn reserve_of_the_disk_stays_free() {
 
 #[test]
 fn incomplete_tree_gets_no_owner() {
-    let (_holder_folder, holder) = store(AMPLE_QUOTA);
+    let (_provider_folder, provider) = store(AMPLE_QUOTA);
     let (_standby_folder, standby) = store(AMPLE_QUOTA);
-    let [first, second] = [1, 2].map(|seed| holder.put_bytes("a", &bytes(seed, 10_000)).unwrap());
-    transfer(first, &holder, &standby);
+    let [first, second] = [1, 2].map(|seed| provider.put_bytes("a", &bytes(seed, 10_000)).unwrap());
+    transfer(first, &provider, &standby);
     standby.keep("data/db", &[first]).unwrap();
     standby
-        .put_object(&second.into(), &holder.object(&second.into()).unwrap().unwrap())
+        .put_object(&second.into(), &provider.object(&second.into()).unwrap().unwrap())
         .unwrap();
 
     let result = standby.keep("data/db", &[second]);

@@ -1,6 +1,6 @@
 //! Formats snapshots and their files for `covey data` and `covey show`.
 //!
-//! The *holder* of an agent's data is the node that used its folder last. A *conflict* is a
+//! The *primary* of an agent's data is the node that used its folder last. A *conflict* is a
 //! snapshot with changes that the running agent lacks; it is kept until a person decides.
 
 use covey_node::control::{
@@ -156,12 +156,12 @@ pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> 
 
 /// Names the node that an agent waits for, and what a start without that node would lose.
 fn wait_remark(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> String {
-    let holder = names.of(wait.holder);
-    if wait.needs_holder {
-        return format!("{name} waits for {holder}: no reachable computer has its files.");
+    let primary = names.of(wait.primary);
+    if wait.needs_primary {
+        return format!("{name} waits for {primary}: no reachable computer has its files.");
     }
 
-    // The offer is the snapshot from which the agent could start without the holder.
+    // The offer is the snapshot from which the agent could start without the primary.
     let loss = match &wait.offer {
         Some(offer) => format!(
             "on {} without any changes after {}",
@@ -170,7 +170,7 @@ fn wait_remark(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> Strin
         ),
         None => "without any files".to_owned(),
     };
-    format!("{name} waits for {holder}. `covey data accept-loss {name}` starts it {loss}.")
+    format!("{name} waits for {primary}. `covey data accept-loss {name}` starts it {loss}.")
 }
 
 /// Describes the changes that a conflict holds, and the commands that resolve it.
@@ -192,17 +192,17 @@ fn conflict_remark(name: &Name, snapshot: &SnapshotView, names: &NodeNameTable) 
 /// Describes the outcome of `covey data accept-loss`: where the agent starts, and which changes it
 /// may lack.
 pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> String {
-    let holder = names.of(wait.holder);
+    let primary = names.of(wait.primary);
     let start = match &wait.offer {
         Some(offer) => format!(
-            "starting {name} on {} from the snapshot of {}; later changes, if any, are on {holder}",
+            "starting {name} on {} from the snapshot of {}; later changes, if any, are on {primary}",
             names.of(offer.node),
             text::format_time(offer.taken),
         ),
         None => format!("starting {name} without any files"),
     };
 
-    format!("{start}\nif {holder} returns with other data, that is kept as a conflict")
+    format!("{start}\nif {primary} returns with other data, that is kept as a conflict")
 }
 
 /// Formats the files of a folder.
@@ -294,19 +294,19 @@ mod tests {
 
     #[test]
     fn empty_start_is_offered_only_if_it_is_possible() {
-        for needs_holder in [false, true] {
+        for needs_primary in [false, true] {
             let data = DataHistory {
                 name: Name::new("wiki").unwrap(),
                 has_agent: true,
                 snapshots: Vec::new(),
                 silent: Vec::new(),
-                wait: Some(DataWaitView { holder: NodeId([1; 32]), offer: None, needs_holder }),
+                wait: Some(DataWaitView { primary: NodeId([1; 32]), offer: None, needs_primary }),
                 risk: None,
             };
 
             let text = remarks(&data, &NodeNameTable::default()).concat();
 
-            assert_eq!(text.contains("accept-loss"), !needs_holder, "{text}");
+            assert_eq!(text.contains("accept-loss"), !needs_primary, "{text}");
         }
     }
 }

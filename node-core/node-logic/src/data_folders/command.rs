@@ -1,14 +1,14 @@
 //! Commands by which a user decides about an agent's data.
 //!
 //! Two decisions can lose data, so the cluster leaves them to a person. One is to stop
-//! waiting for the *holder*, the node that used the folder last. The other is to delete a *tip*, a
+//! waiting for the *primary*, the node that used the folder last. The other is to delete a *tip*, a
 //! snapshot from which no other snapshot descends. Both commands are checked against the *lineage*,
 //! the ancestry of the agent's snapshots on all members.
 
 use std::sync::Arc;
 
 use covey_types::{
-    agent::{Holder, HolderState, SnapshotId},
+    agent::{Primary, PrimaryState, SnapshotId},
     event::EventKind,
     ids::{Name, NodeId},
 };
@@ -21,9 +21,9 @@ use crate::{
 };
 
 impl DataService {
-    /// Declares an offline holder lost, so that the agent stops waiting for it.
+    /// Declares an offline primary lost, so that the agent stops waiting for it.
     ///
-    /// The agent continues from the newest snapshot on any online member. If the holder comes back
+    /// The agent continues from the newest snapshot on any online member. If the primary comes back
     /// with later changes, they are kept as a conflict.
     ///
     /// # Errors
@@ -51,13 +51,13 @@ impl DataService {
         }
 
         // An agent can be created with files, and the node that has them may go offline before it
-        // has reported them. No holder is known then, so that node counts as the first holder.
-        let first_holder =
-            Holder { set: version.set, node, term: 0, round: 0, state: HolderState::Open };
-        let holder = lineage.holder().unwrap_or(&first_holder);
+        // has reported them. No primary is known then, so that node counts as the first primary.
+        let first_primary =
+            Primary { set: version.set, node, term: 0, round: 0, state: PrimaryState::Open };
+        let primary = lineage.primary().unwrap_or(&first_primary);
         let local = self.mark_dirty(view.now, &name);
-        local.holder = Some(with_state(holder, HolderState::Lost(version)));
-        local.guarantee.clone_from(&local.holder);
+        local.primary = Some(with_state(primary, PrimaryState::Lost(version)));
+        local.guarantee.clone_from(&local.primary);
 
         out.event_by(actor, EventKind::DataLossAccepted { name, node });
         Ok(())

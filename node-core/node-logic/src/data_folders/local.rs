@@ -7,7 +7,7 @@
 //! A folder is *open* while a program may be changing it. The runner then *verifies* it regularly,
 //! which establishes that the folder matches its newest snapshot at that moment.
 //!
-//! The *holder* is the node that used the folder last, a *tip* is a snapshot without a descendant,
+//! The *primary* is the node that used the folder last, a *tip* is a snapshot without a descendant,
 //! and a *way back* is a snapshot from before an update, kept for a rollback.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
@@ -15,7 +15,7 @@ use std::{collections::VecDeque, sync::Arc, time::Duration};
 use covey_types::{
     ContentId, NodeId,
     agent::{
-        Catalog, DataFolder, DataOperation, DataOutcome, DataReport, Holder, HolderState, Version,
+        Catalog, DataFolder, DataOperation, DataOutcome, DataReport, Primary, PrimaryState, Version,
     },
     time::Instant,
 };
@@ -30,8 +30,8 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct LocalData {
     pub(super) catalog: Arc<Catalog>,
-    /// Latest known holder; ahead of the catalog until the runner has written it.
-    pub(super) holder: Option<Holder>,
+    /// Latest known primary; ahead of the catalog until the runner has written it.
+    pub(super) primary: Option<Primary>,
     /// Versions of the open folder, oldest first, each with the last time at which the runner
     /// verified that the folder had this version.
     verified: VecDeque<(Version, Instant)>,
@@ -55,7 +55,7 @@ pub(super) struct LocalData {
     recent_operations: Vec<(DataOperation, Instant)>,
     /// `true` if the runner may keep files ready for a takeover.
     pub(super) is_standby: bool,
-    /// Time at which the agent began to wait for a holder that is offline.
+    /// Time at which the agent began to wait for a primary that is offline.
     pub(super) waiting_since: Option<Instant>,
     /// Reason for that wait, as last logged.
     pub(super) logged_delay: Option<TakeoverDelay>,
@@ -71,18 +71,18 @@ pub(super) struct LocalData {
     /// Catalog after the latest commit. It waits for the next sweep, so that commits cause no
     /// gossip of their own.
     committed: Option<Arc<Catalog>>,
-    /// Synchronous replication, if this node is the holder.
+    /// Synchronous replication, if this node is the primary.
     pub(super) replicator: Replicator,
     /// Takeover lease, if this node is the standby of synchronous replication.
     pub(super) lease: Option<TakeoverLease>,
-    /// Latest statement about the holder that this node made or checked since its start or sleep.
-    pub(super) verdict: Option<Holder>,
+    /// Latest statement about the primary that this node made or checked since its start or sleep.
+    pub(super) verdict: Option<Primary>,
     /// Statement that this node guarantees; see [`DataRecord::is_guarantor`].
-    pub(super) guarantee: Option<Holder>,
-    /// Holder and term whose successor this node cannot have missed in a restart or a sleep.
+    pub(super) guarantee: Option<Primary>,
+    /// Primary and term whose successor this node cannot have missed in a restart or a sleep.
     pub(super) watched_term: Option<(NodeId, u64)>,
     /// See [`DataRecord::leased_verdict`].
-    pub(super) leased_verdict: Option<Holder>,
+    pub(super) leased_verdict: Option<Primary>,
 }
 
 impl LocalData {
@@ -99,10 +99,10 @@ impl LocalData {
     const FRESH_TIME: Duration = Duration::from_secs(15);
 
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
-        let holder = catalog.holder.clone();
+        let primary = catalog.primary.clone();
         let is_standby = !catalog.snapshots.is_empty();
         let replicator = Replicator::after_restart(now, catalog.synchronous_standby);
-        Self { catalog, holder, is_standby, replicator, fetch_at: Some(now), ..Self::default() }
+        Self { catalog, primary, is_standby, replicator, fetch_at: Some(now), ..Self::default() }
     }
 
     /// Keeps the catalog of a commit for [`Self::apply_commits`].
@@ -128,17 +128,17 @@ impl LocalData {
         self.catalog.folder.as_ref().is_some_and(|folder| folder.is_open())
     }
 
-    /// Returns `true` if this node would know of a member that has started after `holder`.
-    pub(super) fn has_watched(&self, holder: &Holder) -> bool {
-        self.watched_term == Some((holder.node, holder.term))
+    /// Returns `true` if this node would know of a member that has started after `primary`.
+    pub(super) fn has_watched(&self, primary: &Primary) -> bool {
+        self.watched_term == Some((primary.node, primary.term))
     }
 
     /// See [`DataRecord::is_guarantor`].
     fn is_guarantor(&self) -> bool {
-        let Some(holder) = &self.holder else { return false };
-        let is_closed = matches!(holder.state, HolderState::Closed(_));
+        let Some(primary) = &self.primary else { return false };
+        let is_closed = matches!(primary.state, PrimaryState::Closed(_));
 
-        self.guarantee == self.holder || (is_closed && self.has_watched(holder))
+        self.guarantee == self.primary || (is_closed && self.has_watched(primary))
     }
 
     /// Handles the end of a sleep, which does not count as waiting, and may have hidden a takeover.
@@ -164,8 +164,8 @@ impl LocalData {
 
         // Reports of concurrent operations arrive in any order, so the catalog may be outdated.
         if catalog.revision >= self.catalog.revision {
-            if let Some(holder) = &catalog.holder {
-                self.adopt_holder(holder);
+            if let Some(primary) = &catalog.primary {
+                self.adopt_primary(primary);
             }
             self.catalog = catalog;
         }
@@ -224,18 +224,18 @@ impl LocalData {
         }
     }
 
-    /// Adopts a holder from the catalog if it supersedes the known holder, or if the catalog has
+    /// Adopts a primary from the catalog if it supersedes the known primary, or if the catalog has
     /// switched to another data set, as when the agent was removed and created again.
-    fn adopt_holder(&mut self, holder: &Holder) {
-        let Some(known_holder) = &self.holder else {
-            self.holder = Some(holder.clone());
+    fn adopt_primary(&mut self, primary: &Primary) {
+        let Some(known_primary) = &self.primary else {
+            self.primary = Some(primary.clone());
             return;
         };
 
-        let is_new_in_catalog = Some(holder) != self.catalog.holder.as_ref();
-        let has_switched_set = is_new_in_catalog && known_holder.set != holder.set;
-        if holder.supersedes(known_holder) || has_switched_set {
-            self.holder = Some(holder.clone());
+        let is_new_in_catalog = Some(primary) != self.catalog.primary.as_ref();
+        let has_switched_set = is_new_in_catalog && known_primary.set != primary.set;
+        if primary.supersedes(known_primary) || has_switched_set {
+            self.primary = Some(primary.clone());
         }
     }
 
@@ -273,7 +273,7 @@ impl LocalData {
         });
 
         let record = DataRecord {
-            holder: self.holder.clone(),
+            primary: self.primary.clone(),
             tips: self.catalog.tips().cloned().collect(),
             current,
             folder,
@@ -299,7 +299,7 @@ impl LocalData {
                 status: self.replicator.status(),
             }),
             is_guarantor: self.is_guarantor(),
-            leased_verdict: self.leased_verdict.clone().filter(|_| self.holder.is_some()),
+            leased_verdict: self.leased_verdict.clone().filter(|_| self.primary.is_some()),
         };
 
         if record == DataRecord::default() {

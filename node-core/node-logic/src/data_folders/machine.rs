@@ -7,7 +7,7 @@
 //! # Terms
 //!
 //! - The *lineage* combines the records of all members. Its *gate* says who may start the agent.
-//! - The *holder* is the node that used the folder last. The folder is *open* while it may have
+//! - The *primary* is the node that used the folder last. The folder is *open* while it may have
 //!   changes that are in no snapshot, and *closed* after its final snapshot.
 //! - A *tip* is a snapshot without a descendant. The *head* is the tip that the agent continues
 //!   from, and tips that have diverged from it are *conflicts*.
@@ -30,7 +30,7 @@ use covey_types::{
     ContentId,
     agent::{
         AgentPhase, AgentSpec, AgentState, Catalog, DataOperation, DataOutcome, DataReport,
-        DataStart, HolderState,
+        DataStart, PrimaryState,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -52,8 +52,8 @@ use crate::{
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
-        desired_state, holder_loss, is_data_final, lease_hold, needs_restart, open_order,
-        placement::PlacementCandidate, status_of, stored_agent, versions_of,
+        desired_state, is_data_final, lease_hold, needs_restart, open_order,
+        placement::PlacementCandidate, primary_loss, status_of, stored_agent, versions_of,
     },
 };
 
@@ -80,7 +80,7 @@ struct Evaluation<'a> {
     /// Desired state; `None` for an agent that was removed, or has no data folder.
     desired: Option<DesiredState<'a>>,
     lineage: Lineage<'a>,
-    /// Whether this node has synchronized its records with the holder; see
+    /// Whether this node has synchronized its records with the primary; see
     /// [`LossEvidence::is_informed`].
     is_informed: bool,
     candidates: &'a [PlacementCandidate<'a>],
@@ -242,18 +242,18 @@ impl DataService {
             return;
         };
 
-        // The holder vanished without closing its folder, so people are told how old the data is.
+        // The primary vanished without closing its folder, so people are told how old the data is.
         if let Some(snapshot) = &start.snapshot
-            && let Some(holder) = lineage.holder()
-            && matches!(holder.state, HolderState::Open | HolderState::Lost(_))
-            && !view.membership.is_present(holder.node)
+            && let Some(primary) = lineage.primary()
+            && matches!(primary.state, PrimaryState::Open | PrimaryState::Lost(_))
+            && !view.membership.is_present(primary.node)
         {
             let age_ms = view.now.wall.0.saturating_sub(snapshot.taken.0);
             out.event(EventKind::DataRestored {
                 name: name.clone(),
                 node: snapshot.node,
                 age_ms,
-                is_synchronous: lineage.leased_verdicts().any(|verdict| verdict == holder),
+                is_synchronous: lineage.leased_verdicts().any(|verdict| verdict == primary),
             });
         }
 
@@ -359,7 +359,7 @@ impl DataService {
         let me = self.me;
         let candidates = supervision.candidates(view);
         let dirty = std::mem::take(&mut self.dirty);
-        let mut unsynced_holders = BTreeSet::new();
+        let mut unsynced_primaries = BTreeSet::new();
 
         for name in &dirty {
             let Some(local) = self.agents.get_mut(name) else {
@@ -369,14 +369,14 @@ impl DataService {
                 desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
             let lineage = Lineage::of(name, view);
 
-            let holder = lineage.holder().map(|holder| holder.node);
-            let is_informed = holder.is_some_and(|node| self.synced.contains(&node));
+            let primary = lineage.primary().map(|primary| primary.node);
+            let is_informed = primary.is_some_and(|node| self.synced.contains(&node));
             if is_sweeping
                 && !is_informed
-                && let Some(node) = holder
+                && let Some(node) = primary
                 && node != me
             {
-                unsynced_holders.insert(node);
+                unsynced_primaries.insert(node);
             }
 
             let evaluation = Evaluation {
@@ -394,7 +394,7 @@ impl DataService {
             // Just after a start or a sleep, this node may have outdated records. It makes no
             // decisions until it has settled, that is, has had the chance to catch up.
             if supervision.is_settled() && !supervision.is_leaving() {
-                evaluation.decide_holder(local, is_sweeping, out);
+                evaluation.decide_primary(local, is_sweeping, out);
             }
             evaluation.request_operations(local, supervision, out);
             if supervision.is_settled() {
@@ -409,9 +409,9 @@ impl DataService {
             }
         }
 
-        // If a holder fails, this node can declare it lost only if it had up-to-date records of it.
-        // So it asks for a synchronization now, while the holder is still online.
-        for node in unsynced_holders {
+        // If a primary fails, this node can declare it lost only if it had up-to-date records of
+        // it. So it asks for a synchronization now, while the primary is still online.
+        for node in unsynced_primaries {
             if view.membership.is_present(node) {
                 out.internal_event(InternalEvent::Outdated(node));
             }
@@ -420,8 +420,8 @@ impl DataService {
 
     /// Returns `true` if this node can leave without stranding data.
     ///
-    /// This concerns the agents for which this node is the holder, or has the only copy of the
-    /// head. For each, another keeper must store the head and know the current holder. If there is
+    /// This concerns the agents for which this node is the primary, or has the only copy of the
+    /// head. For each, another keeper must store the head and know the current primary. If there is
     /// no other keeper, waiting would not help, so the agent does not count.
     #[must_use]
     pub fn is_handed_over(&self, supervision: &Supervision, view: LocalView<'_>) -> bool {
@@ -434,9 +434,9 @@ impl DataService {
             };
             let Some(head) = lineage.head() else { continue };
 
-            let is_holder = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
+            let is_primary = local.primary.as_ref().is_some_and(|primary| primary.node == self.me);
             let is_only_source = lineage.sources(&head.version) == [self.me];
-            if !is_holder && !is_only_source {
+            if !is_primary && !is_only_source {
                 continue;
             }
 
@@ -447,7 +447,7 @@ impl DataService {
                     .iter()
                     .filter_map(|node| lineage.record(*node))
                     .any(|record| {
-                        record.holder == local.holder
+                        record.primary == local.primary
                             && record.tips.iter().any(|tip| tip.includes(head))
                     });
             if !other_keepers.is_empty() && !is_copied {
@@ -501,8 +501,8 @@ impl DataService {
 
         // The last snapshot of an agent that has just stopped needs time to reach a second node.
         let is_running = lineage
-            .holder()
-            .is_some_and(|holder| holder.state == HolderState::Open);
+            .primary()
+            .is_some_and(|primary| primary.state == PrimaryState::Open);
         let is_in_copy_grace =
             !is_running && local.risk_from.is_none_or(|risk_from| view.now.at < risk_from);
         if is_in_copy_grace && matches!(status.risk, Some(DataRisk::NoSecondCopy { .. })) {
@@ -512,7 +512,7 @@ impl DataService {
         Some(status)
     }
 
-    /// Returns the wait of an agent for its absent holder, once the wait has outlasted the time in
+    /// Returns the wait of an agent for its absent primary, once the wait has outlasted the time in
     /// which a takeover normally begins.
     fn overdue_wait(
         name: &Name,
@@ -520,14 +520,14 @@ impl DataService {
         lineage: &Lineage<'_>,
         view: LocalView<'_>,
     ) -> Option<DataWait> {
-        let holder = lineage.awaited_member()?;
+        let primary = lineage.awaited_member()?;
         let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run)?;
         let folder = desired.spec.data.as_ref()?;
 
         let waited = local
             .waiting_since
             .map_or(Duration::ZERO, |since| view.now.at.since(since));
-        let is_overdue = match holder_loss(view, &desired, holder) {
+        let is_overdue = match primary_loss(view, &desired, primary) {
             Some(Loss::Announced) => waited >= Self::TAKEOVER_GRACE,
             Some(Loss::Seen { silent_for }) => {
                 // Without a takeover wait, seeing the loss takes longer than the grace period.
@@ -541,9 +541,9 @@ impl DataService {
         }
 
         Some(DataWait {
-            holder,
+            primary,
             offer: lineage.written_head().cloned(),
-            needs_holder: lineage.needs_originals(),
+            needs_primary: lineage.needs_originals(),
         })
     }
 
@@ -565,28 +565,28 @@ impl DataService {
 }
 
 impl Evaluation<'_> {
-    /// Adopts the latest holder that any member knows. Also tracks since when the agent has waited
-    /// for an absent holder, and from when a missing second copy is reported as a risk.
+    /// Adopts the latest primary that any member knows. Also tracks since when the agent has waited
+    /// for an absent primary, and from when a missing second copy is reported as a risk.
     fn update_local(&self, local: &mut LocalData) {
         let now = self.view.now.at;
         let lineage = &self.lineage;
         let folder = self.desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
         local.expire(now, folder);
 
-        if let Some(latest) = lineage.holder()
+        if let Some(latest) = lineage.primary()
             && local
-                .holder
+                .primary
                 .as_ref()
-                .is_none_or(|holder| holder.set != latest.set || latest.supersedes(holder))
+                .is_none_or(|primary| primary.set != latest.set || latest.supersedes(primary))
         {
-            local.holder = Some(latest.clone());
+            local.primary = Some(latest.clone());
         }
 
         // A refutation, an accepted loss or a second successor makes the verdict obsolete.
-        if let Some(holder) = &local.holder {
+        if let Some(primary) = &local.primary {
             local.leased_verdict.take_if(|verdict| {
-                let is_successor = holder.set == verdict.set && holder.term == verdict.term + 1;
-                *verdict != *holder && !is_successor
+                let is_successor = primary.set == verdict.set && primary.term == verdict.term + 1;
+                *verdict != *primary && !is_successor
             });
         }
 
@@ -606,22 +606,22 @@ impl Evaluation<'_> {
         // A stopped agent gets a grace period, and a running one does not. Keep the earlier time,
         // or stopping the agent would hide a risk that is already being reported.
         let is_running = lineage
-            .holder()
-            .is_some_and(|holder| holder.state == HolderState::Open);
+            .primary()
+            .is_some_and(|primary| primary.state == PrimaryState::Open);
         let due = if is_running { now } else { now + DataService::COPY_GRACE };
         local.risk_from = Some(local.risk_from.unwrap_or(due).min(due));
     }
 
-    /// Decides whether other nodes may continue without the holder, by marking it as released or
+    /// Decides whether other nodes may continue without the primary, by marking it as released or
     /// lost. If others have wrongly marked this node in that way, corrects them instead.
     ///
-    /// Marking a holder as lost names the snapshot to continue from. Members that can reach
+    /// Marking a primary as lost names the snapshot to continue from. Members that can reach
     /// different snapshots would overwrite each other's choice in a tight loop, so an existing
     /// choice is reconsidered only once per sweep.
-    fn decide_holder(&self, local: &mut LocalData, is_sweeping: bool, out: &mut Outbox) {
+    fn decide_primary(&self, local: &mut LocalData, is_sweeping: bool, out: &mut Outbox) {
         let Some(desired) = &self.desired else { return };
-        let Some(holder) = self.lineage.holder() else { return };
-        if local.holder.as_ref() != Some(holder) {
+        let Some(primary) = self.lineage.primary() else { return };
+        if local.primary.as_ref() != Some(primary) {
             return;
         }
 
@@ -629,40 +629,41 @@ impl Evaluation<'_> {
         // running here.
         if self.phase() == Some(AgentPhase::Running)
             && let Some(folder) = &local.catalog.folder
-            && let Some(refuting_holder) = refutation(self.me, folder, holder, self.view.membership)
+            && let Some(refuting_primary) =
+                refutation(self.me, folder, primary, self.view.membership)
         {
-            local.holder = Some(refuting_holder);
+            local.primary = Some(refuting_primary);
             return;
         }
 
-        // Only a user can start a stopped agent again, so the holder will not reopen the folder on
+        // Only a user can start a stopped agent again, so the primary will not reopen the folder on
         // its own. It is therefore safe to let any node continue from the final snapshot.
         if !desired.intent.run
-            && let HolderState::Closed(last) = &holder.state
-            && self.may_release_stopped(local, holder)
+            && let PrimaryState::Closed(last) = &primary.state
+            && self.may_release_stopped(local, primary)
         {
-            local.holder = Some(with_state(holder, HolderState::Released(last.clone())));
-            local.verdict.clone_from(&local.holder);
+            local.primary = Some(with_state(primary, PrimaryState::Released(last.clone())));
+            local.verdict.clone_from(&local.primary);
             return;
         }
 
         // An agent may stay stopped for months, so its guarantors must be able to take turns.
         if !desired.intent.run
-            && matches!(holder.state, HolderState::Released(_))
-            && local.verdict != local.holder
+            && matches!(primary.state, PrimaryState::Released(_))
+            && local.verdict != local.primary
             && self.rules_out_successor(local)
         {
-            local.verdict.clone_from(&local.holder);
+            local.verdict.clone_from(&local.primary);
         }
 
-        // The remaining case is an agent that waits for an absent holder.
+        // The remaining case is an agent that waits for an absent primary.
         let Some(since) = local.waiting_since else { return };
-        let may_judge = is_sweeping || !matches!(holder.state, HolderState::Lost(_));
+        let may_judge = is_sweeping || !matches!(primary.state, PrimaryState::Lost(_));
         // `lease_hold` delays the takeover of a stack whose containers may still be running.
-        if !may_judge || lease_hold(self.view, desired, holder.node).is_some() {
+        if !may_judge || lease_hold(self.view, desired, primary.node).is_some() {
             return;
         }
-        let Some(loss) = holder_loss(self.view, desired, holder.node) else {
+        let Some(loss) = primary_loss(self.view, desired, primary.node) else {
             return;
         };
 
@@ -670,27 +671,27 @@ impl Evaluation<'_> {
         let evidence = LossEvidence { loss, waited, is_informed: self.is_informed };
         let (state, reason) = match verdict(&self.lineage, desired, evidence, self.view) {
             Ok(verdict) => verdict,
-            Err(delay) => return self.log_delay(holder.node, delay, local, out),
+            Err(delay) => return self.log_delay(primary.node, delay, local, out),
         };
-        if state == holder.state {
+        if state == primary.state {
             return;
         }
-        if !self.may_state(local, holder, &state) {
-            return self.log_delay(holder.node, TakeoverDelay::NotInSync, local, out);
+        if !self.may_state(local, primary, &state) {
+            return self.log_delay(primary.node, TakeoverDelay::NotInSync, local, out);
         }
 
         // Members may correct each other's choice of the snapshot at every sweep.
-        if !matches!(holder.state, HolderState::Lost(_)) {
+        if !matches!(primary.state, PrimaryState::Lost(_)) {
             out.log(LogEntry::TakeoverAllowed {
                 name: self.name.clone(),
-                from: holder.node,
+                from: primary.node,
                 reason,
             });
         }
-        local.holder = Some(with_state(holder, state));
-        local.verdict.clone_from(&local.holder);
-        local.leased_verdict = local.holder.clone().filter(|verdict| {
-            self.lineage.is_synchronous() && matches!(verdict.state, HolderState::Lost(_))
+        local.primary = Some(with_state(primary, state));
+        local.verdict.clone_from(&local.primary);
+        local.leased_verdict = local.primary.clone().filter(|verdict| {
+            self.lineage.is_synchronous() && matches!(verdict.state, PrimaryState::Lost(_))
         });
     }
 
@@ -719,10 +720,10 @@ impl Evaluation<'_> {
         let catalog = Arc::clone(&local.catalog);
         let mut operations = Vec::new();
 
-        if local.holder != catalog.holder
-            && let Some(holder) = &local.holder
+        if local.primary != catalog.primary
+            && let Some(primary) = &local.primary
         {
-            operations.push(DataOperation::RecordHolder(holder.clone()));
+            operations.push(DataOperation::RecordPrimary(primary.clone()));
         }
 
         // An open folder that no instance uses still needs its last snapshot.
@@ -731,7 +732,7 @@ impl Evaluation<'_> {
             && !self.is_in_use()
             && !self.awaits_successor(&catalog, supervision)
         {
-            operations.push(DataOperation::Close(folder.holder.clone()));
+            operations.push(DataOperation::Close(folder.primary.clone()));
         }
 
         operations.extend(self.end_of_trial(&catalog));
@@ -771,10 +772,10 @@ impl Evaluation<'_> {
 
         if !obsolete_ids.is_empty() {
             operations.push(DataOperation::Forget(obsolete_ids));
-        } else if is_empty && self.desired.is_none() && local.holder.is_some() {
-            // Nothing is left of a removed agent. An empty `Forget` lets the host forget the holder
-            // too, and replaces any request to record that holder.
-            local.holder = None;
+        } else if is_empty && self.desired.is_none() && local.primary.is_some() {
+            // Nothing is left of a removed agent. An empty `Forget` lets the host forget the
+            // primary too, and replaces any request to record that primary.
+            local.primary = None;
             *operations = vec![DataOperation::Forget(Vec::new())];
         }
     }

@@ -1,7 +1,7 @@
 //! Evidence that the data folder of an agent would survive the loss of a computer.
 //!
 //! The evidence comes from the agent's *lineage*: the snapshots that the members report, and the
-//! *holder*, which used the folder last. In case of doubt, a folder does not count as copied.
+//! *primary*, which used the folder last. In case of doubt, a folder does not count as copied.
 
 use crate::{
     data_folders::{DataRisk, DataStatus, ReplicationStatus},
@@ -50,11 +50,11 @@ impl Protection {
             return Some(Self::NoSnapshot);
         };
 
-        // Without a recent report from the holder, its folder may have changed since the snapshot.
-        let lacks_holder = status.holder.is_some_and(|node| {
+        // Without a recent report from the primary, its folder may have changed since the snapshot.
+        let lacks_primary = status.primary.is_some_and(|node| {
             lineage.gate() == DataGate::Closing(node) && lineage.record(node).is_none()
         });
-        if lacks_holder || lineage.present().any(|(_, record)| record.is_unverified) {
+        if lacks_primary || lineage.present().any(|(_, record)| record.is_unverified) {
             return Some(Self::Lagging);
         }
 

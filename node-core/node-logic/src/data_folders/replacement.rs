@@ -1,7 +1,7 @@
 //! Replacement of an agent's files, as desired state.
 //!
 //! When a person restores or replaces files, their node (the *signer*) publishes an *order* through
-//! the gossip. The order names an *executor*, usually the *holder*, the node that used the folder
+//! the gossip. The order names an *executor*, usually the *primary*, the node that used the folder
 //! last. The executor then works in three steps:
 //!
 //! 1. It fetches the new files, while the agent keeps running.
@@ -53,7 +53,7 @@ pub enum ReplacementProgress {
 }
 
 impl DataService {
-    /// Orders a replacement. The holder executes it if online, otherwise a node that may store the
+    /// Orders a replacement. The primary executes it if online, otherwise a node that may store the
     /// agent's data.
     pub(crate) fn order_replacement(
         actor: NodeId,
@@ -86,7 +86,7 @@ impl DataService {
             return Err(DataError::NoFolder { name });
         };
         if let DataGate::Awaits(node) = lineage.gate() {
-            return Err(DataError::HolderAbsent { name, node: display_name(node, view) });
+            return Err(DataError::PrimaryAbsent { name, node: display_name(node, view) });
         }
 
         // An order whose executor has vanished does not block a new order.
@@ -101,8 +101,8 @@ impl DataService {
         };
         check_permission(&name, executor, actor, view)?;
 
-        let holder = lineage.holder().map(|holder| (holder.node, holder.term));
-        Ok(ReplacementOrder { replacement, executor, head, holder })
+        let primary = lineage.primary().map(|primary| (primary.node, primary.term));
+        Ok(ReplacementOrder { replacement, executor, head, primary })
     }
 
     /// Records that an operation has failed after its client disconnected.
@@ -159,18 +159,18 @@ impl DataService {
     }
 }
 
-/// Returns the first online member among the holder, the pinned node, `actor` and the other
-/// members. Apart from the holder, a node qualifies only if it may store the agent's data.
+/// Returns the first online member among the primary, the pinned node, `actor` and the other
+/// members. Apart from the primary, a node qualifies only if it may store the agent's data.
 fn choose_executor(
     actor: NodeId,
     desired: &DesiredState<'_>,
     lineage: &Lineage<'_>,
     view: LocalView<'_>,
 ) -> Option<NodeId> {
-    if let Some(holder) = lineage.holder()
-        && is_present_member(holder.node, view)
+    if let Some(primary) = lineage.primary()
+        && is_present_member(primary.node, view)
     {
-        return Some(holder.node);
+        return Some(primary.node);
     }
 
     let members = view.roster.iter().map(|(node, _)| node);
@@ -297,7 +297,7 @@ fn next_step(
         return Ok(None);
     }
 
-    match lineage.holder_gate() {
+    match lineage.primary_gate() {
         DataGate::Open => {
             let Some(mut base) = lineage.start() else {
                 return Ok(None);
@@ -311,7 +311,7 @@ fn next_step(
             Err(format!("the present files are in no snapshot: {}", reason.unwrap_or_default()))
         }
         DataGate::Awaits(node) => {
-            Err(DataError::HolderAbsent { name: name.clone(), node: display_name(node, view) }
+            Err(DataError::PrimaryAbsent { name: name.clone(), node: display_name(node, view) }
                 .to_string())
         }
     }

@@ -1,4 +1,4 @@
-//! The holder's side of synchronous replication: the commit policy, and the leases that it grants.
+//! The primary's side of synchronous replication: the commit policy, and the leases that it grants.
 //!
 //! The rule is that the host acknowledges no write alone while a takeover lease may be running
 //! (invariant D8 of `data_folders`). See `docs/internals/synchronous-replication.md`.
@@ -41,7 +41,7 @@ pub(super) struct Replicator {
     revoke_at: Instant,
 }
 
-/// Reason why a holder may have missed a takeover.
+/// Reason why a primary may have missed a takeover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Absence {
     Restart,
@@ -111,7 +111,7 @@ impl Replicator {
         self.leases.clear();
     }
 
-    /// Ends the replication, because this node is not the holder. The host keeps its policy: the
+    /// Ends the replication, because this node is not the primary. The host keeps its policy: the
     /// responses that it still holds must never be released.
     pub(super) fn resign(&mut self) {
         *self = Self { standby: self.standby, ..Self::default() };

@@ -8,7 +8,7 @@
 use std::{cmp::Reverse, time::Duration};
 
 use covey_types::{
-    agent::{Catalog, DataSnapshot, HolderState, SnapshotId, Version},
+    agent::{Catalog, DataSnapshot, PrimaryState, SnapshotId, Version},
     ids::NodeId,
     time::Wall,
 };
@@ -127,8 +127,8 @@ pub(super) fn deletable_folder<'c>(
     }
 
     let runs_elsewhere = lineage
-        .holder()
-        .is_some_and(|holder| holder.node != me && holder.state == HolderState::Open);
+        .primary()
+        .is_some_and(|primary| primary.node != me && primary.state == PrimaryState::Open);
     let is_replaced = runs_elsewhere || !lineage.is_current(version);
     let is_safe = version.is_empty() || lineage.sources(version).iter().any(|node| *node != me);
     let is_intact = lineage.damaged_member().is_none();

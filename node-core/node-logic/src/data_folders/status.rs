@@ -1,18 +1,18 @@
 //! State of an agent's data in the cluster, as it is shown to people.
 //!
 //! Everything here is derived from the agent's *lineage*: the folders and snapshots that the
-//! members report. Its *head* is the snapshot with which the agent continues, and its *holder* is
+//! members report. Its *head* is the snapshot with which the agent continues, and its *primary* is
 //! the node that used the folder last. A folder is *open* while it may have changes that are in no
 //! snapshot, and `Lineage::present` lists the members that are online.
 
 use covey_types::{
-    agent::{Confirmation, DataSnapshot, HolderState, SnapshotCause, Version},
+    agent::{Confirmation, DataSnapshot, PrimaryState, SnapshotCause, Version},
     ids::NodeId,
 };
 
 use crate::{records::ReplicationStatus, supervision::Lineage};
 
-/// Seconds of work up to which the unacknowledged changes of a lost holder are a minor conflict.
+/// Seconds of work up to which the unacknowledged changes of a lost primary are a minor conflict.
 const MAX_UNACKNOWLEDGED_WORK_S: u64 = 30;
 
 /// State of an agent's data, as far as the reachable members report it.
@@ -21,8 +21,8 @@ pub struct DataStatus {
     /// Snapshot with which the agent continues; `None` before the first, and for a removed agent.
     pub newest: Option<StoredSnapshot>,
     /// Node that used the folder last.
-    pub holder: Option<NodeId>,
-    /// Whether the holder has made sure, since its restart, that no other node took over.
+    pub primary: Option<NodeId>,
+    /// Whether the primary has made sure, since its restart, that no other node took over.
     pub confirmation: Confirmation,
     /// Diverged snapshots that the agent did not continue from; each stays until a person discards
     /// it.
@@ -30,7 +30,7 @@ pub struct DataStatus {
     /// Final snapshots of earlier agents with the same name, which were removed or belonged to
     /// another cluster.
     pub earlier: Vec<StoredSnapshot>,
-    /// Set while the agent waits for its holder or for a person.
+    /// Set while the agent waits for its primary or for a person.
     pub wait: Option<DataWait>,
     /// Most serious danger to the data, if any.
     pub risk: Option<DataRisk>,
@@ -55,8 +55,8 @@ pub struct DataConflict {
     pub nodes: Vec<NodeId>,
     /// `true` if the changes cover only the last seconds before a computer crashed.
     pub is_minor: bool,
-    /// `true` for a minor conflict of a holder with synchronous replication. It has no acknowledged
-    /// write of its own, unless a person accepted the loss.
+    /// `true` for a minor conflict of a primary with synchronous replication. It has no
+    /// acknowledged write of its own, unless a person accepted the loss.
     pub is_unreplicated: bool,
     /// `true` if a person has set the changes aside by a rollback.
     pub is_undone: bool,
@@ -65,14 +65,14 @@ pub struct DataConflict {
 /// Details of an agent that cannot start, because an offline node may have its newest data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataWait {
-    /// Offline node: the holder, or a member that may have taken over from it.
-    pub holder: NodeId,
+    /// Offline node: the primary, or a member that may have taken over from it.
+    pub primary: NodeId,
     /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty
     /// folder.
     pub offer: Option<DataSnapshot>,
-    /// Whether the agent cannot start without the holder at all. This happens if it works in a
+    /// Whether the agent cannot start without the primary at all. This happens if it works in a
     /// person's own folders, and no online member has a copy of them.
-    pub needs_holder: bool,
+    pub needs_primary: bool,
 }
 
 /// Danger to the data of an agent.
@@ -94,7 +94,7 @@ impl DataStatus {
     pub(super) fn from_lineage(lineage: &Lineage<'_>) -> Self {
         Self {
             newest: lineage.head().map(|head| stored_snapshot(head, lineage)),
-            holder: lineage.holder().map(|holder| holder.node),
+            primary: lineage.primary().map(|primary| primary.node),
             confirmation: confirmation(lineage).unwrap_or_default(),
             conflicts: lineage
                 .conflicts()
@@ -139,7 +139,7 @@ fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
     DataConflict { snapshot, nodes, is_minor, is_unreplicated, is_undone }
 }
 
-/// Returns the confirmation of the holder's folder, if the holder is online and the folder open.
+/// Returns the confirmation of the primary's folder, if the primary is online and the folder open.
 fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
     let home = lineage.home()?;
     let folder = lineage.record(home)?.folder.as_ref()?;
@@ -153,8 +153,8 @@ fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
 /// Returns the state of synchronous replication, which begins with the first snapshot.
 fn replication(lineage: &Lineage<'_>) -> ReplicationStatus {
     let is_open = lineage
-        .holder()
-        .is_some_and(|holder| holder.state == HolderState::Open);
+        .primary()
+        .is_some_and(|primary| primary.state == PrimaryState::Open);
     if !is_open || lineage.home().is_none() || lineage.head().is_none() {
         return ReplicationStatus::Unknown;
     }
@@ -194,8 +194,8 @@ fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
 }
 
 /// Returns `true` if another member runs the agent with synchronous replication, and `node` stores
-/// no serious conflict alone. A standby may publish a commit before the holder does, and a former
-/// holder returns with its last seconds; neither has newer data than the holder.
+/// no serious conflict alone. A standby may publish a commit before the primary does, and a former
+/// primary returns with its last seconds; neither has newer data than the primary.
 fn only_seems_ahead(lineage: &Lineage<'_>, node: NodeId) -> bool {
     let runs_elsewhere = lineage.is_synchronous()
         && replication(lineage) != ReplicationStatus::Unknown
@@ -220,14 +220,14 @@ pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
             return true;
         }
 
-        // Without a current record of the node, only its state as the holder is known.
-        let Some(holder) = lineage.holder().filter(|holder| holder.node == node) else {
+        // Without a current record of the node, only its state as the primary is known.
+        let Some(primary) = lineage.primary().filter(|primary| primary.node == node) else {
             return false;
         };
-        return match &holder.state {
-            HolderState::Open => true,
-            HolderState::Closed(last) | HolderState::Released(last) => !is_elsewhere(last),
-            HolderState::Lost(_) => false,
+        return match &primary.state {
+            PrimaryState::Open => true,
+            PrimaryState::Closed(last) | PrimaryState::Released(last) => !is_elsewhere(last),
+            PrimaryState::Lost(_) => false,
         };
     };
 

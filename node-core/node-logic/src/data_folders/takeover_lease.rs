@@ -1,22 +1,22 @@
 //! The standby's side of synchronous replication: its right to take an agent over.
 //!
 //! The lease exists only in memory, and is counted from the request, so it always ends before the
-//! holder believes that it has (Gray and Cheriton, *Leases*, SOSP 1989).
+//! primary believes that it has (Gray and Cheriton, *Leases*, SOSP 1989).
 
 use std::time::Duration;
 
 use covey_types::{
-    agent::{Holder, Version},
+    agent::{Primary, Version},
     ids::NodeId,
     time::{Instant, Now},
 };
 
 use crate::message::{LeaseGrant, LeaseRequest};
 
-/// Takeover lease that this node requests from one holder. Dropping it voids all grants.
+/// Takeover lease that this node requests from one primary. Dropping it voids all grants.
 #[derive(Debug)]
 pub(super) struct TakeoverLease {
-    pub(super) holder: NodeId,
+    pub(super) primary: NodeId,
     /// See [`LeaseRequest::session`].
     pub(super) session: u64,
     request_at: Instant,
@@ -27,8 +27,8 @@ impl TakeoverLease {
     /// Least time between two requests. Every second sweep of the data service thus sends one.
     const RENEWAL_INTERVAL: Duration = Duration::from_millis(1_500);
 
-    pub(super) fn new(holder: NodeId, session: u64) -> Self {
-        Self { holder, session, request_at: Instant::default(), grant: None }
+    pub(super) fn new(primary: NodeId, session: u64) -> Self {
+        Self { primary, session, request_at: Instant::default(), grant: None }
     }
 
     /// Returns the next request, if one is due.
@@ -42,20 +42,20 @@ impl TakeoverLease {
     }
 
     pub(super) fn on_grant(&mut self, from: NodeId, grant: LeaseGrant) {
-        if from == self.holder && grant.request.session == self.session {
+        if from == self.primary && grant.request.session == self.session {
             self.grant = Some(grant);
         }
     }
 
-    /// Returns `true` if the agent may continue from `version` without `holder`.
-    pub(super) fn permits(&self, now: Now, holder: &Holder, version: &Version) -> bool {
+    /// Returns `true` if the agent may continue from `version` without `primary`.
+    pub(super) fn permits(&self, now: Now, primary: &Primary, version: &Version) -> bool {
         let Some(LeaseGrant { request, term, min_version, length_s }) = &self.grant else {
             return false;
         };
 
         let age = now.at.since(Instant(request.at_us)).max(now.wall.since(request.wall));
         age < Duration::from_secs(*length_s)
-            && (holder.node, holder.term) == (self.holder, *term)
+            && (primary.node, primary.term) == (self.primary, *term)
             && version.descends_from(min_version)
     }
 }

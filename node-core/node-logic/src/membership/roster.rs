@@ -74,8 +74,8 @@ impl Roster {
 
         let mut roles = BTreeMap::new();
         for (node, certificate) in certificates.chain(own_entry) {
-            if let Ok((holder, _)) = certificate.verify_with(&mut verified_links, cluster, now)
-                && holder == node
+            if let Ok((subject, _)) = certificate.verify_with(&mut verified_links, cluster, now)
+                && subject == node
                 && let Some(role) = revoked.role(certificate)
             {
                 roles.insert(node, role);
@@ -175,7 +175,7 @@ impl Roster {
         let before_any_expiry = Wall(0);
         let verified =
             certificate.verify_with(&mut self.verified_links, self.cluster, before_any_expiry);
-        verified.is_ok_and(|(holder, _)| holder == node)
+        verified.is_ok_and(|(subject, _)| subject == node)
     }
 }
 
@@ -288,7 +288,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
             _ => return None,
         },
         // Devices install the certificate of the authority, and then believe all that it signs.
-        SharedKey::TlsAuthority | SharedKey::TlsKeyHolder(..) => Role::Admin,
+        SharedKey::TlsAuthority | SharedKey::TlsKeyCustodian(..) => Role::Admin,
         // The settings decide where the DNS provider's token is sent.
         SharedKey::DomainConfig
         | SharedKey::DomainAccess(..)

@@ -1,27 +1,27 @@
 //! Messages about the takeover lease of an agent with synchronous replication.
 //!
-//! While the lease runs, the holder of the data acknowledges no write that its standby lacks, so
+//! While the lease runs, the primary of the data acknowledges no write that its standby lacks, so
 //! the standby may take over. Any of these messages may be lost, repeated or late.
 
 use covey_types::{
-    agent::{Holder, Version},
+    agent::{Primary, Version},
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
 
-/// Message between the holder of an agent's data and its standby.
+/// Message between the primary of an agent's data and its standby.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LeaseMessage {
     /// The standby asks for a lease, or for its renewal.
     Request(LeaseRequest),
-    /// The holder answers a request.
+    /// The primary answers a request.
     Grant(LeaseGrant),
     /// The standby has given up the leases of `session`, because it sleeps or leaves.
     Return { session: u64 },
-    /// The holder asks the standby to give up all leases.
+    /// The primary asks the standby to give up all leases.
     Revoke { attempt: u64 },
-    /// The standby has done so. `holder` is the latest one that it knows.
-    Revoked { attempt: u64, holder: Option<Holder> },
+    /// The standby has done so. `primary` is the latest one that it knows.
+    Revoked { attempt: u64, primary: Option<Primary> },
 }
 
 /// Request for a lease. Only the standby interprets its times.
@@ -39,9 +39,9 @@ pub struct LeaseRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaseGrant {
     pub request: LeaseRequest,
-    /// [`Holder::term`] of the sender.
+    /// [`Primary::term`] of the sender.
     pub term: u64,
-    /// Version with all writes that the holder has acknowledged alone.
+    /// Version with all writes that the primary has acknowledged alone.
     pub min_version: Version,
     /// Length of the lease, in seconds.
     pub length_s: u64,

@@ -1,6 +1,6 @@
 //! Choice of backup nodes, which store the snapshots of agents that run elsewhere.
 //!
-//! The *holder*, the node that runs an agent, sends each snapshot of the agent's state to one other
+//! The *host*, the node that runs an agent, sends each snapshot of the agent's state to one other
 //! node. Rendezvous hashing lets all members make the same choice without asking each other. A node
 //! without room refuses the snapshots, and is then passed over for a while.
 
@@ -30,15 +30,10 @@ impl BackupNodes {
     /// should be rare.
     const REFUSAL_TTL: Duration = Duration::from_mins(10);
 
-    /// Returns the backup node for an agent on `holder` among the nodes that have not refused the
+    /// Returns the backup node for an agent on `host` among the nodes that have not refused the
     /// agent's snapshots.
-    pub(super) fn choose(
-        &self,
-        name: &Name,
-        holder: NodeId,
-        view: LocalView<'_>,
-    ) -> Option<NodeId> {
-        choose(name, holder, view, |node| !self.has_refused(name, node))
+    pub(super) fn choose(&self, name: &Name, host: NodeId, view: LocalView<'_>) -> Option<NodeId> {
+        choose(name, host, view, |node| !self.has_refused(name, node))
     }
 
     /// Records that `node` cannot store the snapshots of an agent.
@@ -57,9 +52,9 @@ impl BackupNodes {
     }
 }
 
-/// Returns the backup node for an agent on `holder` if every node has room.
-pub(super) fn backup_node(name: &Name, holder: NodeId, view: LocalView<'_>) -> Option<NodeId> {
-    choose(name, holder, view, |_| true)
+/// Returns the backup node for an agent on `host` if every node has room.
+pub(super) fn backup_node(name: &Name, host: NodeId, view: LocalView<'_>) -> Option<NodeId> {
+    choose(name, host, view, |_| true)
 }
 
 /// Returns `true` if a member may receive the state and the files of an agent.
@@ -81,13 +76,13 @@ pub(crate) fn may_have_state(
     is_permitted(desired.spec, &desired.intent, node, summary)
 }
 
-/// Chooses the backup node for an agent on `holder`, by rendezvous hashing of the name.
+/// Chooses the backup node for an agent on `host`, by rendezvous hashing of the name.
 ///
 /// Nodes that meet the agent's constraints come first, because the agent could start there. Among
 /// those, stationary computers are preferred to portable ones.
 fn choose(
     name: &Name,
-    holder: NodeId,
+    host: NodeId,
     view: LocalView<'_>,
     has_room: impl Fn(NodeId) -> bool,
 ) -> Option<NodeId> {
@@ -96,7 +91,7 @@ fn choose(
         .roster
         .iter()
         .map(|(node, _)| node)
-        .filter(|&node| node != holder && view.membership.is_present(node))
+        .filter(|&node| node != host && view.membership.is_present(node))
         .filter(|&node| has_room(node) && may_have_state(&desired, node, view));
 
     eligible_nodes.max_by_key(|&node| {

@@ -78,7 +78,7 @@ impl<'a> MigrationContext<'a> {
     ) -> Option<NodeId> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
         let desired = inputs.desired_state(name)?;
-        let (node, status) = inputs.holder(name)?;
+        let (node, status) = inputs.host_of(name)?;
 
         let runs_here = node == inputs.me && status.phase == AgentPhase::Running;
         if !runs_here || obstacle(&desired).is_some() {

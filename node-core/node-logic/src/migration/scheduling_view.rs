@@ -144,9 +144,9 @@ fn move_view(
     view: LocalView<'_>,
 ) -> PlannedMoveView {
     let failure = failure_of(plan_id, planned, view);
-    let holder = supervision.holder(&planned.name, view).map(|(node, _)| node);
+    let host = supervision.host_of(&planned.name, view).map(|(node, _)| node);
 
-    let state = match holder {
+    let state = match host {
         Some(node) if node == planned.to => MoveState::Done,
         Some(node) if node == planned.from => {
             if failure.is_some() {

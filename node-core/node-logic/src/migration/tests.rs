@@ -1,4 +1,4 @@
-//! Requests for snapshots, with holders that the test scripts.
+//! Requests for snapshots, with providers that the test scripts.
 
 use std::{iter, sync::Arc, time::Duration};
 
@@ -27,16 +27,16 @@ use crate::{
 
 const ME: NodeId = NodeId([0; 32]);
 /// Nodes that publish the same snapshot, in the order in which they are asked.
-const HOLDERS: [NodeId; 2] = [NodeId([2; 32]), NodeId([1; 32])];
+const PROVIDERS: [NodeId; 2] = [NodeId([2; 32]), NodeId([1; 32])];
 const NOW: Now = Now { at: Instant(1_000_000), wall: Wall(1_000) };
 
 #[test]
-fn each_silent_holder_is_asked_equally_often() {
+fn each_silent_provider_is_asked_equally_often() {
     let name = Name::new("counter").unwrap();
     let mut out = Outbox::new(Clock::new(ME, Wall(0)), [1; 32]);
     let gossip = gossip_with_snapshots(&name, &mut out);
     let roster = roster();
-    let membership = live_holders(&roster, &mut out);
+    let membership = live_providers(&roster, &mut out);
     let mut view =
         LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
     let mut copies = SnapshotCopies::new(NOW, ME, Vec::new());
@@ -53,7 +53,7 @@ fn each_silent_holder_is_asked_equally_often() {
         };
         matches!(message, MigrationMessage::Fetch { .. }).then_some(to)
     });
-    assert_eq!(requests.collect::<Vec<_>>(), HOLDERS.map(|holder| [holder; 9]).concat());
+    assert_eq!(requests.collect::<Vec<_>>(), PROVIDERS.map(|provider| [provider; 9]).concat());
 }
 
 /// Regression: an observer could read the state of any agent, and replace it.
@@ -62,7 +62,7 @@ fn only_hosts_read_and_write_the_state_of_an_agent() {
     let name = Name::new("counter").unwrap();
     let mut out = Outbox::new(Clock::new(ME, Wall(0)), [1; 32]);
     let gossip = gossip_with_snapshots(&name, &mut out);
-    let [worker, observer] = HOLDERS;
+    let [worker, observer] = PROVIDERS;
     let cluster_key = SigningKey::from_bytes(&[7; 32]);
     let admin_key = SigningKey::from_bytes(&[8; 32]);
     let admin = NodeId(admin_key.verifying_key().to_bytes());
@@ -96,7 +96,7 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
     let name = Name::new("counter").unwrap();
     let mut out = Outbox::new(Clock::new(ME, Wall(0)), [1; 32]);
     let mut gossip = gossip_with_snapshots(&name, &mut out);
-    let [keeper, _] = HOLDERS;
+    let [keeper, _] = PROVIDERS;
     let mut spec = AgentSpec::new(name.clone(), Runtime::Program(Program::default()));
     spec.placement.keepers = Audience::Only([keeper].into());
     let data_set = DataSetId::default();
@@ -124,12 +124,12 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
         MigrationMessage::Merge { id, name: name.clone(), epoch },
         MigrationMessage::Offer { id, name, epoch, generation: 1, cause: None },
     ] {
-        let verdicts = HOLDERS.map(|sender| is_authorised(sender, ME, &message, view));
+        let verdicts = PROVIDERS.map(|sender| is_authorised(sender, ME, &message, view));
         assert_eq!(verdicts, [true, false], "{message:?}");
     }
 }
 
-/// Returns a state in which `name` starts on this node, and the holders publish its snapshot.
+/// Returns a state in which `name` starts on this node, and the providers publish its snapshot.
 fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
     let mut gossip = GossipState::new(NOW, ME, Incarnation(1), Vec::new());
     let status = AgentStatus {
@@ -148,11 +148,11 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
     };
     let record = NodeRecord::Agent(Arc::new(status));
     gossip.write_record(NOW, NodeRecordKey::Agent(name.clone()), Some(record), out);
-    for holder in HOLDERS {
+    for provider in PROVIDERS {
         let key = NodeRecordKey::Snapshot(name.clone());
         let version = SnapshotVersion { generation: 1, epoch: Epoch(1), seq: 1 };
         let delta = ShardDelta {
-            origin: holder,
+            origin: provider,
             incarnation: Incarnation(1),
             kind: key.kind(),
             from: 0,
@@ -160,7 +160,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
             whole: false,
             changes: vec![(1, key, Some(NodeRecord::Snapshot(version)))],
         };
-        gossip.on_delta(NOW, holder, GossipDelta::Shard(delta), &|_| true, out);
+        gossip.on_delta(NOW, provider, GossipDelta::Shard(delta), &|_| true, out);
     }
     gossip
 }
@@ -168,23 +168,24 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
 fn roster() -> Roster {
     let key = SigningKey::from_bytes(&[7; 32]);
     let mut shared = SharedValues::default();
-    for holder in HOLDERS {
-        let value = SharedValue::Member(Arc::new(Certificate::for_founder(&key, holder, Wall(1))));
+    for provider in PROVIDERS {
+        let value =
+            SharedValue::Member(Arc::new(Certificate::for_founder(&key, provider, Wall(1))));
         let stamp = Stamp { wall: Wall(2), counter: 0, node: ME };
-        shared.merge(SharedKey::Member(holder), stamp, value);
+        shared.merge(SharedKey::Member(provider), stamp, value);
     }
     Roster::new(&Certificate::for_founder(&key, ME, Wall(1)), &shared, NOW.wall)
 }
 
-fn live_holders(roster: &Roster, out: &mut Outbox) -> Membership {
+fn live_providers(roster: &Roster, out: &mut Outbox) -> Membership {
     let mut membership = Membership::new(NOW, ME, Incarnation(1));
     membership.on_roster(NOW, roster, out);
     let stamp = LivenessStamp { incarnation: Incarnation(1), refuted: 0 };
-    for holder in HOLDERS {
-        membership.on_connected(NOW, holder, out);
+    for provider in PROVIDERS {
+        membership.on_connected(NOW, provider, out);
         for seq in 1..=2 {
             let heartbeat = DetectorMessage::Heartbeat { stamp, seq, resuming: false };
-            membership.on_detect(NOW, holder, heartbeat, out);
+            membership.on_detect(NOW, provider, heartbeat, out);
         }
     }
     membership

@@ -84,7 +84,7 @@ impl Command {
             | Self::SetAddress { .. }
             | Self::RemoveAddress { .. }
             | Self::SetTlsAuthority { .. }
-            | Self::AddTlsKeyHolder { .. }
+            | Self::AddTlsKeyCustodian { .. }
             | Self::SetServiceAccess { .. }
             | Self::Backup(_)
             | Self::Domain(_)
@@ -361,8 +361,8 @@ impl Node {
             Command::SetAddress { usage, ip } => self.set_address(actor, usage, ip)?,
             Command::RemoveAddress { usage } => self.remove_address(actor, usage)?,
             Command::SetTlsAuthority { authority } => self.set_tls_authority(now, authority),
-            Command::AddTlsKeyHolder { authority, node } => {
-                self.add_tls_key_holder(now, authority, node);
+            Command::AddTlsKeyCustodian { authority, node } => {
+                self.add_tls_key_custodian(now, authority, node);
             }
             Command::Device(command) => self.change_devices(now, command)?,
             Command::SetServiceAccess { name, access } => {

@@ -183,8 +183,8 @@ impl Node {
         inputs: DecisionInputs<'_>,
         last_host: Option<NodeId>,
     ) -> Sighting {
-        let holder = inputs.holder(&desired.name);
-        let is_finished = holder.is_some_and(|(_, status)| status.phase == AgentPhase::Finished);
+        let hosting = inputs.host_of(&desired.name);
+        let is_finished = hosting.is_some_and(|(_, status)| status.phase == AgentPhase::Finished);
         if !desired.intent.run || is_finished {
             return Sighting::known(Evidence::Reported, ServiceState::Stopped);
         }
@@ -194,7 +194,7 @@ impl Node {
             return Sighting::known(Evidence::Witnessed, ServiceState::Up(node));
         }
 
-        match holder {
+        match hosting {
             Some((host, status)) => self.hosted_sighting(desired, host, status, last_host),
             // This node cannot judge if it is away from home itself, or if the agent is tied to a
             // laptop and may be running on it elsewhere.

@@ -70,7 +70,7 @@ struct BackupAccess {
     target: BackupTarget,
     password: SecretValue,
     spare_files: SpareFiles,
-    password_holders: exposure::PasswordHolders,
+    password_custodians: exposure::PasswordCustodians,
 }
 
 impl Node {
@@ -211,10 +211,10 @@ impl Node {
     pub(super) fn on_backup_command(&mut self, actor: NodeId, command: BackupCommand) {
         match command {
             BackupCommand::Configure { config, access, spare_files, options } => {
-                let password_holders = self.retire_backup_access(&config, &access.password);
+                let password_custodians = self.retire_backup_access(&config, &access.password);
 
                 let RecoveryCode { target, password } = *access;
-                let access = BackupAccess { target, password, spare_files, password_holders };
+                let access = BackupAccess { target, password, spare_files, password_custodians };
                 self.seal_admin_secret(AdminSecret::BackupAccess, config.version, &access);
                 self.share_backup(
                     SharedKey::BackupConfig,

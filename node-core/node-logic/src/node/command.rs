@@ -211,7 +211,7 @@ pub enum Command {
     /// Replaces the certificate authority for HTTPS by one whose key this node has, or removes it.
     SetTlsAuthority { authority: Option<Box<TlsAuthority>> },
     /// Records that `node` gets the key of the certificate authority with the id `authority`.
-    AddTlsKeyHolder { authority: u64, node: NodeId },
+    AddTlsKeyCustodian { authority: u64, node: NodeId },
     /// Sets or changes the virtual address of the cluster or of a stack.
     SetAddress { usage: AddressUse, ip: Ipv4Addr },
     /// Removes a virtual address.

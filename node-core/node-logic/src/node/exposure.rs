@@ -152,7 +152,7 @@ impl Node {
 
 /// Returns `true` if `node` used the folder last, or took or stores a known snapshot.
 fn has_known_copy(status: &DataStatus, node: NodeId) -> bool {
-    if status.holder == Some(node) {
+    if status.primary == Some(node) {
         return true;
     }
 

@@ -95,8 +95,8 @@ impl Node {
         hold_reasons: &[HoldReason],
         failure: Option<&AgentExit>,
     ) -> (AgentHealth, Option<String>) {
-        let holder = inputs.holder(&desired.name);
-        if let Some((_, status)) = holder
+        let hosting = inputs.host_of(&desired.name);
+        if let Some((_, status)) = hosting
             && status.phase == AgentPhase::Finished
         {
             let is_clean = status.last_exit.as_ref().is_none_or(|exit| exit.reason.is_clean());
@@ -107,7 +107,7 @@ impl Node {
             return (AgentHealth::Stopped, None);
         }
 
-        let Some((node, status)) = holder else {
+        let Some((node, status)) = hosting else {
             return self.unhosted_health(desired, hold_reasons, failure);
         };
 

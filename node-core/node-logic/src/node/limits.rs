@@ -134,7 +134,7 @@ impl Node {
     /// Replaces each void write with the latest valid one, and returns the void values other than
     /// certificates and limits.
     pub(super) fn enforce_limits(&mut self, now: Now) -> Vec<(SharedKey, SharedValue)> {
-        // A limit can void a certificate, which in turn can void the limits that its holder wrote.
+        // A limit can void a certificate, which in turn can void the limits that its subject wrote.
         // So both are checked until nothing changes. Every round but the last deletes a limit, so
         // the loop ends.
         loop {

@@ -426,14 +426,14 @@ impl Node {
 
     fn agent_view(&self, desired: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> AgentView {
         let DesiredState { name, spec, intent } = desired;
-        let holder = inputs.holder(name);
-        let host = holder.map(|(node, _)| node);
-        let status = holder.map(|(_, status)| status);
+        let hosting = inputs.host_of(name);
+        let host = hosting.map(|(node, _)| node);
+        let status = hosting.map(|(_, status)| status);
         let is_remote = host.is_some_and(|node| node != self.me);
 
         // An agent whose start has failed everywhere has no host, and thus no status. The failure
         // then provides the phase and the last exit.
-        let failure = if holder.is_none() {
+        let failure = if hosting.is_none() {
             inputs.failure(desired)
         } else {
             None
@@ -502,22 +502,22 @@ impl Node {
         }
     }
 
-    /// Returns the newest snapshot that a node other than `holder` stores, or else the newest one.
-    fn data_view(&self, name: &Name, holder: Option<NodeId>) -> Option<DataView> {
+    /// Returns the newest snapshot that a node other than `host` stores, or else the newest one.
+    fn data_view(&self, name: &Name, host: Option<NodeId>) -> Option<DataView> {
         let lineage = Lineage::of(name, self.local_view());
         let head = lineage.head()?;
 
         // Ignore copies that conflict with the head, and take the one that is least behind it.
         let snapshot = lineage
             .present()
-            .filter(|(node, _)| Some(*node) != holder)
+            .filter(|(node, _)| Some(*node) != host)
             .flat_map(|(_, record)| record.intact_tips())
             .filter(|tip| head.version.descends_from(&tip.version))
             .min_by_key(|tip| head.version.work_beyond(&tip.version))
             .unwrap_or(head);
         let nodes = lineage
             .intact_copies(&snapshot.version)
-            .filter(|member| Some(*member) != holder)
+            .filter(|member| Some(*member) != host)
             .collect();
 
         let SnapshotFiles { content, size, .. } = snapshot.files;
@@ -636,13 +636,13 @@ impl Node {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
         let explanation = inputs.explain(desired, self.supervision.may_place(self.local_view()));
-        let holder = inputs.holder(&desired.name).map(|(node, _)| node);
+        let host = inputs.host_of(&desired.name).map(|(node, _)| node);
 
         PlacementView {
             candidates: explanation
                 .candidates
                 .iter()
-                .map(|rating| candidate_view(rating, desired, holder, inputs))
+                .map(|rating| candidate_view(rating, desired, host, inputs))
                 .collect(),
             waiting: explanation
                 .hold_reasons
@@ -743,11 +743,11 @@ impl Node {
     }
 }
 
-/// Explains how well a node suits an agent. `holder` is the node that currently hosts the agent.
+/// Explains how well a node suits an agent. `host` is the node that currently hosts the agent.
 fn candidate_view(
     rating: &NodeRating,
     desired: &DesiredState<'_>,
-    holder: Option<NodeId>,
+    host: Option<NodeId>,
     inputs: DecisionInputs<'_>,
 ) -> CandidateView {
     let score = if rating.excluded.is_empty() {
@@ -771,7 +771,7 @@ fn candidate_view(
         ask: inputs.auction_ask(desired, rating.node),
         colocated_replicas: rating.replicas,
         excluded: rating.excluded.iter().map(ToString::to_string).collect(),
-        hosts: holder == Some(rating.node),
+        hosts: host == Some(rating.node),
         terms,
     }
 }

@@ -77,10 +77,10 @@ impl Node {
 
     /// Returns the node that used the folder of an agent last, if it is present.
     #[must_use]
-    pub fn present_data_holder(&self, name: &Name) -> Option<NodeId> {
-        let holder = Lineage::of(name, self.local_view()).holder()?.node;
-        if self.membership.is_present(holder) {
-            Some(holder)
+    pub fn present_primary(&self, name: &Name) -> Option<NodeId> {
+        let primary = Lineage::of(name, self.local_view()).primary()?.node;
+        if self.membership.is_present(primary) {
+            Some(primary)
         } else {
             None
         }
@@ -90,8 +90,8 @@ impl Node {
     #[must_use]
     pub fn has_data_elsewhere(&self, name: &Name) -> bool {
         Lineage::of(name, self.local_view())
-            .holder()
-            .is_some_and(|holder| holder.node != self.me)
+            .primary()
+            .is_some_and(|primary| primary.node != self.me)
     }
 
     /// Returns `true` if a present member has yet to take the last snapshot of an instance. The

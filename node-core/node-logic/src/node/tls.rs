@@ -27,29 +27,29 @@ impl Node {
 
     /// Returns the nodes that were given the key of the current authority.
     #[must_use]
-    pub fn tls_key_holders(&self) -> Vec<NodeId> {
+    pub fn tls_key_custodians(&self) -> Vec<NodeId> {
         let Some(authority) = self.tls_authority() else {
             return Vec::new();
         };
 
         // Shared values are sorted, so this range covers all nodes for this authority.
-        let first = SharedKey::TlsKeyHolder(authority.id, NodeId([0; 32]));
-        let last = SharedKey::TlsKeyHolder(authority.id, NodeId([u8::MAX; 32]));
+        let first = SharedKey::TlsKeyCustodian(authority.id, NodeId([0; 32]));
+        let last = SharedKey::TlsKeyCustodian(authority.id, NodeId([u8::MAX; 32]));
 
-        let mut holders = Vec::new();
+        let mut custodians = Vec::new();
         for entry in self.gossip.shared().range(first..=last) {
-            if let (SharedKey::TlsKeyHolder(_, node), SharedValue::TlsKeyHolder) = entry {
-                holders.push(*node);
+            if let (SharedKey::TlsKeyCustodian(_, node), SharedValue::TlsKeyCustodian) = entry {
+                custodians.push(*node);
             }
         }
-        holders
+        custodians
     }
 
     /// Shares an authority whose key this node holds, or deletes the authority for `None`.
     pub(super) fn set_tls_authority(&mut self, now: Now, authority: Option<Box<TlsAuthority>>) {
         let value = match authority {
             Some(authority) => {
-                self.add_tls_key_holder(now, authority.id, self.me);
+                self.add_tls_key_custodian(now, authority.id, self.me);
                 SharedValue::TlsAuthority(Arc::from(authority))
             }
             None => SharedValue::Deleted,
@@ -58,15 +58,16 @@ impl Node {
         self.gossip.share(now, SharedKey::TlsAuthority, value, &mut self.out);
     }
 
-    pub(super) fn add_tls_key_holder(&mut self, now: Now, authority: u64, node: NodeId) {
-        let key = SharedKey::TlsKeyHolder(authority, node);
-        self.gossip.share(now, key, SharedValue::TlsKeyHolder, &mut self.out);
+    pub(super) fn add_tls_key_custodian(&mut self, now: Now, authority: u64, node: NodeId) {
+        let key = SharedKey::TlsKeyCustodian(authority, node);
+        self.gossip
+            .share(now, key, SharedValue::TlsKeyCustodian, &mut self.out);
     }
 
     /// Returns a problem if a node that has the authority's key is no longer an admin.
     pub(super) fn tls_problem(&self) -> Option<ProblemView> {
         if self
-            .tls_key_holders()
+            .tls_key_custodians()
             .iter()
             .all(|node| self.roster.role(*node) == Some(Role::Admin))
         {

@@ -29,7 +29,7 @@ pub enum DataError {
     NoKeeper { name: Name },
     /// The node with the newest data is unreachable: start that computer, or accept the loss.
     #[error("the newest data of {name} may be on {node}, which is not reachable")]
-    HolderAbsent { name: Name, node: String },
+    PrimaryAbsent { name: Name, node: String },
     /// The change would end a wait of synchronous replication: start that computer, or accept the
     /// loss.
     #[error(

@@ -91,7 +91,7 @@ impl Verifier {
         InviteId(id)
     }
 
-    /// Returns `true` if a holder of the secret created `proof` for `context`.
+    /// Returns `true` if a node with the secret created `proof` for `context`.
     pub(super) fn confirms_joiner(&self, context: &ProofContext, proof: &JoinerProof) -> bool {
         let Ok(key) = VerifyingKey::from_bytes(&self.0) else {
             return false;
@@ -107,7 +107,7 @@ impl Verifier {
         HostProof(*self.mac(context).as_bytes())
     }
 
-    /// Returns `true` if a holder of this verifier created `proof` for `context`.
+    /// Returns `true` if a node with this verifier created `proof` for `context`.
     pub(super) fn confirms_host(&self, context: &ProofContext, proof: HostProof) -> bool {
         // `blake3::Hash` compares in constant time.
         self.mac(context) == blake3::Hash::from(proof.0)

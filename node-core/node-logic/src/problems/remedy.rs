@@ -268,7 +268,7 @@ impl Remedy {
         Self { label: "Compare versions".to_owned(), ..Self::view_snapshots(agent) }
     }
 
-    /// Starts an agent without waiting any longer for `holder`, the offline computer that used its
+    /// Starts an agent without waiting any longer for `primary`, the offline computer that used its
     /// data last. `target` names the computer on which it will start, if that is known.
     ///
     /// `snapshot_taken` is the time of the snapshot that the agent starts from; with `None` it
@@ -276,7 +276,7 @@ impl Remedy {
     #[must_use]
     pub fn accept_loss(
         agent: &Name,
-        holder: &str,
+        primary: &str,
         target: Option<&str>,
         snapshot_taken: Option<Wall>,
     ) -> Self {
@@ -286,7 +286,7 @@ impl Remedy {
             None => (format!("Start{on_target} with an empty folder"), "its data"),
         };
         let warning = Some(format!(
-            "{agent} starts without {lost_data}. If {holder} returns with other data, that is kept as a conflict."
+            "{agent} starts without {lost_data}. If {primary} returns with other data, that is kept as a conflict."
         ));
 
         let action = RemedyAction::AcceptLoss { name: agent.clone() };

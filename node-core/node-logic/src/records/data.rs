@@ -1,7 +1,7 @@
 //! Published state of an agent's data on a node, and the decisions of people about data.
 //!
 //! Each node publishes which snapshots of an agent's data folder it stores. From these records,
-//! every member derives the holder, which is the node that used the folder last, and the head,
+//! every member derives the primary, which is the node that used the folder last, and the head,
 //! which is the snapshot that the agent continues from.
 //!
 //! A folder is *open* from the start of the agent until the final snapshot after its end, so it may
@@ -10,7 +10,7 @@
 
 use covey_types::{
     ContentId,
-    agent::{Change, DataSnapshot, FolderState, Holder, Replacement, ReplacementStage, Version},
+    agent::{Change, DataSnapshot, FolderState, Primary, Replacement, ReplacementStage, Version},
     event::Excerpt,
     ids::NodeId,
 };
@@ -19,8 +19,8 @@ use serde::{Deserialize, Serialize};
 /// Data of one agent on one node. Every snapshot in it is on the disk of that node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataRecord {
-    /// Latest holder that the node knows.
-    pub holder: Option<Holder>,
+    /// Latest primary that the node knows.
+    pub primary: Option<Primary>,
     /// Newest snapshots on the node: no other snapshot there descends from them.
     pub tips: Vec<DataSnapshot>,
     /// State of the agent's folder, if the node has one.
@@ -52,7 +52,7 @@ pub struct DataRecord {
     /// Set while the node has a standby for synchronous replication.
     #[serde(default)]
     pub replication: Option<ReplicationRecord>,
-    /// `true` if the node has made or checked the statement that `holder` is lost or released, or
+    /// `true` if the node has made or checked the statement that `primary` is lost or released, or
     /// has seen it close its folder, and has been awake since. It would thus know of a successor.
     /// Used only with synchronous replication.
     #[serde(default)]
@@ -61,10 +61,10 @@ pub struct DataRecord {
     /// the agent asks for.
     #[serde(default)]
     pub interval_s: Option<u64>,
-    /// Statement by which the node declared the holder, or its predecessor, lost under a takeover
+    /// Statement by which the node declared the primary, or its predecessor, lost under a takeover
     /// lease. Used only to tell people that no acknowledged write is missing.
     #[serde(default)]
-    pub leased_verdict: Option<Holder>,
+    pub leased_verdict: Option<Primary>,
 }
 
 impl DataRecord {
@@ -76,28 +76,28 @@ impl DataRecord {
     }
 }
 
-/// Synchronous replication from the holder of an agent's data to its standby.
+/// Synchronous replication from the primary of an agent's data to its standby.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicationRecord {
     pub standby: NodeId,
-    /// `true` if the holder has restarted or slept, and the standby has not answered since.
+    /// `true` if the primary has restarted or slept, and the standby has not answered since.
     pub is_unheard: bool,
     pub status: ReplicationStatus,
 }
 
-/// State of the synchronous replication of an agent, as its holder reports it.
+/// State of the synchronous replication of an agent, as its primary reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReplicationStatus {
-    /// The agent does not run, or its holder is offline.
+    /// The agent does not run, or its primary is offline.
     #[default]
     Unknown,
     /// Every acknowledged write is also on `standby`.
     InSync { standby: NodeId },
-    /// `standby` is receiving the data. Until it has all, writes are on the holder alone.
+    /// `standby` is receiving the data. Until it has all, writes are on the primary alone.
     CatchingUp { standby: NodeId },
     /// Responses are held, because `standby` does not answer and may take over.
     Waiting { standby: NodeId },
-    /// Writes are on the holder alone. `failure` names the standby that commits do not reach, and
+    /// Writes are on the primary alone. `failure` names the standby that commits do not reach, and
     /// the reason; it is `None` if no other online member can store the data.
     Alone { failure: Option<(NodeId, String)> },
 }
@@ -152,7 +152,7 @@ pub struct ReplacementOrder {
     pub executor: NodeId,
     /// Version of the head, as the ordering node knew it.
     pub head: Version,
-    /// The holder and its term (a number that grows with each new holder), as the ordering node
-    /// knew them. The order becomes void when the holder changes.
-    pub holder: Option<(NodeId, u64)>,
+    /// The primary and its term (a number that grows with each new primary), as the ordering node
+    /// knew them. The order becomes void when the primary changes.
+    pub primary: Option<(NodeId, u64)>,
 }

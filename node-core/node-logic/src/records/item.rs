@@ -244,7 +244,7 @@ pub enum SharedKey {
     /// Certificate authority for HTTPS.
     TlsAuthority,
     /// Node that was given the private key of the authority with this [`TlsAuthority::id`].
-    TlsKeyHolder(u64, NodeId),
+    TlsKeyCustodian(u64, NodeId),
     /// API key for language models.
     ModelKey(ModelKeyId),
     /// Token budget of an API key.
@@ -399,7 +399,7 @@ pub enum SharedValue {
     /// Certificate authority for HTTPS.
     TlsAuthority(Arc<TlsAuthority>),
     /// Mark of a node that was given the private key of a certificate authority.
-    TlsKeyHolder,
+    TlsKeyCustodian,
     /// API key for language models.
     ModelKey(Arc<ModelKeyRecord>),
     /// Token budget of an API key.

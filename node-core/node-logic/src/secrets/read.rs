@@ -128,7 +128,7 @@ pub fn exposed(view: LocalView<'_>) -> Vec<SecretName> {
     names
 }
 
-/// Returns the value of a secret; `None` if the holder of `identity` cannot read it.
+/// Returns the value of a secret; `None` if the owner of `identity` cannot read it.
 #[must_use]
 pub fn open(name: &SecretName, identity: &SigningKey, gossip: &GossipState) -> Option<SecretValue> {
     open_values(name, identity, gossip).map(|values| values.present)
@@ -147,7 +147,7 @@ pub fn open_values(
     SecretValues::decode(cipher::decrypt(key, &label, &secret.sealed)?)
 }
 
-/// Returns the key of a secret's value; `None` if the holder of `identity` has no copy.
+/// Returns the key of a secret's value; `None` if the owner of `identity` has no copy.
 pub(super) fn content_key(
     name: &SecretName,
     secret: &SealedSecret,

@@ -25,7 +25,7 @@ impl DecisionInputs<'_> {
         desired: &DesiredState<'_>,
         lineage: &Lineage<'_>,
     ) -> Option<NodeId> {
-        let node = lineage.holder()?.node;
+        let node = lineage.primary()?.node;
         if desired.intent.pin != Some(node) {
             return None;
         }

@@ -226,7 +226,7 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let phase = self.holder(&name, view).map(|(_, status)| status.phase);
+        let phase = self.host_of(&name, view).map(|(_, status)| status.phase);
         if matches!(phase, Some(AgentPhase::Finished | AgentPhase::Failed)) {
             // A finished or failed agent only starts again if its generation is raised.
             return self.restart_agent(actor, name, view, out);
@@ -257,7 +257,7 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         // Other requirements are settled by an attempt, but a stack starts without its address.
         if let Some(node) = to
-            && self.holder(&name, view).is_none_or(|(host, _)| host != node)
+            && self.host_of(&name, view).is_none_or(|(host, _)| host != node)
             && let Some(unmet) = unmet_of(view.gossip, node)
             && let Some(cause) = unmet.get(&Requirement::Address(name.clone()))
         {
@@ -289,7 +289,7 @@ impl Supervision {
 
         // In a hand-off, the current host passes the running agent on by itself. If that is not
         // possible, we have to force a restart on the new node.
-        let needs_restart = match (self.holder(&name, view), to) {
+        let needs_restart = match (self.host_of(&name, view), to) {
             (Some((from, _)), Some(to)) => !moves_by_hand_off(&name, from, to, view),
             (None, Some(_)) => true,
             (_, None) => false,

@@ -112,7 +112,7 @@ impl DecisionInputs<'_> {
         }
 
         // An agent stays on its node for as long as that node is online.
-        if self.holder(name).is_some() {
+        if self.host_of(name).is_some() {
             return Decision::Nothing;
         }
 
@@ -265,7 +265,7 @@ impl DecisionInputs<'_> {
             return None;
         }
 
-        let (node, _) = self.holder(&hosted.spec.name)?;
+        let (node, _) = self.host_of(&hosted.spec.name)?;
         if node == self.me { None } else { Some(node) }
     }
 
@@ -273,7 +273,7 @@ impl DecisionInputs<'_> {
     /// last reported it as alive, if no restart was requested since.
     fn lost_host(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
         let alive = self
-            .holders
+            .reporters
             .all(&desired.name, self.view.gossip)
             .filter(|(_, status)| {
                 status.generation == desired.intent.generation

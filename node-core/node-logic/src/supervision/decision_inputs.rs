@@ -13,9 +13,9 @@ use covey_types::{
 use crate::{
     records::{PeerState, SharedKey, SharedValue},
     supervision::{
-        DesiredState, LocalView, agent_leases::AgentLeases, desired_state, holders::ReportingNodes,
+        DesiredState, LocalView, agent_leases::AgentLeases, desired_state,
         majority::PartitionTracker, placement::PlacementCandidate, relations::Relations,
-        steward::PendingAssignments, stored_agent,
+        reporting_nodes::ReportingNodes, steward::PendingAssignments, stored_agent,
     },
 };
 
@@ -28,7 +28,7 @@ pub struct DecisionInputs<'a> {
     /// Every member as a candidate.
     pub candidates: &'a [PlacementCandidate<'a>],
     /// Hosting nodes of agents.
-    pub holders: &'a ReportingNodes,
+    pub reporters: &'a ReportingNodes,
     /// Relations between agents.
     pub relations: &'a Relations,
     /// Times at which members became unreachable.
@@ -48,8 +48,8 @@ impl<'a> DecisionInputs<'a> {
 
     /// Returns the online node that hosts `name`, and the status that it reports.
     #[must_use]
-    pub fn holder(&self, name: &Name) -> Option<(NodeId, &'a AgentStatus)> {
-        self.holders.holder(name, self.view)
+    pub fn host_of(&self, name: &Name) -> Option<(NodeId, &'a AgentStatus)> {
+        self.reporters.host_of(name, self.view)
     }
 
     /// Returns `true` if an agent may run on a node that has not reported it yet.
@@ -59,11 +59,11 @@ impl<'a> DecisionInputs<'a> {
     /// their way.
     #[must_use]
     pub fn is_elsewhere(&self, name: &Name) -> bool {
-        if self.holders.is_moving(name, self.view) {
+        if self.reporters.is_moving(name, self.view) {
             return true;
         }
 
-        self.holders
+        self.reporters
             .all(name, self.view.gossip)
             .any(|(node, status)| status.phase.is_active() && self.has_left_recently(node))
     }
@@ -93,7 +93,7 @@ impl<'a> DecisionInputs<'a> {
     pub fn running(&self, name: &Name) -> impl Iterator<Item = (NodeId, Epoch)> {
         self.instances(name)
             .into_iter()
-            .filter_map(|instance| self.holder(&instance))
+            .filter_map(|instance| self.host_of(&instance))
             .filter(|(_, status)| {
                 matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating)
             })
@@ -103,7 +103,7 @@ impl<'a> DecisionInputs<'a> {
     /// Returns the host of an agent, or the node that is about to start it.
     #[must_use]
     pub fn location(&self, name: &Name) -> Option<NodeId> {
-        if let Some((node, _)) = self.holder(name) {
+        if let Some((node, _)) = self.host_of(name) {
             return Some(node);
         }
 

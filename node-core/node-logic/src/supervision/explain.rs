@@ -57,7 +57,7 @@ impl DecisionInputs<'_> {
     /// this node has synchronized with the members.
     #[must_use]
     pub fn waiting_reasons(&self, desired: &DesiredState<'_>, settled: bool) -> Vec<HoldReason> {
-        match self.holder(&desired.name).map(|(_, status)| status.phase) {
+        match self.host_of(&desired.name).map(|(_, status)| status.phase) {
             Some(AgentPhase::Failed) if desired.spec.retries_after_failure() => {
                 return vec![HoldReason::Retrying];
             }
@@ -104,7 +104,7 @@ impl DecisionInputs<'_> {
         let mut targets = Vec::new();
 
         for (name, _) in self.view.gossip.agents_of(node) {
-            let is_hosted_there = self.holder(name).is_some_and(|(holder, _)| holder == node);
+            let is_hosted_there = self.host_of(name).is_some_and(|(host, _)| host == node);
             let Some(desired) = self.desired_state(name) else {
                 continue;
             };

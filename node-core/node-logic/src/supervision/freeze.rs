@@ -33,7 +33,7 @@ impl Supervision {
         for (node, _) in view.roster.iter() {
             let mut held = BTreeSet::new();
             for (name, _) in view.gossip.agents_of(node) {
-                if self.holder(name, view).is_some_and(|(holder, _)| holder == node) {
+                if self.host_of(name, view).is_some_and(|(host, _)| host == node) {
                     held.insert(name.clone());
                 }
             }

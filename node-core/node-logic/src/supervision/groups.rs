@@ -88,7 +88,7 @@ impl<'a> DecisionInputs<'a> {
                 // A stopped sibling neither delays nor restarts this agent.
                 let should_run = self.desired_state(&name).is_some_and(|state| state.intent.run);
                 if name != desired.name && should_run {
-                    let status = self.holder(&name).map(|(_, status)| status);
+                    let status = self.host_of(&name).map(|(_, status)| status);
                     siblings.push(Sibling { name, order, status });
                 }
             }

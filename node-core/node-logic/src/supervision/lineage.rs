@@ -9,7 +9,7 @@
 //!   had another data set.
 //! - A *tip* is a snapshot without a descendant. The *head* is the tip that the agent continues
 //!   from, and the other tips of the data set are *conflicts*.
-//! - The *holder* is the node that used the folder last. Each new holder has a higher *term*.
+//! - The *primary* is the node that used the folder last. Each new primary has a higher *term*.
 //! - A folder is *open* while it may have changes that are in no snapshot. It is *closed* once the
 //!   agent has stopped and a final snapshot was taken.
 //! - A member is *present* while it is online, and *absent* otherwise.
@@ -18,7 +18,7 @@ mod originals;
 mod synchronous;
 
 use covey_types::{
-    agent::{AgentSpec, DataSetId, DataSnapshot, DataStart, Holder, HolderState, Version},
+    agent::{AgentSpec, DataSetId, DataSnapshot, DataStart, Primary, PrimaryState, Version},
     ids::{Name, NodeId},
 };
 
@@ -42,7 +42,7 @@ pub struct Lineage<'a> {
     /// Records of the members, including the last known records of absent members.
     records: Vec<(NodeId, &'a DataRecord)>,
     discarded: &'a [Discarded],
-    holder: Option<&'a Holder>,
+    primary: Option<&'a Primary>,
     /// Tips on present members, of all data sets.
     tips: Vec<&'a DataSnapshot>,
     head: Option<&'a DataSnapshot>,
@@ -60,11 +60,11 @@ pub struct Lineage<'a> {
 pub enum DataGate {
     /// Any node may start from the head.
     Open,
-    /// Only this holder may start the agent, because it has changes that it failed to snapshot.
+    /// Only this primary may start the agent, because it has changes that it failed to snapshot.
     Only(NodeId),
     /// This present node has not reported the last snapshot of its folder yet.
     Closing(NodeId),
-    /// This absent holder may have later data than any present member.
+    /// This absent primary may have later data than any present member.
     Awaits(NodeId),
 }
 
@@ -83,9 +83,9 @@ impl<'a> Lineage<'a> {
             }
         }
 
-        let holder = latest_holder(&records, set);
+        let primary = latest_primary(&records, set);
         let importer = match &desired {
-            Some(desired) if holder.is_none() => importer_of(desired, view),
+            Some(desired) if primary.is_none() => importer_of(desired, view),
             _ => None,
         };
 
@@ -94,7 +94,7 @@ impl<'a> Lineage<'a> {
             set,
             records,
             discarded: discarded(view.gossip, name),
-            holder,
+            primary,
             tips: Vec::new(),
             head: None,
             replacing: None,
@@ -145,10 +145,10 @@ impl<'a> Lineage<'a> {
         tips
     }
 
-    /// Returns the latest holder that any member knows.
+    /// Returns the latest primary that any member knows.
     #[must_use]
-    pub fn holder(&self) -> Option<&'a Holder> {
-        self.holder
+    pub fn primary(&self) -> Option<&'a Primary> {
+        self.primary
     }
 
     /// Returns the snapshot with which the agent continues, among those of present members.
@@ -319,7 +319,7 @@ impl<'a> Lineage<'a> {
     pub fn gate(&self) -> DataGate {
         match self.replacing {
             Some(node) => DataGate::Closing(node),
-            None => self.holder_gate(),
+            None => self.primary_gate(),
         }
     }
 
@@ -329,7 +329,7 @@ impl<'a> Lineage<'a> {
     }
 
     /// Like [`Self::gate`], but ignores a pending replacement of the files.
-    pub(crate) fn holder_gate(&self) -> DataGate {
+    pub(crate) fn primary_gate(&self) -> DataGate {
         // An open folder may have changes that are in no snapshot yet, so wait for it to close.
         for (node, record) in self.present() {
             if self.has_open_folder(record) && record.failure.is_none() {
@@ -341,27 +341,27 @@ impl<'a> Lineage<'a> {
             return gate;
         }
 
-        let Some(holder) = self.holder else {
+        let Some(primary) = self.primary else {
             return self.importer.map_or(DataGate::Open, DataGate::Awaits);
         };
-        let node = holder.node;
+        let node = primary.node;
 
         let is_present =
             self.view.roster.role(node).is_some() && self.view.membership.is_present(node);
         if !is_present {
-            return if self.may_continue_without(holder) {
+            return if self.may_continue_without(primary) {
                 DataGate::Open
             } else {
                 DataGate::Awaits(node)
             };
         }
 
-        // After a network split, we may hear of the holder from a third member first. Wait for the
-        // holder's own record, which lists its snapshots.
+        // After a network split, we may hear of the primary from a third member first. Wait for the
+        // primary's own record, which lists its snapshots.
         let Some(record) = self.record(node) else {
             return DataGate::Closing(node);
         };
-        if record.holder.as_ref() != Some(holder) {
+        if record.primary.as_ref() != Some(primary) {
             return DataGate::Closing(node);
         }
 
@@ -379,21 +379,21 @@ impl<'a> Lineage<'a> {
         folder.is_open() && self.is_current(&folder.version)
     }
 
-    /// Whether the present members have data from which the agent may continue, although `holder`
-    /// is absent. In each state, `last` is the holder's last known version.
-    fn may_continue_without(&self, holder: &Holder) -> bool {
+    /// Whether the present members have data from which the agent may continue, although `primary`
+    /// is absent. In each state, `last` is the primary's last known version.
+    fn may_continue_without(&self, primary: &Primary) -> bool {
         let LocalView { roster, membership, .. } = self.view;
-        let is_member = roster.role(holder.node).is_some();
+        let is_member = roster.role(primary.node).is_some();
 
-        match &holder.state {
-            HolderState::Released(last) => self.latest_from(last).is_some(),
-            // A later snapshot shows that the holder has run again since it was declared lost.
-            HolderState::Lost(last) => self.latest_from(last).as_ref() == Some(last),
-            // A holder that is still a member may have reopened the folder without our knowledge.
-            HolderState::Closed(last) => !is_member && self.latest_from(last).is_some(),
-            // The holder never closed its folder. If a person removed it from the cluster, its loss
-            // is accepted; all members must be present, so that none hides newer data.
-            HolderState::Open => {
+        match &primary.state {
+            PrimaryState::Released(last) => self.latest_from(last).is_some(),
+            // A later snapshot shows that the primary has run again since it was declared lost.
+            PrimaryState::Lost(last) => self.latest_from(last).as_ref() == Some(last),
+            // A primary that is still a member may have reopened the folder without our knowledge.
+            PrimaryState::Closed(last) => !is_member && self.latest_from(last).is_some(),
+            // The primary never closed its folder. If a person removed it from the cluster, its
+            // loss is accepted; all members must be present, so that none hides newer data.
+            PrimaryState::Open => {
                 let all_present = roster.iter().all(|(member, _)| membership.is_present(member));
                 !is_member && all_present && self.written_head().is_some()
             }
@@ -427,7 +427,7 @@ impl<'a> Lineage<'a> {
     pub(crate) fn continuation_on(&self, me: NodeId) -> Option<DataStart> {
         let record = self.record(me)?;
         let folder = record.folder.as_ref()?;
-        let holds_open_folder = folder.is_open() && self.holder?.node == me;
+        let holds_open_folder = folder.is_open() && self.primary?.node == me;
         if !holds_open_folder || self.is_being_replaced() || self.is_displaced(me) {
             return None;
         }
@@ -452,28 +452,28 @@ impl<'a> Lineage<'a> {
         Some(DataStart {
             snapshot: snapshot.cloned(),
             sources,
-            predecessor: self.holder.cloned(),
+            predecessor: self.primary.cloned(),
             conflicts,
             ..DataStart::empty(set)
         })
     }
 
-    /// Returns the holder if it is present and still has the folder, so that a start there copies
+    /// Returns the primary if it is present and still has the folder, so that a start there copies
     /// nothing.
     #[must_use]
     pub fn home(&self) -> Option<NodeId> {
-        let holder = self.holder?;
-        let (node, record) = self.present().find(|(node, _)| *node == holder.node)?;
+        let primary = self.primary?;
+        let (node, record) = self.present().find(|(node, _)| *node == primary.node)?;
         let folder = record.folder.as_ref()?;
 
-        if folder.holder.term == holder.term {
+        if folder.primary.term == primary.term {
             Some(node)
         } else {
             None
         }
     }
 
-    /// Whether the instance on `me` has to stop, because another node has become the holder or has
+    /// Whether the instance on `me` has to stop, because another node has become the primary or has
     /// data that prevails over ours.
     ///
     /// Stopping takes a final snapshot. Only then can the two sides be compared exactly, to decide
@@ -487,33 +487,34 @@ impl<'a> Lineage<'a> {
         }
 
         let is_other_data_set = !self.is_current(&folder.version);
-        let has_later_holder = self.holder.is_some_and(|holder| holder.term > folder.holder.term);
+        let has_later_primary =
+            self.primary.is_some_and(|primary| primary.term > folder.primary.term);
         let is_outranked = self.head.is_some_and(|head| {
             // The standby may publish a commit before this node does.
             let is_own_commit = (self.is_synchronous || head.is_commit)
-                && (head.node, head.term) == (me, folder.holder.term)
+                && (head.node, head.term) == (me, folder.primary.term)
                 && head.version.descends_from(&folder.version);
             !is_own_commit && !folder.version.descends_from(&head.version)
         });
         let can_take_snapshot = record.failure.is_none();
 
-        is_other_data_set || has_later_holder || (is_outranked && can_take_snapshot)
+        is_other_data_set || has_later_primary || (is_outranked && can_take_snapshot)
     }
 }
 
-/// Returns the latest holder of the data set `set` that any of the records names.
-fn latest_holder<'a>(
+/// Returns the latest primary of the data set `set` that any of the records names.
+fn latest_primary<'a>(
     records: &[(NodeId, &'a DataRecord)],
     set: Option<DataSetId>,
-) -> Option<&'a Holder> {
+) -> Option<&'a Primary> {
     let set = set?;
 
-    let mut latest: Option<&'a Holder> = None;
+    let mut latest: Option<&'a Primary> = None;
     for &(_, record) in records {
-        let folder_holder = record.folder.as_ref().map(|folder| &folder.holder);
-        for holder in record.holder.iter().chain(folder_holder) {
-            if holder.set == set && latest.is_none_or(|latest| holder.supersedes(latest)) {
-                latest = Some(holder);
+        let folder_primary = record.folder.as_ref().map(|folder| &folder.primary);
+        for primary in record.primary.iter().chain(folder_primary) {
+            if primary.set == set && latest.is_none_or(|latest| primary.supersedes(latest)) {
+                latest = Some(primary);
             }
         }
     }

@@ -103,7 +103,7 @@ pub struct Supervision {
     waiting: BTreeSet<Name>,
     /// Reasons why agents cannot start, as last logged.
     logged_waits: BTreeMap<Name, HoldReason>,
-    holders: ReportingNodes,
+    reporters: ReportingNodes,
     moves: MoveTracker,
     pub(super) relations: Relations,
     tcp_ports: TcpPorts,
@@ -157,7 +157,7 @@ impl Supervision {
             dirty: BTreeSet::new(),
             waiting: BTreeSet::new(),
             logged_waits: BTreeMap::new(),
-            holders: ReportingNodes::default(),
+            reporters: ReportingNodes::default(),
             moves: MoveTracker::default(),
             relations: Relations::default(),
             tcp_ports: TcpPorts::default(),
@@ -184,18 +184,18 @@ impl Supervision {
     /// Returns the online host of `name`, with the status. If several nodes report the agent, an
     /// active instance ranks first, then the higher epoch.
     #[must_use]
-    pub fn holder<'a>(
+    pub fn host_of<'a>(
         &self,
         name: &Name,
         view: LocalView<'a>,
     ) -> Option<(NodeId, &'a AgentStatus)> {
-        self.holders.holder(name, view)
+        self.reporters.host_of(name, view)
     }
 
     /// Returns the online node that prepares to receive the state of `name`.
     #[must_use]
     pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
-        self.holders.migration_target(name, view)
+        self.reporters.migration_target(name, view)
     }
 
     /// Returns `true` if this node has synchronized with the members, or waited long enough to
@@ -234,7 +234,7 @@ impl Supervision {
             let agents = if node == self.me {
                 saturating_u32(self.hosted.len())
             } else {
-                self.holders.count(node)
+                self.reporters.count(node)
             };
 
             candidates.push(PlacementCandidate {
@@ -261,12 +261,12 @@ impl Supervision {
         view: LocalView<'a>,
         candidates: &'a [PlacementCandidate<'a>],
     ) -> DecisionInputs<'a> {
-        let Self { me, holders, relations, partition, assignments, agent_leases, .. } = self;
+        let Self { me, reporters, relations, partition, assignments, agent_leases, .. } = self;
         DecisionInputs {
             me: *me,
             view,
             candidates,
-            holders,
+            reporters,
             relations,
             partition,
             assignments,
@@ -376,7 +376,7 @@ impl Supervision {
     /// Handles the end of a synchronization, after which we have all records of `node`.
     fn on_synced(&mut self, node: NodeId, view: LocalView<'_>) {
         if view.membership.is_present(node) {
-            self.holders.forget_returning_stacks(node);
+            self.reporters.forget_returning_stacks(node);
         }
 
         if self.settles_at.is_some() {
@@ -439,7 +439,7 @@ impl Supervision {
     fn sweep(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         self.sweep_at = now.at + Self::SWEEP_INTERVAL;
 
-        self.holders.sweep(view);
+        self.reporters.sweep(view);
         self.forget_old_exits(now, out);
         for hosted in self.hosted.values() {
             proven_host::record(self.me, hosted, view, out);
@@ -508,7 +508,8 @@ impl Supervision {
             }
         }
 
-        self.tcp_ports.update(self.me, &self.hosted, &self.holders, view, out);
+        self.tcp_ports
+            .update(self.me, &self.hosted, &self.reporters, view, out);
     }
 
     /// Carries out a decision about the agent `name`.

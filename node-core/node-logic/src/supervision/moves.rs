@@ -88,9 +88,9 @@ impl MoveTracker {
     }
 
     /// Updates the last run of an agent, after a change of its status on any node.
-    pub(super) fn observe(&mut self, name: &Name, holders: &ReportingNodes, view: LocalView<'_>) {
+    pub(super) fn observe(&mut self, name: &Name, reporters: &ReportingNodes, view: LocalView<'_>) {
         let desired = desired_state(view.gossip, name);
-        if desired.is_none() && holders.all(name, view.gossip).next().is_none() {
+        if desired.is_none() && reporters.all(name, view.gossip).next().is_none() {
             self.last_runs.remove(name);
             return;
         }
@@ -98,7 +98,7 @@ impl MoveTracker {
         // An offline node's last record says "running" forever. We accept it only if it is about a
         // newer instance than the one we know, or it would overwrite what we have learned since.
         let known_epoch = self.last_runs.get(name).map(|last| last.epoch);
-        let running = holders.all(name, view.gossip).filter(|(node, status)| {
+        let running = reporters.all(name, view.gossip).filter(|(node, status)| {
             let is_running = matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating);
             let is_news = Some(status.epoch) > known_epoch;
             is_running && (view.membership.is_present(*node) || is_news)

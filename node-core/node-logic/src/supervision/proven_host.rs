@@ -78,7 +78,7 @@ impl DecisionInputs<'_> {
         lineage: &Lineage<'_>,
     ) -> Option<NodeId> {
         let node = proven_host(self.view.gossip, &desired.name)?;
-        if lineage.holder().is_some() {
+        if lineage.primary().is_some() {
             return None;
         }
 

@@ -41,8 +41,8 @@ pub(crate) fn open_order<'a>(
 
 /// Whether the agent's data has been taken over or recreated since the order was given.
 pub(crate) fn has_lapsed(order: &ReplacementOrder, lineage: &Lineage<'_>) -> bool {
-    let holder = lineage.holder().map(|holder| (holder.node, holder.term));
-    !lineage.is_current(&order.head) || holder != order.holder
+    let primary = lineage.primary().map(|primary| (primary.node, primary.term));
+    !lineage.is_current(&order.head) || primary != order.primary
 }
 
 /// Returns the online node that has prepared a replacement, but not published its snapshot yet.

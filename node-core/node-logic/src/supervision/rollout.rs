@@ -240,7 +240,7 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` if a replica is hosted, or could be placed on some node.
     fn can_take_turn(&self, replica: &Name) -> bool {
-        if self.holder(replica).is_some() {
+        if self.host_of(replica).is_some() {
             return true;
         }
 

@@ -120,7 +120,7 @@ impl DecisionInputs<'_> {
         }
 
         // Before a takeover, the previous host must have had time to stop or to report its data.
-        if self.holder(&desired.name).is_none() {
+        if self.host_of(&desired.name).is_none() {
             holds.extend(self.wait_for_containers(desired));
             if desired.spec.data.is_some() {
                 holds.extend(self.missing_data(desired));

@@ -23,11 +23,11 @@ use crate::{
 impl DecisionInputs<'_> {
     /// Returns the reason to wait for containers of a stack that may still run on another computer.
     pub(super) fn wait_for_containers(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
-        if let Some(node) = self.holders.returning_host(&desired.name) {
+        if let Some(node) = self.reporters.returning_host(&desired.name) {
             return Some(HoldReason::Awaited(node));
         }
 
-        let mut hosts = self.holders.all(&desired.name, self.view.gossip);
+        let mut hosts = self.reporters.all(&desired.name, self.view.gossip);
         hosts.find_map(|(node, _)| lease_hold(self.view, desired, node))
     }
 }
@@ -96,7 +96,7 @@ fn takeover_time(
 
 /// Returns what is known about the loss of `node`, which holds an agent's data. If the node has
 /// announced a restart, its silence counts only after the time allowed for that restart.
-pub(crate) fn holder_loss(
+pub(crate) fn primary_loss(
     view: LocalView<'_>,
     desired: &DesiredState<'_>,
     node: NodeId,

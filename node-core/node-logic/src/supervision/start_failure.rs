@@ -140,12 +140,12 @@ impl<'a> DecisionInputs<'a> {
         })
     }
 
-    /// Returns the agent's host for display. Unlike [`Self::holder`], this hides a node that is
+    /// Returns the agent's host for display. Unlike [`Self::host_of`], this hides a node that is
     /// merely retrying a start that has failed everywhere, so that users keep seeing the failure
     /// until the agent really runs.
     #[must_use]
-    pub fn reported_holder(&self, desired: &DesiredState<'_>) -> Option<(NodeId, &'a AgentStatus)> {
-        let (node, status) = self.holder(&desired.name)?;
+    pub fn reported_host(&self, desired: &DesiredState<'_>) -> Option<(NodeId, &'a AgentStatus)> {
+        let (node, status) = self.host_of(&desired.name)?;
         let is_retrying = status.phase == AgentPhase::Starting && self.failure(desired).is_some();
         if is_retrying { None } else { Some((node, status)) }
     }

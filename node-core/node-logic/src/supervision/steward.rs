@@ -360,7 +360,7 @@ impl DecisionInputs<'_> {
         as_steward: bool,
     ) -> (TargetChoice, PlacementRule) {
         // The lineage (the history of the agent's data) matters only while no node hosts the agent.
-        let is_unplaced = desired.spec.data.is_some() && self.holder(&desired.name).is_none();
+        let is_unplaced = desired.spec.data.is_some() && self.host_of(&desired.name).is_none();
         let lineage = if is_unplaced {
             Some(Lineage::of(&desired.name, self.view))
         } else {
@@ -421,8 +421,8 @@ impl DecisionInputs<'_> {
         // If a node has changes that it failed to snapshot, the agent can only run there. That
         // holds even if the node is being drained, or the agent is pinned elsewhere.
         if let DataGate::Only(node) = lineage.gate() {
-            if let Some(holder) = self.candidate(node)
-                && excluding_failure(self.view.gossip, desired, holder).is_none()
+            if let Some(primary) = self.candidate(node)
+                && excluding_failure(self.view.gossip, desired, primary).is_none()
             {
                 return Some(TargetChoice::Node(node));
             }

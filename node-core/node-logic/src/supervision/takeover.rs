@@ -32,9 +32,9 @@ impl DecisionInputs<'_> {
     /// Returns the offline member with the latest known instance of an agent; `None` if a user has
     /// restarted or moved the agent since.
     #[must_use]
-    pub fn absent_holder(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
+    pub fn absent_host(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
         let (node, status) = self
-            .holders
+            .reporters
             .all(&desired.name, self.view.gossip)
             .filter(|(_, status)| status.phase != AgentPhase::Arriving)
             .max_by_key(|(node, status)| (status.epoch, *node))?;
@@ -50,7 +50,7 @@ impl DecisionInputs<'_> {
     /// Returns the reason to wait for an offline member that may still run an agent. This is called
     /// for agents that have no data and no online host.
     pub(super) fn wait_after_unseen_loss(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
-        match self.absent_holder(desired) {
+        match self.absent_host(desired) {
             Some(node) if self.loss(node) == Some(Loss::Unseen) => self.return_wait(node),
             Some(_) => None,
             None => self.wait_for_unseen_member(desired),

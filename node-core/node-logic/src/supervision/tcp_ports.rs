@@ -155,7 +155,7 @@ impl TcpPorts {
         &mut self,
         me: NodeId,
         hosted: &BTreeMap<Name, HostedAgent>,
-        holders: &ReportingNodes,
+        reporters: &ReportingNodes,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
@@ -167,7 +167,7 @@ impl TcpPorts {
         let neighbours = neighbours(me, view);
         let local_ports = ports_in_use(hosted);
         let site = NodeSite { me, neighbours: &neighbours, local_ports: &local_ports };
-        let mut open = self.ports_of_remote_agents(site, holders, view);
+        let mut open = self.ports_of_remote_agents(site, reporters, view);
         let for_containers = ports_for_containers(&open, hosted);
 
         // A listener on loopback displaces any local server, so it needs the consent of this node.
@@ -185,14 +185,14 @@ impl TcpPorts {
             self.for_containers.clone_from(&for_containers);
             out.effect(Effect::ListenForContainers(for_containers));
         }
-        self.update_entrance(site, hosted, holders, view, out);
+        self.update_entrance(site, hosted, reporters, view, out);
     }
 
     /// Returns the ports of the agents that should run and have no instance on this computer.
     fn ports_of_remote_agents(
         &self,
         site: NodeSite<'_>,
-        holders: &ReportingNodes,
+        reporters: &ReportingNodes,
         view: LocalView<'_>,
     ) -> BTreeMap<u16, Name> {
         let mut ports = BTreeMap::new();
@@ -209,7 +209,7 @@ impl TcpPorts {
 
             let is_remote =
                 spec.instances()
-                    .all(|instance| match holders.holder(&instance, view) {
+                    .all(|instance| match reporters.host_of(&instance, view) {
                         Some((node, _)) => !site.neighbours.contains(&node),
                         // An instance that has no node yet may start on a neighbour at any moment.
                         None => site.neighbours.is_empty(),

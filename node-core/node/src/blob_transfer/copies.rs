@@ -139,8 +139,8 @@ async fn keep(
                 continue;
             }
 
-            let known_holders = [];
-            match content.fetch(id, &known_holders).await {
+            let known_providers = [];
+            match content.fetch(id, &known_providers).await {
                 Ok(()) => trees.push(id),
                 Err(error) => tracing::debug!(owner, %error, "cannot fetch the files yet"),
             }

@@ -1,11 +1,11 @@
-//! Downloads a tree of files in parallel from its *holders*, the members that have it.
+//! Downloads a tree of files in parallel from its *providers*, the members that have it.
 //!
 //! A download proceeds in rounds. Each round fetches one level of the tree, from the root down to
-//! the chunks, and skips subtrees that this node already has. Each holder sends batches of missing
-//! objects over a tunnel. An object that did not arrive is requested from another holder. Later
-//! rounds also ask the members that have announced themselves meanwhile, so nodes that download the
-//! same tree also fetch from each other. The download ends when the tree is complete, or after
-//! several rounds without progress.
+//! the chunks, and skips subtrees that this node already has. Each provider sends batches of
+//! missing objects over a tunnel. An object that did not arrive is requested from another provider.
+//! Later rounds also ask the members that have announced themselves meanwhile, so nodes that
+//! download the same tree also fetch from each other. The download ends when the tree is complete,
+//! or after several rounds without progress.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,14 +26,14 @@ use tokio::{
 use super::{Content, ContentFetchError, ContentRequest, run};
 use crate::base::tunnel;
 
-/// Number of objects that a holder sends for one request. They average one to four megabytes, so
+/// Number of objects that a provider sends for one request. They average one to four megabytes, so
 /// the round trip between requests costs little.
 const BATCH_SIZE: usize = 64;
 /// A download counts as small up to this many missing objects, which is about a megabyte. It first
-/// tries only the holders that the caller has named, and searches for others if they fail.
+/// tries only the providers that the caller has named, and searches for others if they fail.
 const SMALL_DOWNLOAD_OBJECTS: usize = 16;
-/// Time for which a small download uses only the known holders before it searches. It covers a few
-/// round trips.
+/// Time for which a small download uses only the known providers before it searches. It covers a
+/// few round trips.
 const HEAD_START: Duration = Duration::from_millis(500);
 /// Timeout for each object.
 const OBJECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -51,7 +51,7 @@ const STALL_PAUSE: Duration = Duration::from_secs(1);
 struct MissingObjects {
     /// All objects, in the order in which this node requests them.
     order: Vec<ObjectId>,
-    /// Objects that have not arrived and are not currently requested from any holder.
+    /// Objects that have not arrived and are not currently requested from any provider.
     unrequested: Mutex<BTreeSet<ObjectId>>,
     /// Time at which the round began.
     start: Instant,
@@ -59,7 +59,7 @@ struct MissingObjects {
 
 /// Member that may hold the tree.
 #[derive(Debug, Default)]
-struct ContentHolder {
+struct ContentProvider {
     /// Objects that the member lacked when asked.
     lacking: BTreeSet<ObjectId>,
     /// `true` once it has sent an object that was too long or had a wrong hash.
@@ -86,8 +86,8 @@ impl MissingObjects {
         Self { order: objects, unrequested, start: Instant::now() }
     }
 
-    /// Takes the next batch of objects for a holder, except those in `lacking`. `next` is the
-    /// holder's position in `order`.
+    /// Takes the next batch of objects for a provider, except those in `lacking`. `next` is the
+    /// provider's position in `order`.
     fn take(&self, next: &mut usize, lacking: &BTreeSet<ObjectId>) -> BTreeSet<ObjectId> {
         let mut unrequested = self.unrequested.lock();
         let mut batch = BTreeSet::new();
@@ -104,39 +104,42 @@ impl MissingObjects {
         batch
     }
 
-    /// Whether it is too early to search for more holders: the round is small and has just begun.
+    /// Whether it is too early to search for more providers: the round is small and has just begun.
     fn is_in_head_start(&self) -> bool {
         self.order.len() <= SMALL_DOWNLOAD_OBJECTS && self.start.elapsed() < HEAD_START
     }
 
-    /// Returns `true` if an object is left that `holder` may have.
-    fn has_work_for(&self, holder: &ContentHolder) -> bool {
-        !self.unrequested.lock().is_subset(&holder.lacking)
+    /// Returns `true` if an object is left that `provider` may have.
+    fn has_work_for(&self, provider: &ContentProvider) -> bool {
+        !self.unrequested.lock().is_subset(&provider.lacking)
     }
 }
 
 impl Content {
-    /// Fetches the missing parts of a tree from `holders`, and from members that announced
-    /// themselves as holders. Returns at once if this node has the whole tree.
+    /// Fetches the missing parts of a tree from `providers`, and from members that announced
+    /// themselves as providers. Returns at once if this node has the whole tree.
     pub(crate) async fn fetch(
         &self,
         id: ContentId,
-        holders: &[NodeId],
+        providers: &[NodeId],
     ) -> Result<(), ContentFetchError> {
-        self.fetch_objects(id, holders, move |store| store.missing(id)).await
+        self.fetch_objects(id, providers, move |store| store.missing(id))
+            .await
     }
 
     /// Fetches the objects of a tree that `missing` returns, until there are none.
     pub(crate) async fn fetch_objects(
         &self,
         id: ContentId,
-        holders: &[NodeId],
+        providers: &[NodeId],
         missing: impl Fn(&ContentStore) -> Result<Vec<ObjectId>, ContentError> + Clone + Send + 'static,
     ) -> Result<(), ContentFetchError> {
         // Objects that have arrived must not be evicted to make room for the later ones.
         let _guard = self.store.guard();
-        let mut holders: BTreeMap<NodeId, ContentHolder> =
-            holders.iter().map(|node| (*node, ContentHolder::default())).collect();
+        let mut providers: BTreeMap<NodeId, ContentProvider> = providers
+            .iter()
+            .map(|node| (*node, ContentProvider::default()))
+            .collect();
         let mut stalled_rounds = 0;
         let mut is_announced = false;
 
@@ -154,7 +157,7 @@ impl Content {
             }
 
             let round = MissingObjects::new(objects, self.net.node());
-            self.fetch_round(id, &round, &mut holders).await?;
+            self.fetch_round(id, &round, &mut providers).await?;
 
             // Objects that did not arrive have been put back into `unrequested` by now. So if that
             // set has shrunk, something did arrive.
@@ -166,79 +169,79 @@ impl Content {
 
             stalled_rounds += 1;
             if stalled_rounds == MAX_STALLED_ROUNDS {
-                return Err(ContentFetchError::NoHolder(id));
+                return Err(ContentFetchError::NoProvider(id));
             }
 
-            // A holder may be downloading the tree itself, and may soon have the objects that it
+            // A provider may be downloading the tree itself, and may soon have the objects that it
             // lacked. So forget what it lacked, and ask again after a pause.
-            for holder in holders.values_mut() {
-                holder.lacking.clear();
+            for provider in providers.values_mut() {
+                provider.lacking.clear();
             }
             sleep(STALL_PAUSE).await;
         }
     }
 
-    /// Requests each object once or more, until it has arrived or no holder is left.
+    /// Requests each object once or more, until it has arrived or no provider is left.
     async fn fetch_round(
         &self,
         id: ContentId,
         missing: &MissingObjects,
-        holders: &mut BTreeMap<NodeId, ContentHolder>,
+        providers: &mut BTreeMap<NodeId, ContentProvider>,
     ) -> Result<(), ContentFetchError> {
-        // Results of the latest search for further holders; `None` before the first search.
-        let mut providers = None;
+        // Results of the latest search for further providers; `None` before the first search.
+        let mut search = None;
         let mut searches = interval_at(Instant::now() + SEARCH_INTERVAL, SEARCH_INTERVAL);
 
-        // A holder moves out of `holders` while its transfer runs, and returns with the result.
+        // A provider moves out of `providers` while its transfer runs, and returns with the result.
         // This node counts as seen from the start, so that it never asks itself.
         let mut transfers = FuturesUnordered::new();
         let mut seen_nodes = BTreeSet::from([self.net.node()]);
-        for (node, holder) in mem::take(holders) {
-            if seen_nodes.insert(node) && !holder.is_faulty {
-                transfers.push(self.fetch_from(node, holder, missing));
+        for (node, provider) in mem::take(providers) {
+            if seen_nodes.insert(node) && !provider.is_faulty {
+                transfers.push(self.fetch_from(node, provider, missing));
             } else {
-                holders.insert(node, holder);
+                providers.insert(node, provider);
             }
         }
 
         while !transfers.is_empty() || !missing.unrequested.lock().is_empty() {
-            if providers.is_none() && (transfers.is_empty() || !missing.is_in_head_start()) {
-                providers = Some(self.net.providers(id).await);
+            if search.is_none() && (transfers.is_empty() || !missing.is_in_head_start()) {
+                search = Some(self.net.providers(id).await);
             }
 
-            let is_searching = providers.is_some();
+            let is_searching = search.is_some();
             tokio::select! {
                 // The head start is over, so the next iteration begins to search.
                 () = sleep_until(missing.start + HEAD_START), if !is_searching => {}
 
-                // The search has found a holder.
-                Some(node) = async { providers.as_mut()?.recv().await } => {
+                // The search has found a provider.
+                Some(node) = async { search.as_mut()?.recv().await } => {
                     if seen_nodes.insert(node) {
-                        transfers.push(self.fetch_from(node, ContentHolder::default(), missing));
+                        transfers.push(self.fetch_from(node, ContentProvider::default(), missing));
                     }
                 }
 
                 Some(result) = transfers.next() => {
-                    let (node, holder) = result?;
-                    holders.insert(node, holder);
+                    let (node, provider) = result?;
+                    providers.insert(node, provider);
 
-                    // This holder may have left objects unsent. Restart the holders that had run
-                    // out of work, so that they can try those.
-                    let idle_holders = holders
-                        .extract_if(.., |_, holder| holder.is_idle && missing.has_work_for(holder));
-                    for (node, holder) in idle_holders {
-                        transfers.push(self.fetch_from(node, holder, missing));
+                    // This provider may have left objects unsent. Restart the providers that had
+                    // run out of work, so that they can try those.
+                    let idle_providers = providers
+                        .extract_if(.., |_, provider| provider.is_idle && missing.has_work_for(provider));
+                    for (node, provider) in idle_providers {
+                        transfers.push(self.fetch_from(node, provider, missing));
                     }
                 }
 
                 _ = searches.tick(), if !transfers.is_empty() => {
-                    providers = Some(self.net.providers(id).await);
+                    search = Some(self.net.providers(id).await);
 
-                    // Ask the finished holders again, because they may have received more of the
+                    // Ask the finished providers again, because they may have received more of the
                     // tree meanwhile.
-                    for (node, holder) in holders.extract_if(.., |_, holder| !holder.is_faulty) {
-                        let holder = ContentHolder { lacking: BTreeSet::new(), ..holder };
-                        transfers.push(self.fetch_from(node, holder, missing));
+                    for (node, provider) in providers.extract_if(.., |_, provider| !provider.is_faulty) {
+                        let provider = ContentProvider { lacking: BTreeSet::new(), ..provider };
+                        transfers.push(self.fetch_from(node, provider, missing));
                     }
                 }
 
@@ -250,38 +253,38 @@ impl Content {
         Ok(())
     }
 
-    /// Fetches objects from one holder, until none is left for it or the connection breaks.
+    /// Fetches objects from one provider, until none is left for it or the connection breaks.
     async fn fetch_from(
         &self,
         node: NodeId,
-        mut holder: ContentHolder,
+        mut provider: ContentProvider,
         missing: &MissingObjects,
-    ) -> Result<(NodeId, ContentHolder), ContentFetchError> {
-        holder.is_idle = false;
+    ) -> Result<(NodeId, ContentProvider), ContentFetchError> {
+        provider.is_idle = false;
         let Ok(mut tunnel) = tunnel::open(&self.net, node, &ContentRequest::Objects).await else {
-            return Ok((node, holder));
+            return Ok((node, provider));
         };
 
         let mut next = 0;
         let mut is_open = true;
-        while is_open && !holder.is_faulty {
-            let mut batch = missing.take(&mut next, &holder.lacking);
+        while is_open && !provider.is_faulty {
+            let mut batch = missing.take(&mut next, &provider.lacking);
             if batch.is_empty() {
-                holder.is_idle = true;
+                provider.is_idle = true;
                 break;
             }
 
-            let result = receive(&self.store, &mut tunnel, &mut batch, &mut holder).await;
-            // Return the objects that did not arrive, so that another holder can send them.
+            let result = receive(&self.store, &mut tunnel, &mut batch, &mut provider).await;
+            // Return the objects that did not arrive, so that another provider can send them.
             missing.unrequested.lock().extend(batch);
             is_open = result?;
         }
 
-        if holder.is_faulty {
+        if provider.is_faulty {
             tracing::warn!(peer = ?node, "member sent damaged content; skipping this member");
         }
 
-        Ok((node, holder))
+        Ok((node, provider))
     }
 }
 
@@ -291,12 +294,12 @@ async fn receive(
     store: &ContentStore,
     tunnel: &mut Tunnel,
     batch: &mut BTreeSet<ObjectId>,
-    holder: &mut ContentHolder,
+    provider: &mut ContentProvider,
 ) -> Result<bool, ContentError> {
     let mut is_open = tunnel::write(tunnel, batch).await.is_ok();
     let mut requested_ids = batch.clone().into_iter().peekable();
 
-    while is_open && !holder.is_faulty && requested_ids.peek().is_some() {
+    while is_open && !provider.is_faulty && requested_ids.peek().is_some() {
         // Collect small objects, so that one call on a blocking thread stores all of them.
         let mut objects = Vec::new();
         let mut size = 0;
@@ -309,10 +312,10 @@ async fn receive(
                     objects.push((id, bytes));
                 }
                 Ok(ObjectReply::Lacking) => {
-                    holder.lacking.insert(id);
+                    provider.lacking.insert(id);
                 }
                 Ok(ObjectReply::TooLong) => {
-                    holder.is_faulty = true;
+                    provider.is_faulty = true;
                     break;
                 }
                 Err(_) => {
@@ -323,7 +326,7 @@ async fn receive(
         }
 
         // Store what has arrived, even if the transfer then failed. This is safe with a faulty
-        // holder too, because the store checks each object's hash.
+        // provider too, because the store checks each object's hash.
         let results: Vec<(ObjectId, Result<(), ContentError>)> = run(store, move |store| {
             Ok(objects
                 .iter()
@@ -337,7 +340,7 @@ async fn receive(
                 Ok(()) => {
                     batch.remove(&id);
                 }
-                Err(ContentError::Corrupt(_)) => holder.is_faulty = true,
+                Err(ContentError::Corrupt(_)) => provider.is_faulty = true,
                 Err(error) => return Err(error),
             }
         }
@@ -346,12 +349,12 @@ async fn receive(
     Ok(is_open)
 }
 
-/// Reply of a holder to the request for one object.
+/// Reply of a provider to the request for one object.
 pub(super) enum ObjectReply {
     Object(Vec<u8>),
-    /// The holder does not have the object, or withholds it.
+    /// The provider does not have the object, or withholds it.
     Lacking,
-    /// The holder announced more bytes than any object has. They were not read.
+    /// The provider announced more bytes than any object has. They were not read.
     TooLong,
 }
 
@@ -379,7 +382,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn damaged_object_is_left_for_other_holders() {
+    async fn damaged_object_is_left_for_other_providers() {
         let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
         let [source, target] = folders
             .each_ref()
@@ -393,7 +396,7 @@ mod tests {
         let (local_end, mut remote_end) = tokio::io::duplex(1 << 10);
         let mut local_end: Tunnel = Box::new(local_end);
         let mut batch = requested_ids.clone();
-        let mut holder = ContentHolder::default();
+        let mut provider = ContentProvider::default();
         let send_objects = async {
             let ids: Vec<ObjectId> = tunnel::read(&mut remote_end).await.unwrap();
             for (index, id) in ids.iter().enumerate() {
@@ -410,26 +413,26 @@ mod tests {
         };
 
         let (result, ()) =
-            tokio::join!(receive(&target, &mut local_end, &mut batch, &mut holder), send_objects);
+            tokio::join!(receive(&target, &mut local_end, &mut batch, &mut provider), send_objects);
 
-        assert!(result.unwrap() && holder.is_faulty);
+        assert!(result.unwrap() && provider.is_faulty);
         assert_eq!(batch.iter().collect::<Vec<_>>(), [requested_ids.last().unwrap()]);
         assert!(target.object(requested_ids.first().unwrap()).unwrap().is_some());
     }
 
     #[tokio::test]
-    async fn holder_that_sends_an_oversized_object_is_marked_faulty() {
+    async fn provider_that_sends_an_oversized_object_is_marked_faulty() {
         let folder = tempfile::tempdir().unwrap();
         let target = ContentStore::open(folder.path().to_owned(), 1 << 20).unwrap();
         let (local_end, mut remote_end) = tokio::io::duplex(1 << 10);
         let mut local_end: Tunnel = Box::new(local_end);
         let mut batch = BTreeSet::from([ObjectId([1; 32])]);
-        let mut holder = ContentHolder::default();
+        let mut provider = ContentProvider::default();
         remote_end.write_u32(u32::MAX).await.unwrap();
 
-        let result = receive(&target, &mut local_end, &mut batch, &mut holder).await;
+        let result = receive(&target, &mut local_end, &mut batch, &mut provider).await;
 
-        assert!(result.unwrap() && holder.is_faulty);
+        assert!(result.unwrap() && provider.is_faulty);
         assert_eq!(batch.len(), 1);
     }
 }

@@ -1,7 +1,7 @@
-//! Reads the objects of a tree from its holders, without storing them.
+//! Reads the objects of a tree from its providers, without storing them.
 //!
-//! Such a read may take hours, during which the holders thin out their snapshots. So each holder
-//! pins the tree for as long as the reader's tunnel is open.
+//! Such a read may take hours, during which the providers thin out their snapshots. So each
+//! provider pins the tree for as long as the reader's tunnel is open.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,9 +30,9 @@ use crate::base::{
 
 /// Maximum number of objects in one request, whose ids must fit into a message of a tunnel.
 const BATCH_SIZE: usize = 512;
-/// Timeout for a pin. The holder may have to load its index from a sleeping disk.
+/// Timeout for a pin. The provider may have to load its index from a sleeping disk.
 const PIN_TIMEOUT: Duration = Duration::from_secs(30);
-/// Number of attempts to get an object while a holder is unreachable.
+/// Number of attempts to get an object while a provider is unreachable.
 const ATTEMPTS: u32 = 6;
 /// Pause between two attempts.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
@@ -51,7 +51,7 @@ impl TunnelRequest for PinRequest {
     const ROLE: Role = Role::Admin;
 }
 
-/// Tree that its holders keep until this value is dropped.
+/// Tree that its providers keep until this value is dropped.
 #[expect(missing_debug_implementations, reason = "a tunnel has none")]
 pub struct PinnedTree {
     content: Content,
@@ -83,7 +83,7 @@ pub(super) async fn serve(
         return;
     }
 
-    // A member without this tree may still have an object that the holders have lost.
+    // A member without this tree may still have an object that the providers have lost.
     if let Err(error) = content.send_objects(&requests, from, &mut tunnel).await {
         tracing::trace!(peer = ?from, %error, "tunnel for a pinned tree ended");
     }
@@ -115,7 +115,7 @@ impl PinnedTree {
         Self { content, id, local_pin, members }
     }
 
-    /// Returns `true` if this node is among the holders.
+    /// Returns `true` if this node is among the providers.
     pub fn is_local(&self) -> bool {
         self.local_pin.is_some()
     }
@@ -130,11 +130,11 @@ impl PinnedTree {
         let mut found = Objects::new();
 
         for attempt in 1..=ATTEMPTS {
-            let has_reached_holders = self.ask_members(&wanted, &mut found).await;
+            let has_reached_providers = self.ask_members(&wanted, &mut found).await;
             if found.len() == wanted.len() {
                 return Ok(ids.iter().filter_map(|id| found.get(id).cloned()).collect());
             }
-            if has_reached_holders || attempt == ATTEMPTS {
+            if has_reached_providers || attempt == ATTEMPTS {
                 break;
             }
             sleep(RETRY_PAUSE).await;
@@ -146,12 +146,12 @@ impl PinnedTree {
     }
 
     /// Asks one member after the other for the objects that are not found yet. Returns `false` if
-    /// a holder was unreachable.
+    /// a provider was unreachable.
     async fn ask_members(&mut self, wanted: &BTreeSet<ObjectId>, found: &mut Objects) -> bool {
         self.members
             .sort_by_key(|member| (!member.has_pinned, member.tunnel.is_none()));
 
-        let mut has_reached_holders = true;
+        let mut has_reached_providers = true;
         for member in &mut self.members {
             let missing: Vec<_> =
                 wanted.iter().filter(|id| !found.contains_key(id)).copied().collect();
@@ -160,10 +160,10 @@ impl PinnedTree {
             }
 
             let result = member.fetch(&self.content.net, self.id, &missing, found).await;
-            has_reached_holders &= result.is_ok() || !member.has_pinned;
+            has_reached_providers &= result.is_ok() || !member.has_pinned;
         }
 
-        has_reached_holders
+        has_reached_providers
     }
 }
 

@@ -99,9 +99,9 @@ pub(super) async fn repair(base: Base, content: Content) {
 
         // A member that has just come up may have the lost objects, so ask again at once.
         let is_due = next_repair <= Instant::now() || members != asked_members;
-        let holders = if is_due { Some(members.as_slice()) } else { None };
+        let providers = if is_due { Some(members.as_slice()) } else { None };
 
-        match content.repair(holders).await {
+        match content.repair(providers).await {
             // Nothing is damaged. Clear the retry delay, so that new damage is repaired at once.
             Ok(true) => next_repair = Instant::now(),
             // We tried, but damage remains.
@@ -117,22 +117,23 @@ pub(super) async fn repair(base: Base, content: Content) {
 }
 
 impl Content {
-    /// Fetches lost objects from `holders`; with `None`, only updates the list of damaged trees.
+    /// Fetches lost objects from `providers`; with `None`, only updates the list of damaged trees.
     /// Returns `true` if all kept trees are complete.
-    async fn repair(&self, holders: Option<&[NodeId]>) -> Result<bool, ContentError> {
+    async fn repair(&self, providers: Option<&[NodeId]>) -> Result<bool, ContentError> {
         let mut damaged_trees = self.run(ContentStore::damaged).await?;
 
-        if let (Some(first_tree), Some(holders)) = (damaged_trees.first(), holders) {
-            // This fetches the lost objects of all trees. The id only serves to find more holders.
+        if let (Some(first_tree), Some(providers)) = (damaged_trees.first(), providers) {
+            // This fetches the lost objects of all trees. The id only serves to find more
+            // providers.
             let result = self
-                .fetch_objects(first_tree.content, holders, ContentStore::lost_objects)
+                .fetch_objects(first_tree.content, providers, ContentStore::lost_objects)
                 .await;
             match result {
                 Ok(()) => {
                     tracing::info!(trees = damaged_trees.len(), "damaged content was repaired");
                 }
                 // Logged below, but only when the list of damaged trees changes.
-                Err(ContentFetchError::NoHolder(_)) => {}
+                Err(ContentFetchError::NoProvider(_)) => {}
                 Err(error) => tracing::warn!(%error, "damaged content is not repaired"),
             }
 

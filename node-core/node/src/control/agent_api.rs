@@ -193,9 +193,9 @@ impl AgentApi {
     }
 
     async fn write_files(&self, tree: ContentId, folder: PathBuf) -> Result<(), String> {
-        let known_holders = [];
+        let known_providers = [];
         self.content
-            .restore(tree, &known_holders, folder)
+            .restore(tree, &known_providers, folder)
             .await
             .map_err(|error| error.to_string())
     }
@@ -247,7 +247,7 @@ fn fetch_error(error: &ContentFetchError) -> FetchError {
     match error {
         ContentFetchError::Store(cause) if cause.is_full() => FetchError::Full(message),
         ContentFetchError::Store(_) => FetchError::Store(message),
-        ContentFetchError::NoHolder(_) => FetchError::Unavailable(message),
+        ContentFetchError::NoProvider(_) => FetchError::Unavailable(message),
     }
 }
 

@@ -56,8 +56,8 @@ pub(super) async fn pack(control: &Control, request: PackAgentFiles) -> ApiResul
     let content = &control.node.parts.content;
     let guard = content.store().guard();
     if let Some(tree) = tree {
-        let known_holders = [];
-        content.fetch(tree, &known_holders).await?;
+        let known_providers = [];
+        content.fetch(tree, &known_providers).await?;
     }
 
     let (id, small_files) = content

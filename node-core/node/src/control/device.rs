@@ -155,7 +155,7 @@ pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<De
         .iter()
         .any(|device| device.name == name && device.fault.is_none())
     {
-        return Err(KeyFileError::Exists(DeviceRole::HOLDER, name).into());
+        return Err(KeyFileError::Exists(DeviceRole::OWNER, name).into());
     }
 
     // The pairing replaces an unused link or an invalid key with this name.
@@ -221,7 +221,7 @@ pub(super) async fn revoke(
     } else if is_for_domain {
         Err(CommandError::Forbidden { required_role: Role::Admin }.into())
     } else {
-        Err(KeyFileError::Unknown(DeviceRole::HOLDER, name).into())
+        Err(KeyFileError::Unknown(DeviceRole::OWNER, name).into())
     }
 }
 

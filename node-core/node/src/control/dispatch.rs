@@ -103,7 +103,7 @@ impl Control {
 
     /// Returns the control interface with the rights of the running program that holds `token`.
     pub(crate) fn for_token(&self, token: &str) -> Option<Self> {
-        let program = self.node.parts.host.token_holder(token)?;
+        let program = self.node.parts.host.token_owner(token)?;
         Some(Self { caller: self.caller.for_program(program), ..self.clone() })
     }
 

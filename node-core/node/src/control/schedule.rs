@@ -154,9 +154,9 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
             Some(job) => job.files().collect(),
             None => Vec::new(),
         };
-        let known_holders: &[NodeId] = &[];
+        let known_providers: &[NodeId] = &[];
         for id in files {
-            control.node.parts.content.fetch(id, known_holders).await?;
+            control.node.parts.content.fetch(id, known_providers).await?;
         }
         ScheduleCommand::Change { name, plan, after: now }
     } else {

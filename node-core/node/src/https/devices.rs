@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::client_keys::{KeyFile, KeyFileError, KeyScope};
 
 impl KeyScope for DeviceRole {
-    const HOLDER: &'static str = "device";
+    const OWNER: &'static str = "device";
 }
 
 /// Paired devices, and open pairings; cheap to clone.
@@ -54,7 +54,7 @@ impl Devices {
         role: DeviceRole,
     ) -> Result<String, KeyFileError> {
         if self.keys.list()?.iter().any(|key| key.name == name) {
-            return Err(KeyFileError::Exists(DeviceRole::HOLDER, name));
+            return Err(KeyFileError::Exists(DeviceRole::OWNER, name));
         }
 
         let code = hex(&entropy::bytes::<16>()?);

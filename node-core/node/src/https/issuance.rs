@@ -55,11 +55,11 @@ struct CertificateIssuer {
 /// Registers the handlers for the queries of this module.
 pub(super) fn register(rpc: &NodeRpc, requests: &RequestQueue, files: &TlsFiles) {
     let issuer = CertificateIssuer { requests: requests.clone(), files: files.clone() };
-    let key_holder = issuer.clone();
+    let key_custodian = issuer.clone();
 
     rpc.register(move |member, _: CertificateQuery| issuer.clone().issue(member));
     rpc.register(move |admin, query: AuthorityKeyQuery| {
-        key_holder.clone().hand_out_key(admin, query.authority)
+        key_custodian.clone().hand_out_key(admin, query.authority)
     });
 }
 
@@ -94,9 +94,9 @@ impl CertificateIssuer {
         let (me, cluster) = self.requests.read(|node| (node.id(), node.cluster())).await.ok()?;
         let key = self.files.read_key(KeyName { cluster, authority }).await?;
 
-        // Record the admin as a holder first, so that the cluster knows every node that may have
+        // Record the admin as a custodian first, so that the cluster knows every node that may have
         // the key (invariant T1 in `https`).
-        let command = Command::AddTlsKeyHolder { authority, node: admin };
+        let command = Command::AddTlsKeyCustodian { authority, node: admin };
         self.requests.command(me, command).await.ok()?;
 
         Some(key)

@@ -461,7 +461,7 @@ impl Jobs {
                     .run(move |store| store.object(&id))
                     .await
                     .map_err(ContentFetchError::from)?
-                    .ok_or(ContentFetchError::NoHolder(out))?,
+                    .ok_or(ContentFetchError::NoProvider(out))?,
             };
 
             let rest = bytes.get(skip..).unwrap_or_default().to_vec();

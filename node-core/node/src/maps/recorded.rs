@@ -313,12 +313,12 @@ impl RecordedMap {
         // The files are staged inside the results folder, so that a rename can deliver them.
         let staging_folder = tempfile::tempdir_in(&folder)?;
         let fetched = staging_folder.path().join("files");
-        let holders = [result.node];
+        let providers = [result.node];
 
         self.maps
             .jobs
             .content()
-            .restore(files, &holders, fetched.clone())
+            .restore(files, &providers, fetched.clone())
             .await
             .map_err(io::Error::other)?;
 

@@ -50,7 +50,7 @@ pub(crate) async fn store(content: &Content, text: String) -> Result<StoredSubje
     Ok(StoredSubject { content: id, bytes })
 }
 
-/// Returns the text of a stored subject, which is fetched from `origin` or any other holder.
+/// Returns the text of a stored subject, which is fetched from `origin` or any other provider.
 pub(crate) async fn load(
     content: &Content,
     id: ContentId,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use covey_types::{
     Epoch, Name, NodeId,
-    agent::{AgentSpec, CommitPolicy, HolderState},
+    agent::{AgentSpec, CommitPolicy, PrimaryState},
 };
 use tracing::Instrument as _;
 
@@ -44,13 +44,13 @@ impl Host {
     ///
     /// The writes may be lost, so no client must be told that they have succeeded.
     pub async fn commit(&self, name: &Name, epoch: Epoch) -> Result<(), CommitError> {
-        if !self.is_holder(name) {
+        if !self.is_primary(name) {
             return Err(CommitError::Ended);
         }
         self.expect_write(name, epoch);
 
         let barrier = self.commits.barrier(name, epoch).ok_or(CommitError::Ended)?;
-        barrier.pass(|| self.is_holder(name)).await
+        barrier.pass(|| self.is_primary(name)).await
     }
 
     /// Sets the policy for the running instance of an agent, and for later ones.
@@ -81,9 +81,9 @@ impl Host {
     }
 
     /// Returns `false` if the catalog says that another node may continue with the agent's data.
-    fn is_holder(&self, name: &Name) -> bool {
-        self.catalog(name).holder.as_ref().is_none_or(|holder| {
-            holder.node == self.node() && !matches!(holder.state, HolderState::Lost(_))
+    fn is_primary(&self, name: &Name) -> bool {
+        self.catalog(name).primary.as_ref().is_none_or(|primary| {
+            primary.node == self.node() && !matches!(primary.state, PrimaryState::Lost(_))
         })
     }
 }

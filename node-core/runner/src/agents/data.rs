@@ -6,7 +6,7 @@
 //! - An agent's *catalog* lists its snapshots on this node, and the state of its data folder.
 //! - A folder is *open* from the start of a run until the snapshot after the run's end. After that
 //!   snapshot it is *closed*: the agent has made no changes that could still be lost.
-//! - The *holder* of a folder is the node that used it last.
+//! - The *primary* of a folder is the node that used it last.
 //! - A *replacement* exchanges the folder's files, as a restore does. The new files are first
 //!   *staged*, which means written to the disk without touching the files in use.
 //! - A *place* is a bind mount or a volume in which a stack keeps data outside the node's folder.
@@ -71,8 +71,8 @@ impl Host {
                 return host.fetch(&name, &snapshot, &sources, is_standby).await;
             }
             DataOperation::SetCommitPolicy(policy) => return self.set_commit_policy(&name, policy),
-            DataOperation::Close(holder) => {
-                let outcome = match self.close_folder(&name, holder).await {
+            DataOperation::Close(primary) => {
+                let outcome = match self.close_folder(&name, primary).await {
                     Ok(outcome) => outcome,
                     Err(error) => DataOutcome::SnapshotFailed(error.to_string()),
                 };
@@ -104,8 +104,8 @@ impl Host {
                 })
                 .await
             }
-            DataOperation::RecordHolder(holder) => {
-                host.update_catalog(agent, |catalog| catalog.record_holder(holder))
+            DataOperation::RecordPrimary(primary) => {
+                host.update_catalog(agent, |catalog| catalog.record_primary(primary))
                     .await
             }
             DataOperation::RecordCopies(copies) => {
@@ -279,7 +279,7 @@ impl Host {
             && let Some(folder) = self.catalog(name).folder.clone()
             && folder.is_open()
         {
-            let outcome = self.close_folder(name, folder.holder).await?;
+            let outcome = self.close_folder(name, folder.primary).await?;
             self.inner.report_data(name, outcome).await;
         }
         Ok(())
@@ -312,7 +312,7 @@ impl Host {
 fn title_of(operation: &DataOperation) -> &'static str {
     match operation {
         DataOperation::Fetch { .. } => "copy a snapshot",
-        DataOperation::RecordHolder(_) => "record which computer used the data last",
+        DataOperation::RecordPrimary(_) => "record which computer used the data last",
         DataOperation::RecordCopies(_) => "record the copies on other computers",
         DataOperation::RecordSynchronousStandby(_) => "record the standby",
         DataOperation::Confirm(_) => "record whether another computer may have taken over",

@@ -121,7 +121,7 @@ impl Host {
         if self.table.latest(name).is_some() {
             let _reported = self.snapshot_now(name).await;
         } else {
-            self.operate_on_data(name.clone(), DataOperation::Close(folder.holder))
+            self.operate_on_data(name.clone(), DataOperation::Close(folder.primary))
                 .await;
         }
         Ok(())

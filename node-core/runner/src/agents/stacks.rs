@@ -10,7 +10,7 @@ use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 use covey_node_logic::supervision::StackLeases;
 use covey_types::{
     Epoch, Name,
-    agent::{DataOutcome, ExitReason, Holder, ServiceAction},
+    agent::{DataOutcome, ExitReason, Primary, ServiceAction},
 };
 use tokio::time::sleep;
 
@@ -140,12 +140,12 @@ impl Host {
         }
     }
 
-    /// Takes the final snapshot of a data folder, after a run on `holder` has ended without one.
+    /// Takes the final snapshot of a data folder, after a run on `primary` has ended without one.
     /// Containers that still run from then are stopped first, because they may write to the folder.
     pub(super) async fn close_folder(
         &self,
         name: &Name,
-        holder: Holder,
+        primary: Primary,
     ) -> io::Result<DataOutcome> {
         let stacks = &self.inner.programs.stacks;
         while stacks.get(name).is_some() {
@@ -167,7 +167,7 @@ impl Host {
         let name = name.clone();
         let is_verified = self
             .inner
-            .on_disk(move |folders| folders.close_abandoned(&name, &holder))
+            .on_disk(move |folders| folders.close_abandoned(&name, &primary))
             .await?;
         Ok(if is_verified {
             DataOutcome::Verified

@@ -8,8 +8,8 @@
 //!
 //! - **S1 Begun later.** A response is released only by a flush, and a round, that began after it
 //!   arrived.
-//! - **S2 Holder first.** A commit is durable on the holder before the standby sees it, so a holder
-//!   that restarts continues from the standby's version or a descendant.
+//! - **S2 Primary first.** A commit is durable on the primary before the standby sees it, so a
+//!   primary that restarts continues from the standby's version or a descendant.
 //! - **S3 Known first.** The standby acknowledges a commit after it is durable there, and reported.
 //!
 //! # Not here
@@ -17,8 +17,8 @@
 //! The choice of the policy, and takeovers: `covey_node_logic::data_folders`.
 
 mod barrier;
-mod holder;
 mod message;
+mod primary;
 mod rounds;
 mod standby;
 #[cfg(test)]
@@ -26,5 +26,5 @@ mod tests;
 
 pub use barrier::CommitError;
 pub(crate) use barrier::CommitTable;
-pub(crate) use holder::run;
+pub(crate) use primary::run;
 pub(crate) use standby::serve;

@@ -8,7 +8,7 @@ use covey_types::{
     Epoch, NodeId,
     agent::{
         AgentSpec, AgentState, CommitPolicy, DataFolder, DataOperation, DataOutcome, DataSetId,
-        DataStart, Holder, HolderState, Runtime, Stdio,
+        DataStart, Primary, PrimaryState, Runtime, Stdio,
     },
 };
 use tokio::time::timeout;
@@ -19,10 +19,10 @@ const STANDBY: NodeId = NodeId([2; 32]);
 
 #[tokio::test]
 async fn acknowledged_commit_survives_a_restart_of_the_standby() {
-    let (holder, standby, _) = pair_in_sync().await;
+    let (primary, standby, _) = pair_in_sync().await;
     for file in ["one", "two"] {
-        write(&holder, file, file.as_bytes());
-        commit(holder.host.clone()).await;
+        write(&primary, file, file.as_bytes());
+        commit(primary.host.clone()).await;
     }
 
     let (restarted, _events) = Host::start(config(standby.agents_folder()));
@@ -34,19 +34,19 @@ async fn acknowledged_commit_survives_a_restart_of_the_standby() {
 }
 
 #[tokio::test]
-async fn standby_refuses_a_lost_holder() {
-    let (mut holder, standby, _) = pair_in_sync().await;
-    let folder = holder.host.catalog(&name("db")).folder.clone().unwrap();
-    let lost = Holder { state: HolderState::Lost(folder.version), ..folder.holder };
+async fn standby_refuses_a_lost_primary() {
+    let (mut primary, standby, _) = pair_in_sync().await;
+    let folder = primary.host.catalog(&name("db")).folder.clone().unwrap();
+    let lost = Primary { state: PrimaryState::Lost(folder.version), ..folder.primary };
     standby
         .host
-        .operate_on_data(name("db"), DataOperation::RecordHolder(lost))
+        .operate_on_data(name("db"), DataOperation::RecordPrimary(lost))
         .await;
 
-    replicate(&holder, 2);
+    replicate(&primary, 2);
 
     let outcome = loop {
-        if let HostEvent::Data { report, .. } = holder.event().await
+        if let HostEvent::Data { report, .. } = primary.event().await
             && let DataOutcome::InSync { attempt: 2, .. }
             | DataOutcome::CommitStalled { attempt: 2, .. } = report.outcome
         {
@@ -58,24 +58,24 @@ async fn standby_refuses_a_lost_holder() {
 
 #[tokio::test]
 async fn standby_fetches_a_change_that_exceeds_a_delta() {
-    let (holder, standby, store) = pair_in_sync().await;
+    let (primary, standby, store) = pair_in_sync().await;
     let numbers: Vec<_> = (0..=Delta::MAX_SIZE / 8).map(u64::to_le_bytes).collect();
-    write(&holder, "large", numbers.as_flattened());
+    write(&primary, "large", numbers.as_flattened());
 
-    commit(holder.host.clone()).await;
+    commit(primary.host.clone()).await;
 
     assert!(stored_size(&standby, &store) > Delta::MAX_SIZE);
 }
 
 #[tokio::test]
 async fn full_standby_acknowledges_nothing_until_it_has_room() {
-    let (mut holder, standby, store) = pair_in_sync().await;
+    let (mut primary, standby, store) = pair_in_sync().await;
     store.set_quota(1).unwrap();
-    write(&holder, "row", b"row");
+    write(&primary, "row", b"row");
 
-    let response = tokio::spawn(commit(holder.host.clone()));
+    let response = tokio::spawn(commit(primary.host.clone()));
     loop {
-        let event = holder.event().await;
+        let event = primary.event().await;
         assert!(!response.is_finished());
         if let HostEvent::Data { report, .. } = event
             && matches!(report.outcome, DataOutcome::CommitStalled { .. })
@@ -89,22 +89,22 @@ async fn full_standby_acknowledges_nothing_until_it_has_room() {
     assert_eq!(stored_size(&standby, &store), 3);
 }
 
-/// Returns the holder of a running agent, its standby, and the store of the standby.
+/// Returns the primary of a running agent, its standby, and the store of the standby.
 async fn pair_in_sync() -> (World, World, ContentStore) {
-    let holder_folder = tempfile::tempdir().unwrap();
-    let holder_config = config(holder_folder.path().join("agents"));
+    let primary_folder = tempfile::tempdir().unwrap();
+    let primary_config = config(primary_folder.path().join("agents"));
 
     let folder = tempfile::tempdir().unwrap();
     let standby_config = config(folder.path().join("agents"));
     let store = standby_config.content.clone();
-    let stores = Some((holder_config.content.clone(), store.clone()));
+    let stores = Some((primary_config.content.clone(), store.clone()));
     let agent_api = Arc::new(Echo { standby: None, stores });
     let (host, events) = Host::start(HostConfig { node: STANDBY, agent_api, ..standby_config });
     let standby = World { host, events, folder };
 
     let agent_api = Arc::new(Echo { standby: Some(standby.host.clone()), stores: None });
-    let (host, events) = Host::start(HostConfig { agent_api, ..holder_config });
-    let mut holder = World { host, events, folder: holder_folder };
+    let (host, events) = Host::start(HostConfig { agent_api, ..primary_config });
+    let mut primary = World { host, events, folder: primary_folder };
 
     let mut spec = program("db", &["sleep", "1000"], &[]);
     let Runtime::Program(program) = &mut spec.runtime else {
@@ -113,23 +113,23 @@ async fn pair_in_sync() -> (World, World, ContentStore) {
     program.stdio = Stdio::Log;
     let data = Some(DataFolder { synchronous: true, ..DataFolder::default() });
     let start = AgentState::from(&DataStart::empty(DataSetId(1)));
-    replicate(&holder, 1);
-    holder
+    replicate(&primary, 1);
+    primary
         .host
         .start_agent(Arc::new(AgentSpec { data, ..spec }), Epoch(1));
-    holder.host.restore_agent(&name("db"), Epoch(1), Some(start));
+    primary.host.restore_agent(&name("db"), Epoch(1), Some(start));
 
     loop {
-        if let HostEvent::Data { report, .. } = holder.event().await
+        if let HostEvent::Data { report, .. } = primary.event().await
             && matches!(report.outcome, DataOutcome::InSync { .. })
         {
-            return (holder, standby, store);
+            return (primary, standby, store);
         }
     }
 }
 
-fn write(holder: &World, file: &str, bytes: &[u8]) {
-    fs::write(holder.folder.path().join("data/db/files").join(file), bytes).unwrap();
+fn write(primary: &World, file: &str, bytes: &[u8]) {
+    fs::write(primary.folder.path().join("data/db/files").join(file), bytes).unwrap();
 }
 
 async fn commit(host: Host) {
@@ -146,7 +146,7 @@ fn stored_size(standby: &World, store: &ContentStore) -> u64 {
     files.size
 }
 
-fn replicate(holder: &World, attempt: u64) {
+fn replicate(primary: &World, attempt: u64) {
     let policy = CommitPolicy::Replicate { standby: STANDBY, attempt };
-    holder.host.set_commit_policy(&name("db"), policy);
+    primary.host.set_commit_policy(&name("db"), policy);
 }

@@ -1,11 +1,11 @@
-//! Catalog of one agent's data on one node: snapshots, the folder, and the last known holder.
+//! Catalog of one agent's data on one node: snapshots, the folder, and the last known primary.
 //!
 //! The catalog does no I/O: the runner reads and writes the files, records the result here, and
 //! persists the catalog. See `docs/internals/data.md` for the design. These terms are used below:
 //!
-//! - The *holder* is the node that used the agent's data last, and the *standby* is the member that
-//!   would take over from it. The *term* goes up when the holder changes, and the *round* when the
-//!   same holder starts again.
+//! - The *primary* is the node that used the agent's data last, and the *standby* is the member
+//!   that would take over from it. The *term* goes up when the primary changes, and the *round*
+//!   when the same primary starts again.
 //! - The data folder is *open* while it may have changes that are in no snapshot. It is *closed*
 //!   once the program has stopped and its last snapshot is taken.
 //! - A *version* is a version vector. Each of its entries belongs to a *writer*, a random id for
@@ -13,7 +13,7 @@
 //!   only file metadata has changed.
 //! - A *tip* is a snapshot without a descendant. Two tips of the same data are the *sides* of a
 //!   conflict. The agent continues with one side, which *overrules* the other.
-//! - A holder that has restarted is *provisional* until it learns that the standby has not taken
+//! - A primary that has restarted is *provisional* until it learns that the standby has not taken
 //!   over meanwhile; see [`Confirmation`].
 //! - A *trial* is the time in which an update of the agent may still fail and be rolled back.
 //! - A *replacement* overwrites the agent's files, either from an old snapshot (a *restore*) or
@@ -42,8 +42,8 @@ pub use self::{
 use crate::{
     DurationExt as _,
     agent::{
-        Amendment, Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Holder,
-        HolderState, Replacement, ReplacementStage, SideRecord, SnapshotCause, SnapshotFiles,
+        Amendment, Change, Confirmation, DataSetId, DataSnapshot, DataStart, DataTrial, Primary,
+        PrimaryState, Replacement, ReplacementStage, SideRecord, SnapshotCause, SnapshotFiles,
         SnapshotId, Version,
     },
     hlc::Stamp,
@@ -61,8 +61,9 @@ pub struct Catalog {
     pub snapshots: Vec<DataSnapshot>,
     /// State of the data folder; `None` if this node has no folder for the agent.
     pub folder: Option<FolderState>,
-    /// Latest holder that this node knows.
-    pub holder: Option<Holder>,
+    /// Latest primary that this node knows.
+    #[serde(rename = "holder")]
+    pub primary: Option<Primary>,
     /// Patterns of the files in the folder that snapshots leave out.
     pub exclude: Vec<String>,
     /// Exclude patterns whose files this node has moved aside, so that they were not deleted along
@@ -117,8 +118,9 @@ pub struct KnownCopies {
 /// State of a data folder on the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FolderState {
-    /// Holder record of this node, which states whether the folder is open or closed.
-    pub holder: Holder,
+    /// Primary record of this node, which states whether the folder is open or closed.
+    #[serde(rename = "holder")]
+    pub primary: Primary,
     /// Version that the folder had at its latest snapshot, or that it was restored from.
     pub version: Version,
     /// `true` if the latest attempt at a snapshot failed.
@@ -135,9 +137,9 @@ pub struct FolderState {
 }
 
 impl FolderState {
-    fn new(holder: Holder, version: Version) -> Self {
+    fn new(primary: Primary, version: Version) -> Self {
         Self {
-            holder,
+            primary,
             version,
             is_behind: false,
             confirmation: Confirmation::Confirmed,
@@ -149,7 +151,7 @@ impl FolderState {
     /// Returns `true` if a program may have made changes that are in no snapshot.
     #[must_use]
     pub fn is_open(&self) -> bool {
-        self.holder.state == HolderState::Open
+        self.primary.state == PrimaryState::Open
     }
 }
 
@@ -267,8 +269,8 @@ impl Catalog {
 
         Some(DataStart {
             snapshot: self.folder_snapshot().cloned(),
-            sources: vec![folder.holder.node],
-            predecessor: Some(folder.holder.clone()),
+            sources: vec![folder.primary.node],
+            predecessor: Some(folder.primary.clone()),
             ..DataStart::empty(folder.version.set)
         })
     }
@@ -293,7 +295,7 @@ impl Catalog {
         // one, so we mark the existing snapshot.
         if folder.is_open() {
             for snapshot in &mut self.snapshots {
-                if snapshot.version == folder.version && snapshot.term == folder.holder.term {
+                if snapshot.version == folder.version && snapshot.term == folder.primary.term {
                     snapshot.precedence.is_provisional = true;
                 }
             }
@@ -324,35 +326,35 @@ impl Catalog {
         }
     }
 
-    /// Records a holder, unless a later one is known. The holder of another data set replaces the
+    /// Records a primary, unless a later one is known. The primary of another data set replaces the
     /// known one.
-    pub fn record_holder(&mut self, holder: Holder) {
-        // If the record says that this node itself is the holder, with a later term or round, our
+    pub fn record_primary(&mut self, primary: Primary) {
+        // If the record says that this node itself is the primary, with a later term or round, our
         // folder adopts those numbers. Whether the folder is open is a fact about our own disk, so
         // we don't take that from the record.
         if let Some(folder) = &mut self.folder
-            && holder.state == HolderState::Open
-            && holder.node == folder.holder.node
-            && holder.supersedes(&folder.holder)
+            && primary.state == PrimaryState::Open
+            && primary.node == folder.primary.node
+            && primary.supersedes(&folder.primary)
         {
-            let state = folder.holder.state.clone();
-            folder.holder = Holder { state, ..holder };
-            let folder_holder = folder.holder.clone();
-            self.store_holder_if_later(folder_holder);
+            let state = folder.primary.state.clone();
+            folder.primary = Primary { state, ..primary };
+            let folder_primary = folder.primary.clone();
+            self.store_primary_if_later(folder_primary);
         } else {
-            self.store_holder_if_later(holder);
+            self.store_primary_if_later(primary);
         }
     }
 
-    /// Stores `holder` as the latest holder if it supersedes the known one, or belongs to another
+    /// Stores `primary` as the latest primary if it supersedes the known one, or belongs to another
     /// data set.
-    fn store_holder_if_later(&mut self, holder: Holder) {
-        let is_latest = match &self.holder {
-            Some(current) => current.set != holder.set || holder.supersedes(current),
+    fn store_primary_if_later(&mut self, primary: Primary) {
+        let is_latest = match &self.primary {
+            Some(current) => current.set != primary.set || primary.supersedes(current),
             None => true,
         };
         if is_latest {
-            self.holder = Some(holder);
+            self.primary = Some(primary);
         }
     }
 
@@ -360,44 +362,44 @@ impl Catalog {
     /// We treat it as an empty folder whose files have not been snapshotted yet.
     pub fn adopt_folder(&mut self, me: NodeId, set: DataSetId) {
         let version = Version::empty(set);
-        let state = HolderState::Closed(version.clone());
-        // Real terms begin at 1, so any other holder supersedes this record.
-        let holder = Holder { set, node: me, term: 0, round: 0, state };
-        self.folder = Some(FolderState { is_behind: true, ..FolderState::new(holder, version) });
+        let state = PrimaryState::Closed(version.clone());
+        // Real terms begin at 1, so any other primary supersedes this record.
+        let primary = Primary { set, node: me, term: 0, round: 0, state };
+        self.folder = Some(FolderState { is_behind: true, ..FolderState::new(primary, version) });
     }
 
-    /// Makes `me` the holder, before its program starts. Unless [`Self::has_folder_for`] is `true`,
-    /// the caller must already have replaced the folder with the files of `start`.
+    /// Makes `me` the primary, before its program starts. Unless [`Self::has_folder_for`] is
+    /// `true`, the caller must already have replaced the folder with the files of `start`.
     pub fn open(&mut self, me: NodeId, start: &DataStart) {
-        let holder = self.become_holder(me, start, HolderState::Open);
-        let term = holder.term;
+        let primary = self.become_primary(me, start, PrimaryState::Open);
+        let term = primary.term;
 
-        self.open_folder(holder, start);
+        self.open_folder(primary, start);
         self.begin_trial(start, term);
     }
 
-    /// Updates the folder's state for a start. `holder` is this node's new holder record.
-    fn open_folder(&mut self, holder: Holder, start: &DataStart) {
+    /// Updates the folder's state for a start. `primary` is this node's new primary record.
+    fn open_folder(&mut self, primary: Primary, start: &DataStart) {
         if self.has_folder_for(start)
             && let Some(folder) = &mut self.folder
         {
             // The folder may be provisional because another node might have taken over from our old
             // term. That doubt does not carry over to a new term.
-            if folder.holder.term != holder.term {
+            if folder.primary.term != primary.term {
                 folder.confirmation = Confirmation::Confirmed;
             }
-            folder.holder = holder;
+            folder.primary = primary;
             return;
         }
 
-        let mut folder = FolderState::new(holder, start.version());
+        let mut folder = FolderState::new(primary, start.version());
         if let Some(base) = &start.snapshot {
             folder.amendment = base.amendment;
 
             // Recreating the folder from our own provisional snapshot does not confirm anything.
-            let is_of_same_holder =
-                base.node == folder.holder.node && base.term == folder.holder.term;
-            if is_of_same_holder && base.precedence.is_provisional {
+            let is_of_same_primary =
+                base.node == folder.primary.node && base.term == folder.primary.term;
+            if is_of_same_primary && base.precedence.is_provisional {
                 folder.confirmation = Confirmation::Provisional;
             }
         }
@@ -446,7 +448,7 @@ impl Catalog {
         DataStart {
             snapshot: self.snapshots.last().cloned(),
             sources: vec![me],
-            predecessor: self.holder.clone(),
+            predecessor: self.primary.clone(),
             undoes_trial: false,
             ..start.clone()
         }
@@ -486,9 +488,9 @@ impl Catalog {
             let capture = Capture { cause, is_incidental, ..*capture };
 
             folder.version =
-                self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
+                self.add_child(&folder.version, parent.as_ref(), &folder.primary, &capture);
             self.mark_confirmation(&mut folder);
-            let replicated = self.replicated_since(parent.as_ref(), folder.holder.term);
+            let replicated = self.replicated_since(parent.as_ref(), folder.primary.term);
             if let Some(snapshot) = self.snapshots.last_mut() {
                 snapshot.precedence.replicated = replicated;
             }
@@ -501,19 +503,19 @@ impl Catalog {
 
         folder.is_behind = false;
         if capture.cause != SnapshotCause::Running {
-            // A change to a closed folder starts a new round, so that the new holder record
+            // A change to a closed folder starts a new round, so that the new primary record
             // supersedes the old one.
             if !keeps_version && !folder.is_open() {
-                folder.holder.round += 1;
+                folder.primary.round += 1;
             }
-            folder.holder.state = HolderState::Closed(folder.version.clone());
+            folder.primary.state = PrimaryState::Closed(folder.version.clone());
 
             if self
-                .holder
+                .primary
                 .as_ref()
-                .is_some_and(|current| folder.holder.supersedes(current))
+                .is_some_and(|current| folder.primary.supersedes(current))
             {
-                self.holder = Some(folder.holder.clone());
+                self.primary = Some(folder.primary.clone());
             }
         }
 
@@ -567,12 +569,12 @@ impl Catalog {
             .take_if(|stage| stage.id() == id && stage.prepared_tree().is_some());
     }
 
-    /// Records files from a user as a child of `base`, with `me` as the holder.
+    /// Records files from a user as a child of `base`, with `me` as the primary.
     ///
     /// For a rollback, `start.fork` names an earlier position in the history. The new snapshot then
     /// branches off there, and overrules the snapshot of `start`.
     fn put_after(&mut self, me: NodeId, start: &DataStart, mut base: Version, capture: &Capture) {
-        let mut holder = self.become_holder(me, start, HolderState::Open);
+        let mut primary = self.become_primary(me, start, PrimaryState::Open);
         // In a conflict, a person's change counts like serving a client. The agent did not write
         // these files here, so they keep the parent's operating system, and belong to no trial.
         let capture = Capture { has_served: true, os: None, ..*capture };
@@ -587,32 +589,32 @@ impl Catalog {
             base = base.up_to(fork);
         }
 
-        let version = self.add_child(&base, start.snapshot.as_ref(), &holder, &capture);
+        let version = self.add_child(&base, start.snapshot.as_ref(), &primary, &capture);
 
         // Putting files tells us nothing about whether the standby has taken over. So if the folder
         // was provisional in this term, the new snapshot is too.
         if let Some(folder) = &self.folder
             && let Some(snapshot) = self.snapshots.last_mut()
         {
-            snapshot.precedence.is_provisional = folder.holder.set == holder.set
-                && folder.holder.term == holder.term
+            snapshot.precedence.is_provisional = folder.primary.set == primary.set
+                && folder.primary.term == primary.term
                 && folder.confirmation == Confirmation::Provisional;
         }
 
-        holder.state = HolderState::Closed(version);
-        self.store_holder_if_later(holder);
+        primary.state = PrimaryState::Closed(version);
+        self.store_primary_if_later(primary);
         self.prune();
     }
 
     /// Deletes the snapshots `ids`, except the one that the folder is based on. If neither a
-    /// snapshot nor a folder remains, the holder is forgotten too.
+    /// snapshot nor a folder remains, the primary is forgotten too.
     pub fn forget(&mut self, ids: &[SnapshotId]) {
         let base = self.folder_snapshot().map(DataSnapshot::id);
         self.snapshots
             .retain(|snapshot| !ids.contains(&snapshot.id()) || Some(snapshot.id()) == base);
 
         if self.snapshots.is_empty() && self.folder.is_none() {
-            self.holder = None;
+            self.primary = None;
         }
     }
 
@@ -621,7 +623,7 @@ impl Catalog {
     pub fn lose_snapshots(&mut self) {
         self.snapshots.clear();
         if let Some(folder) = &mut self.folder {
-            folder.holder.state = HolderState::Open;
+            folder.primary.state = PrimaryState::Open;
             folder.is_behind = true;
         }
     }
@@ -636,27 +638,27 @@ impl Catalog {
             .find(|snapshot| !required_ids.contains(&snapshot.id()))
     }
 
-    /// Makes `me` the holder after `start.predecessor`, and returns the new holder record.
+    /// Makes `me` the primary after `start.predecessor`, and returns the new primary record.
     ///
-    /// We may have learned of an even later holder since `start` was decided. We deliberately don't
-    /// pick a term above that node's, because we are not continuing from its data.
-    fn become_holder(&mut self, me: NodeId, start: &DataStart, state: HolderState) -> Holder {
-        let folder_holder = self.folder.as_ref().map(|folder| &folder.holder);
+    /// We may have learned of an even later primary since `start` was decided. We deliberately
+    /// don't pick a term above that node's, because we are not continuing from its data.
+    fn become_primary(&mut self, me: NodeId, start: &DataStart, state: PrimaryState) -> Primary {
+        let folder_primary = self.folder.as_ref().map(|folder| &folder.primary);
         let own_records = self
-            .holder
+            .primary
             .iter()
-            .chain(folder_holder)
-            .filter(|holder| holder.node == me);
+            .chain(folder_primary)
+            .filter(|primary| primary.node == me);
         let latest = start
             .predecessor
             .iter()
             .chain(own_records)
-            .filter(|holder| holder.set == start.set)
+            .filter(|primary| primary.set == start.set)
             .reduce(|latest, next| if next.supersedes(latest) { next } else { latest });
 
         let min_term = start.snapshot.as_ref().map_or(0, |snapshot| snapshot.term);
         let (term, round) = match latest {
-            // A node that is still the latest holder keeps its term, and starts a new round.
+            // A node that is still the latest primary keeps its term, and starts a new round.
             Some(previous) if previous.node == me && previous.term >= min_term.max(1) => {
                 (previous.term, previous.round + 1)
             }
@@ -664,10 +666,10 @@ impl Catalog {
             None => (min_term + 1, 0),
         };
 
-        let holder = Holder { set: start.set, node: me, term, round, state };
-        self.store_holder_if_later(holder.clone());
+        let primary = Primary { set: start.set, node: me, term, round, state };
+        self.store_primary_if_later(primary.clone());
         self.overruled.clone_from(&start.conflicts);
-        holder
+        primary
     }
 
     /// Adds a snapshot that is a child of `base`, and returns its version.
@@ -675,7 +677,7 @@ impl Catalog {
         &mut self,
         base: &Version,
         parent: Option<&DataSnapshot>,
-        holder: &Holder,
+        primary: &Primary,
         capture: &Capture,
     ) -> Version {
         let change = self.next_change(base, parent, capture);
@@ -696,11 +698,11 @@ impl Catalog {
             change,
             parent: parent.map(DataSnapshot::id),
             files: capture.files,
-            node: holder.node,
+            node: primary.node,
             taken: capture.taken,
             cause: capture.cause,
             pause_us: capture.pause.map(|pause| pause.saturating_micros()),
-            term: holder.term,
+            term: primary.term,
             served,
             trial: self.trial,
             os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
@@ -715,7 +717,7 @@ impl Catalog {
 
     /// Returns `true` if we need a new version even though no file has changed.
     ///
-    /// Once a provisional holder has run for long enough, its changes should win a conflict. Other
+    /// Once a provisional primary has run for long enough, its changes should win a conflict. Other
     /// nodes learn that only from a new snapshot, so we take one if the program has changed
     /// anything since the node restarted.
     fn has_overdue_changes(&self) -> bool {

@@ -5,7 +5,7 @@
 //! [`DataOperation`], and answers with a [`DataReport`].
 //!
 //! The terms used here are explained in full in `docs/internals/data.md`:
-//! - The *holder* is the node that used the folder last. Its folder is *open* while it may have
+//! - The *primary* is the node that used the folder last. Its folder is *open* while it may have
 //!   changes that are in no snapshot, and *closed* once the final snapshot is taken.
 //! - The *standby* is the node that keeps a copy of the files ready, in order to take over.
 //! - A *trial* is the first run of an updated agent. If it fails, its changes are undone.
@@ -19,7 +19,7 @@ use ts_rs::TS;
 use crate::{
     agent::{
         AgentState, BeforeUpdate, Catalog, Change, Confirmation, DataSetId, DataSnapshot,
-        DataTrial, Holder, KnownCopies, Replacement, ReplacementStep, SnapshotId, Version,
+        DataTrial, KnownCopies, Primary, Replacement, ReplacementStep, SnapshotId, Version,
     },
     hlc::Stamp,
     ids::NodeId,
@@ -112,8 +112,8 @@ pub struct DataStart {
     pub snapshot: Option<DataSnapshot>,
     /// Nodes that store the snapshot.
     pub sources: Vec<NodeId>,
-    /// Previous holder of the folder, from which this instance takes over.
-    pub predecessor: Option<Holder>,
+    /// Previous primary of the folder, from which this instance takes over.
+    pub predecessor: Option<Primary>,
     /// Stamp of the update that this instance tries out; `None` outside of a trial.
     #[serde(default)]
     pub trial: Option<Stamp>,
@@ -189,7 +189,7 @@ impl From<&DataStart> for AgentState {
     }
 }
 
-/// Tells the holder's host when it may release the responses of an agent with synchronous
+/// Tells the primary's host when it may release the responses of an agent with synchronous
 /// replication. Until the host has a policy, responses wait.
 ///
 /// The host repeats `attempt` in its reports, so that those about an earlier policy are ignored.
@@ -210,16 +210,16 @@ pub enum CommitPolicy {
 pub enum DataOperation {
     /// Fetches and stores a snapshot. With `is_standby`, the host also keeps its files ready.
     Fetch { snapshot: Box<DataSnapshot>, sources: Vec<NodeId>, is_standby: bool },
-    /// Records a newer holder record in the catalog, the host's index of the agent's snapshots.
-    RecordHolder(Holder),
+    /// Records a newer primary record in the catalog, the host's index of the agent's snapshots.
+    RecordPrimary(Primary),
     /// Records the copies on other members.
     RecordCopies(KnownCopies),
     /// Records the standby of synchronous replication.
     RecordSynchronousStandby(Option<NodeId>),
     /// Records how sure this node is that no other node took over while it was off.
     Confirm(Confirmation),
-    /// Takes the last snapshot of the folder that this holder left open.
-    Close(Holder),
+    /// Takes the last snapshot of the folder that this primary left open.
+    Close(Primary),
     /// Deletes the closed folder, provided that it still equals this version.
     Retire(Version),
     /// Permits overwriting a folder that was edited while the agent ran elsewhere, provided that
@@ -267,7 +267,7 @@ pub enum DataOutcome {
     Slowed(Duration),
     /// This number of old snapshots was deleted, to make room for a new one of any agent.
     HistoryShed(u64),
-    /// A commit is in the journal of this node, which is its holder or its standby.
+    /// A commit is in the journal of this node, which is its primary or its standby.
     Committed,
     /// The standby of [`CommitPolicy::CatchUp`] is close behind.
     CaughtUp { attempt: u64 },

@@ -240,7 +240,7 @@ pub struct DataSnapshot {
     pub cause: SnapshotCause,
     /// Time for which the program was paused, in microseconds; `None` if none ran.
     pub pause_us: Option<u64>,
-    /// [`Holder::term`] of the node that took the snapshot.
+    /// [`Primary::term`] of the node that took the snapshot.
     pub term: u64,
     /// Latest change in this version that was made by a person, or by an instance that had served a
     /// client.
@@ -275,7 +275,7 @@ pub struct DataSnapshot {
 /// conflict. The first snapshot of a version has the default value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Amendment {
-    /// Term of the holder that saw the change.
+    /// Term of the primary that saw the change.
     pub term: u64,
     /// Number of amendments of the version so far.
     pub count: u64,
@@ -326,59 +326,59 @@ impl DataSnapshot {
 /// Record of the node that used a data set last. Every member persists the latest record that it
 /// knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Holder {
+pub struct Primary {
     pub set: DataSetId,
     pub node: NodeId,
-    /// Grows with each change of holder: a node that takes over picks a higher term than any it
+    /// Grows with each change of primary: a node that takes over picks a higher term than any it
     /// knows. This is unrelated to Raft's term.
     pub term: u64,
     /// Orders the records within a term; each start of the program raises the round.
     pub round: u64,
-    pub state: HolderState,
+    pub state: PrimaryState,
 }
 
-/// State of a holder's folder; later variants supersede earlier ones within a round.
+/// State of a primary's folder; later variants supersede earlier ones within a round.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum HolderState {
+pub enum PrimaryState {
     /// A program may have made changes that are in no snapshot.
     Open,
     /// The program has ended, and the folder equals this version. That is not enough for a
-    /// takeover, because the holder may start the program again without notifying any member.
+    /// takeover, because the primary may start the program again without notifying any member.
     Closed(Version),
     /// The folder equals this version, and another node may continue from it.
     Released(Version),
-    /// The holder is declared lost, by evidence or by a person: another node may continue from this
-    /// version.
+    /// The primary is declared lost, by evidence or by a person: another node may continue from
+    /// this version.
     Lost(Version),
 }
 
-/// Sort key of a [`Holder`]. The fields are compared in this order.
+/// Sort key of a [`Primary`]. The fields are compared in this order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct HolderRank<'a> {
+struct PrimaryRank<'a> {
     term: u64,
     node: NodeId,
     round: u64,
-    /// Position of the variant in `HolderState`.
+    /// Position of the variant in `PrimaryState`.
     state: u8,
     version_vector: Option<&'a BTreeMap<u64, u64>>,
 }
 
-impl Holder {
+impl Primary {
     /// Returns `true` if this record is about the same data set as `other`, and is later.
     #[must_use]
     pub fn supersedes(&self, other: &Self) -> bool {
         self.set == other.set && self.rank() > other.rank()
     }
 
-    fn rank(&self) -> HolderRank<'_> {
+    fn rank(&self) -> PrimaryRank<'_> {
         let (state, version) = match &self.state {
-            HolderState::Open => (0, None),
-            HolderState::Closed(version) => (1, Some(version)),
-            HolderState::Released(version) => (2, Some(version)),
-            HolderState::Lost(version) => (3, Some(version)),
+            PrimaryState::Open => (0, None),
+            PrimaryState::Closed(version) => (1, Some(version)),
+            PrimaryState::Released(version) => (2, Some(version)),
+            PrimaryState::Lost(version) => (3, Some(version)),
         };
         let version_vector = version.map(|version| &version.counts);
 
-        HolderRank { term: self.term, node: self.node, round: self.round, state, version_vector }
+        PrimaryRank { term: self.term, node: self.node, round: self.round, state, version_vector }
     }
 }

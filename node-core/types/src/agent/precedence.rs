@@ -1,7 +1,7 @@
 //! Decides which copy of its data an agent continues with after the copies have diverged.
 //!
-//! The *holder* is the node that has an agent's data folder. If it goes missing, the *standby*,
-//! which keeps a copy, takes over and becomes its *successor*. If the old holder runs the agent
+//! The *primary* is the node that has an agent's data folder. If it goes missing, the *standby*,
+//! which keeps a copy, takes over and becomes its *successor*. If the old primary runs the agent
 //! too, the history forks into two branches, called *sides*. The choice between them depends only
 //! on the two snapshots, so that all members choose the same side. The losing side is *overruled*:
 //! it is kept as a conflict until a person decides.
@@ -18,9 +18,9 @@ use crate::{
     ids::NodeId,
 };
 
-/// How sure a holder is that no other node took over while it was off.
+/// How sure a primary is that no other node took over while it was off.
 ///
-/// A server must come back after a power cut, so a restarted holder runs the agent even if it
+/// A server must come back after a power cut, so a restarted primary runs the agent even if it
 /// cannot reach the standby to ask.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Confirmation {
@@ -38,11 +38,11 @@ pub enum Confirmation {
 }
 
 impl Confirmation {
-    /// Time after which a provisional holder stops yielding. Its data may have been out of date at
+    /// Time after which a provisional primary stops yielding. Its data may have been out of date at
     /// the start, but by now people rely on what they have added to it.
     pub const TIMEOUT: Duration = Duration::from_hours(1);
 
-    /// Returns `true` if the holder has neither heard from its standby nor established its side.
+    /// Returns `true` if the primary has neither heard from its standby nor established its side.
     #[must_use]
     pub fn is_pending(self) -> bool {
         matches!(self, Self::Provisional | Self::Overdue)
@@ -52,9 +52,9 @@ impl Confirmation {
 /// Facts in a snapshot that rank its side of a conflict.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SideRecord {
-    /// `true` if the holder was [`Confirmation::Provisional`].
+    /// `true` if the primary was [`Confirmation::Provisional`].
     pub is_provisional: bool,
-    /// Latest change by which a holder became [`Confirmation::Established`], and its term.
+    /// Latest change by which a primary became [`Confirmation::Established`], and its term.
     pub established: Option<(Change, u64)>,
     /// Sides that had lost when the agent started from this side, oldest first. Each is identified
     /// by its last change.
@@ -70,7 +70,7 @@ pub struct SideRecord {
     /// ranking.
     #[serde(default)]
     pub undone: Vec<Change>,
-    /// Set if the holder had a standby for synchronous replication.
+    /// Set if the primary had a standby for synchronous replication.
     #[serde(default)]
     pub replicated: Option<ReplicatedSince>,
 }
@@ -79,7 +79,7 @@ pub struct SideRecord {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicatedSince {
     pub standby: NodeId,
-    /// Last change before the holder chose that standby; `None` if there was no snapshot.
+    /// Last change before the primary chose that standby; `None` if there was no snapshot.
     pub change: Option<Change>,
 }
 
@@ -137,7 +137,7 @@ impl DataSnapshot {
     /// 1. It has changes that the other side lacks.
     /// 2. It has overruled the other side before, so a decision never flips.
     /// 3. It has worked since the fork, and the other side has only incidental changes.
-    /// 4. Its holder is established against a successor.
+    /// 4. Its primary is established against a successor.
     /// 5. It has worked twice as long as the other side, and an hour longer.
     /// 6. It is not provisional against a successor.
     /// 7. It has served clients since the fork.

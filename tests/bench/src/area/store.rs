@@ -1,7 +1,7 @@
-//! Stored files of a gibibyte: time until a fourth node has them, from one holder and from three.
+//! Stored files of a gibibyte: time until a fourth node has them, from one provider and from three.
 //!
-//! Each holder sends at most 500 Mbit/s, as over a good wireless link. Without the limit, all nodes
-//! would share the CPUs of this machine, and several holders could save no time.
+//! Each provider sends at most 500 Mbit/s, as over a good wireless link. Without the limit, all
+//! nodes would share the CPUs of this machine, and several providers could save no time.
 
 use std::{
     fs::{self, File},
@@ -23,7 +23,7 @@ use crate::{
 };
 
 const FILE_BYTES: u64 = 1 << 30;
-/// Maximum rate at which a holder sends, in Mbit/s.
+/// Maximum rate at which a provider sends, in Mbit/s.
 const LINK_RATE_MBIT: u32 = 500;
 
 pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), BenchError> {
@@ -40,15 +40,15 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
         nodes.push(node);
     }
     await_convergence(&nodes).await?;
-    let mut one_holder_times = Vec::new();
-    let mut three_holder_times = Vec::new();
+    let mut one_provider_times = Vec::new();
+    let mut three_provider_times = Vec::new();
     let [source, second, third, _] = nodes.as_slice() else {
         return Ok(());
     };
-    let [single_holder_id, three_holder_id] =
+    let [single_provider_id, three_provider_id] =
         [store(&site, source, "single").await?, store(&site, source, "shared").await?];
-    for holder in [second, third] {
-        fetch(holder, &three_holder_id).await?;
+    for provider in [second, third] {
+        fetch(provider, &three_provider_id).await?;
     }
     for host in 1..=3 {
         lan.limit(host, LINK_RATE_MBIT);
@@ -58,10 +58,10 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
             return Ok(());
         };
         let times =
-            (fetch(reader, &single_holder_id).await?, fetch(reader, &three_holder_id).await?);
+            (fetch(reader, &single_provider_id).await?, fetch(reader, &three_provider_id).await?);
         if run > 0 {
-            one_holder_times.push(times.0);
-            three_holder_times.push(times.1);
+            one_provider_times.push(times.0);
+            three_provider_times.push(times.1);
         }
         reader.kill()?;
         let content = site.path().join("four/content");
@@ -69,9 +69,9 @@ pub(super) async fn measure(report: &mut Report, private: bool) -> Result<(), Be
         reader.start().await?;
         await_convergence(&nodes).await?;
     }
-    report.median("fetch_one", "ms", &one_holder_times);
-    report.median("fetch_three", "ms", &three_holder_times);
-    report.median("fetch", "ratio", &ratios(&three_holder_times, &one_holder_times));
+    report.median("fetch_one", "ms", &one_provider_times);
+    report.median("fetch_three", "ms", &three_provider_times);
+    report.median("fetch", "ratio", &ratios(&three_provider_times, &one_provider_times));
     Ok(())
 }
 

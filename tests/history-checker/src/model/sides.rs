@@ -14,7 +14,7 @@ pub(crate) struct Absence {
     pub(crate) computer: Computer,
     pub(crate) time: Range<Duration>,
     /// `true` if the computer lost power while it ran the agent.
-    pub(crate) is_crash_of_holder: bool,
+    pub(crate) is_crash_of_primary: bool,
 }
 
 /// Checks a conflict, given the writes that only the conflict has, and that only the agent has.
@@ -40,12 +40,12 @@ pub(super) fn check(round: &Round, lost: &[Write], kept: &[Write]) -> Result<(),
     }
 
     let must_yield = |absence: &Absence| {
-        absence.is_crash_of_holder
+        absence.is_crash_of_primary
             && absence.computer == first_kept.computer
             && absence.time.contains(&first_lost.at)
             && last_kept.at.saturating_sub(absence.time.end) < PROBATION
     };
-    // A former holder that returns while its successor is off does not succeed that one.
+    // A former primary that returns while its successor is off does not succeed that one.
     let has_missed_kept_side = |absence: &Absence| {
         absence.computer == first_lost.computer
             && absence.time.contains(&first_kept.at)

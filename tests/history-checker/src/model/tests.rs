@@ -43,21 +43,21 @@ fn replaced_computer_must_yield_to_its_successor() {
         model
             .round
             .absences
-            .push(Absence { computer: 0, time, is_crash_of_holder: true });
+            .push(Absence { computer: 0, time, is_crash_of_primary: true });
 
         assert_eq!(broken_rule(model, &data, Conflict, &conflict), verdict);
     }
 }
 
 #[test]
-fn successor_need_not_yield_to_a_holder_that_returned_in_its_absence() {
+fn successor_need_not_yield_to_a_primary_that_returned_in_its_absence() {
     let mut model = model_of(&[0, 1, 0]);
     for (computer, start) in [(0, 1), (1, 2)] {
         let time = Duration::from_secs(start)..Duration::from_secs(start + 1);
         model
             .round
             .absences
-            .push(Absence { computer, time, is_crash_of_holder: true });
+            .push(Absence { computer, time, is_crash_of_primary: true });
     }
 
     assert_eq!(broken_rule(model, &[0, 1], Conflict, &[0, 2]), None);

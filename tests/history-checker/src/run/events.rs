@@ -52,7 +52,7 @@ impl Run<'_> {
         if !self.fits(computer, event) {
             return;
         }
-        let is_crash_of_holder = event == Event::PowerOff
+        let is_crash_of_primary = event == Event::PowerOff
             && self
                 .driver
                 .instances(Agent::Notes)
@@ -73,7 +73,7 @@ impl Run<'_> {
         self.conditions
             .retain(|(each, condition)| *each != computer || !ended.contains(condition));
         self.conditions.extend(begun.map(|condition| (computer, condition)));
-        self.record_presence(computer, is_crash_of_holder);
+        self.record_presence(computer, is_crash_of_primary);
         if matches!(event, Event::RestoreImage | Event::Destroy) {
             self.model.lose_disk(computer);
             self.wishes.values_mut().for_each(super::Wish::doubt);
@@ -107,7 +107,7 @@ impl Run<'_> {
     }
 
     /// Begins or ends an absence of a computer, to match its conditions.
-    pub(super) fn record_presence(&mut self, computer: Computer, is_crash_of_holder: bool) {
+    pub(super) fn record_presence(&mut self, computer: Computer, is_crash_of_primary: bool) {
         let now = self.driver.now();
         let is_present = self.is_usable(computer) && !self.is(computer, Condition::Unplugged);
         let absences = &mut self.model.round.absences;
@@ -115,7 +115,7 @@ impl Run<'_> {
         match absences.iter_mut().find(is_open) {
             Some(absence) if is_present => absence.time.end = now,
             None if !is_present => {
-                absences.push(Absence { computer, time: now..Duration::MAX, is_crash_of_holder });
+                absences.push(Absence { computer, time: now..Duration::MAX, is_crash_of_primary });
             }
             Some(_) | None => {}
         }

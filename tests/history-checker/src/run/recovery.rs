@@ -46,7 +46,7 @@ impl Run<'_> {
                 self.command(0, &Command::Discard(snapshot.id), None);
             }
         }
-        self.anchor = self.resolve(Target::Holder);
+        self.anchor = self.resolve(Target::Primary);
         self.load = Load::Clients;
         Ok(())
     }

@@ -20,13 +20,13 @@ pub fn check(world: &World) -> Result<(), Violation> {
         for view in process.node.agents() {
             let has_ended = matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished));
             if view.should_run && !has_ended {
-                let holder = view.node.and_then(|node| world.index(node));
+                let host = view.node.and_then(|node| world.index(node));
                 let machines = machines_with_instance(world, &view.id);
-                if machines != holder.into_iter().collect::<Vec<_>>()
+                if machines != host.into_iter().collect::<Vec<_>>()
                     || view.phase != Some(AgentPhase::Running)
                 {
                     let message = format!(
-                        "{} runs on {machines:?}; n{index} reports {:?} on {holder:?}",
+                        "{} runs on {machines:?}; n{index} reports {:?} on {host:?}",
                         view.id, view.phase
                     );
                     return Err(Violation::new(NAME, message));

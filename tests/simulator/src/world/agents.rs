@@ -245,16 +245,15 @@ impl World {
     /// agent handled the call. The call takes no simulated time.
     pub fn call(&mut self, index: usize, name: &Name) -> Option<u64> {
         let route = self.route(index, name)?;
-        let holder = self.index(route.node)?;
-        let is_reachable =
-            holder == index || (self.passes(index, holder) && self.passes(holder, index));
+        let host = self.index(route.node)?;
+        let is_reachable = host == index || (self.passes(index, host) && self.passes(host, index));
         let process = self
-            .machine_mut(holder)
+            .machine_mut(host)
             .process
             .as_mut()
             .filter(|process| is_reachable && !process.frozen())?;
         let count = process.host.call(name, route.epoch)?;
-        self.write_data(holder, name, route.epoch);
+        self.write_data(host, name, route.epoch);
         Some(count)
     }
 

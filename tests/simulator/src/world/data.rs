@@ -306,8 +306,8 @@ impl World {
             DataOperation::Fetch { snapshot, sources, .. } => {
                 return self.fetch(machine, name, *snapshot, &sources);
             }
-            DataOperation::Close(holder)
-                if folder.as_ref().is_some_and(|folder| folder.holder == holder) =>
+            DataOperation::Close(primary)
+                if folder.as_ref().is_some_and(|folder| folder.primary == primary) =>
             {
                 return self.snapshot(machine, name, SnapshotCause::Crashed);
             }
@@ -326,8 +326,8 @@ impl World {
             DataOperation::AbandonReplacement(id) => {
                 self.update_catalog(machine, name, |catalog| catalog.abandon_replacement(id));
             }
-            DataOperation::RecordHolder(holder) => {
-                self.update_catalog(machine, name, |catalog| catalog.record_holder(holder));
+            DataOperation::RecordPrimary(primary) => {
+                self.update_catalog(machine, name, |catalog| catalog.record_primary(primary));
             }
             DataOperation::RecordCopies(copies) => {
                 self.update_catalog(machine, name, |catalog| catalog.copies = copies);

@@ -19,7 +19,7 @@
   };
   const { name, wait, now, nodeName, reason }: Props = $props();
 
-  const holder = $derived(nodeName(wait.holder));
+  const primary = $derived(nodeName(wait.primary));
   const { label, loss } = $derived.by(() => {
     if (wait.offer === null) return { label: "Start without any files", loss: "all its files" };
     const when = snapshotTime(wait.offer.taken, now);
@@ -30,17 +30,17 @@
   });
 </script>
 
-<Section title="Waiting for {holder}" card>
+<Section title="Waiting for {primary}" card>
   <p>
-    The newest data of {name} may be on {holder} only. When that computer is back, {name} starts by itself,
+    The newest data of {name} may be on {primary} only. When that computer is back, {name} starts by itself,
     and nothing is lost.
   </p>
-  {#if wait.needs_holder}
-    <p>No reachable computer has a copy of its files, so {name} can't start without {holder}.</p>
+  {#if wait.needs_primary}
+    <p>No reachable computer has a copy of its files, so {name} can't start without {primary}.</p>
   {:else}
     <Confirm
-      action="Start without {holder}"
-      sentence="{name} continues without {loss}. If {holder} returns with other data, that is kept as a conflict."
+      action="Start without {primary}"
+      sentence="{name} continues without {loss}. If {primary} returns with other data, that is kept as a conflict."
       keep="Keep waiting"
       {reason}
       line={commandLineOf("data.accept_loss", name)}

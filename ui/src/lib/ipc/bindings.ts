@@ -2676,7 +2676,7 @@ export type DataWaitView = {
 /**
  * Node for which the agent waits.
  */
-holder: string, 
+primary: string, 
 /**
  * Snapshot from which the agent can start without that node; `None` for an empty folder.
  */
@@ -2684,7 +2684,7 @@ offer: SnapshotOffer | null,
 /**
  * `true` if the agent cannot start without that node, not even with an empty folder.
  */
-needs_holder: boolean, };
+needs_primary: boolean, };
 
 /**
  * Result of reading the answer to a question.

@@ -101,7 +101,7 @@ impl Evaluation<'_> {
 
         // If another node has taken over or has newer data, the folder must not be confirmed. Its
         // snapshots, including the final one, then stay provisional and yield to the other node's.
-        let is_latest = lineage.holder()?.node == self.me
+        let is_latest = lineage.primary()?.node == self.me
             && lineage
                 .head()
                 .is_none_or(|head| folder.version.descends_from(&head.version));

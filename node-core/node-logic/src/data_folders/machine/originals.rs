@@ -30,8 +30,8 @@ impl Evaluation<'_> {
         // A successor is known, but the catalog does not name it yet.
         if self
             .lineage
-            .holder()
-            .is_some_and(|holder| holder.term > folder.holder.term)
+            .primary()
+            .is_some_and(|primary| primary.term > folder.primary.term)
         {
             return true;
         }

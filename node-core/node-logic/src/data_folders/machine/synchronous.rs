@@ -1,12 +1,12 @@
 //! Synchronous replication in the data service (invariants D8 and D9 of `data_folders`).
 //!
-//! This file connects the holder's [`Replicator`] and the standby's [`TakeoverLease`] with the
+//! This file connects the primary's [`Replicator`] and the standby's [`TakeoverLease`] with the
 //! members and the host. See `docs/internals/synchronous-replication.md`.
 
 use std::time::Duration;
 
 use covey_types::{
-    agent::{AgentPhase, DataOperation, DataSnapshot, Holder, HolderState},
+    agent::{AgentPhase, DataOperation, DataSnapshot, Primary, PrimaryState},
     ids::{Name, NodeId},
 };
 
@@ -42,30 +42,30 @@ impl DataService {
                 }
             }
             LeaseMessage::Revoke { attempt } => {
-                local.lease.take_if(|lease| lease.holder == from);
+                local.lease.take_if(|lease| lease.primary == from);
 
-                // A successor that is starting is not the holder yet, so the answer would mislead.
+                // A successor that is starting is not the primary yet, so the answer would mislead.
                 if !is_active_beside(from, name, view) {
-                    let holder = local.holder.clone();
-                    send(from, name, LeaseMessage::Revoked { attempt, holder }, out);
+                    let primary = local.primary.clone();
+                    send(from, name, LeaseMessage::Revoked { attempt, primary }, out);
                 }
             }
 
             _ if local.replicator.standby != Some(from) => {}
             LeaseMessage::Request(request) => local.replicator.on_request(request),
             LeaseMessage::Return { session } => local.replicator.on_return(view.now.at, session),
-            LeaseMessage::Revoked { attempt, holder } => {
-                if let Some((holder, known)) = holder.zip(local.holder.as_mut())
-                    && holder.supersedes(known)
+            LeaseMessage::Revoked { attempt, primary } => {
+                if let Some((primary, known)) = primary.zip(local.primary.as_mut())
+                    && primary.supersedes(known)
                 {
-                    *known = holder;
+                    *known = primary;
                 }
                 local.replicator.on_revoked(attempt);
             }
         }
     }
 
-    /// Returns all leases if this node is about to sleep or leave, so that no holder waits for it.
+    /// Returns all leases if this node is about to sleep or leave, so that no primary waits for it.
     pub(super) fn return_leases(
         &mut self,
         supervision: &Supervision,
@@ -78,7 +78,7 @@ impl DataService {
 
         for (name, local) in &mut self.agents {
             if let Some(lease) = local.lease.take() {
-                send(lease.holder, name, LeaseMessage::Return { session: lease.session }, out);
+                send(lease.primary, name, LeaseMessage::Return { session: lease.session }, out);
             }
         }
     }
@@ -98,16 +98,16 @@ impl Evaluation<'_> {
             local.watched_term = None;
             return;
         }
-        self.watch_holder(local);
+        self.watch_primary(local);
 
         let standby = local.replicator.standby;
         let own_term = local
-            .holder
+            .primary
             .as_ref()
             .filter(|it| it.node == self.me)
             .map(|it| it.term);
         if let Some((desired, term)) = self.desired.as_ref().zip(own_term) {
-            self.replicate_as_holder(desired, term, local, out);
+            self.replicate_as_primary(desired, term, local, out);
         } else {
             Self::resign(local);
         }
@@ -127,21 +127,21 @@ impl Evaluation<'_> {
         self.update_guarantee(local);
     }
 
-    /// Notes the holder's term at a moment when no third member can have continued from its
+    /// Notes the primary's term at a moment when no third member can have continued from its
     /// closed folder.
-    fn watch_holder(&self, local: &mut LocalData) {
-        let Some(holder) = &local.holder else { return };
+    fn watch_primary(&self, local: &mut LocalData) {
+        let Some(primary) = &local.primary else { return };
 
-        let is_open = holder.state == HolderState::Open;
-        let is_latest = if holder.node == self.me {
+        let is_open = primary.state == PrimaryState::Open;
+        let is_latest = if primary.node == self.me {
             is_open || local.catalog.synchronous_standby.is_none()
         } else {
-            is_open && self.is_informed && self.view.membership.is_present(holder.node)
+            is_open && self.is_informed && self.view.membership.is_present(primary.node)
         };
         let is_pair = self.view.roster.iter().nth(2).is_none();
 
         if is_latest || is_pair || self.stays_here() {
-            local.watched_term = Some((holder.node, holder.term));
+            local.watched_term = Some((primary.node, primary.term));
         }
     }
 
@@ -153,7 +153,7 @@ impl Evaluation<'_> {
             || (desired.intent.pin == Some(self.me) && desired.travels(self.view))
     }
 
-    fn replicate_as_holder(
+    fn replicate_as_primary(
         &self,
         desired: &DesiredState<'_>,
         term: u64,
@@ -169,10 +169,10 @@ impl Evaluation<'_> {
         }
 
         // Without a standby in its catalog, this node would forget that it may have a successor.
-        let state = catalog.holder.as_ref().map(|holder| &holder.state);
+        let state = catalog.primary.as_ref().map(|primary| &primary.state);
         let awaits_release = self.lineage.is_synchronous()
             && !desired.intent.run
-            && matches!(state, Some(HolderState::Open | HolderState::Closed(_)));
+            && matches!(state, Some(PrimaryState::Open | PrimaryState::Closed(_)));
         let kept = replicator.standby.filter(|standby| {
             self.lineage.may_have_successor()
                 || (awaits_release && self.view.membership.is_present(*standby))
@@ -197,10 +197,10 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Ends the replication on a former holder. Its catalog names the standby until it also names
+    /// Ends the replication on a former primary. Its catalog names the standby until it also names
     /// the successor, and until the last snapshot is marked as replicated.
     fn resign(local: &mut LocalData) {
-        let is_recorded = local.catalog.holder == local.holder
+        let is_recorded = local.catalog.primary == local.primary
             && local.catalog.synchronous_standby == local.replicator.standby;
 
         local.replicator.resign();
@@ -219,8 +219,8 @@ impl Evaluation<'_> {
         let is_loss_accepted = self.lineage.guarantors().any(|node| node != standby)
             && self
                 .lineage
-                .holder()
-                .is_some_and(|it| matches!(it.state, HolderState::Lost(_)));
+                .primary()
+                .is_some_and(|it| matches!(it.state, PrimaryState::Lost(_)));
         let is_member = self.view.roster.role(standby).is_some();
 
         if self.stays_here() || is_loss_accepted || !is_member || !self.lineage.is_synchronous() {
@@ -259,21 +259,21 @@ impl Evaluation<'_> {
         Replicator::STACK_LEASE + status.map_or(Duration::ZERO, |status| status.lease.extension())
     }
 
-    /// Asks for a lease while the holder names this node as its standby.
+    /// Asks for a lease while the primary names this node as its standby.
     fn request_lease(&self, local: &mut LocalData, out: &mut Outbox) {
-        let Some(holder) = self.lineage.holder().map(|holder| holder.node) else {
+        let Some(primary) = self.lineage.primary().map(|primary| primary.node) else {
             return;
         };
-        local.lease.take_if(|lease| lease.holder != holder);
-        if !self.is_named_standby() || !self.view.membership.is_present(holder) {
+        local.lease.take_if(|lease| lease.primary != primary);
+        if !self.is_named_standby() || !self.view.membership.is_present(primary) {
             return;
         }
 
         let lease = local
             .lease
-            .get_or_insert_with(|| TakeoverLease::new(holder, out.random_below(u64::MAX)));
+            .get_or_insert_with(|| TakeoverLease::new(primary, out.random_below(u64::MAX)));
         if let Some(request) = lease.poll_request(self.view.now) {
-            send(holder, self.name, LeaseMessage::Request(request), out);
+            send(primary, self.name, LeaseMessage::Request(request), out);
         }
     }
 
@@ -282,24 +282,24 @@ impl Evaluation<'_> {
     }
 
     /// Guarantees this node's own verdict once it is in the catalog. From then on the host refuses
-    /// the holder's commits, so the published snapshots contain all that it has acknowledged.
+    /// the primary's commits, so the published snapshots contain all that it has acknowledged.
     fn update_guarantee(&self, local: &mut LocalData) {
-        let Some(holder) = &local.holder else { return };
+        let Some(primary) = &local.primary else { return };
 
-        let is_recorded = local.verdict == local.holder && local.catalog.holder == local.holder;
+        let is_recorded = local.verdict == local.primary && local.catalog.primary == local.primary;
 
         // No other member can have started an agent that runs only on this node.
-        let is_only_host = holder.node == self.me
-            && matches!(holder.state, HolderState::Released(_) | HolderState::Lost(_))
+        let is_only_host = primary.node == self.me
+            && matches!(primary.state, PrimaryState::Released(_) | PrimaryState::Lost(_))
             && self.desired.as_ref().is_some_and(|it| it.intent.pin == Some(self.me))
             && self.desired.as_ref().is_some_and(|it| it.spec.is_pinned());
 
         if is_recorded || is_only_host {
-            local.guarantee = Some(holder.clone());
+            local.guarantee = Some(primary.clone());
         }
     }
 
-    /// Returns `true` if no member can have acknowledged writes after the known holder.
+    /// Returns `true` if no member can have acknowledged writes after the known primary.
     pub(super) fn rules_out_successor(&self, local: &LocalData) -> bool {
         // After a sleep, this node's own published record may still call it a guarantor.
         self.lineage.synchronous_gate().is_none()
@@ -308,58 +308,58 @@ impl Evaluation<'_> {
 
     /// Returns `false` if synchronous replication forbids this node to release the closed folder of
     /// a stopped agent. A stop says nothing about what an offline member did before it.
-    pub(super) fn may_release_stopped(&self, local: &LocalData, holder: &Holder) -> bool {
+    pub(super) fn may_release_stopped(&self, local: &LocalData, primary: &Primary) -> bool {
         if !self.lineage.is_synchronous() {
             return true;
         }
 
-        let is_entitled = if holder.node == self.me {
-            // A holder that is alone keeps its folder, so that it needs nobody after a restart.
+        let is_entitled = if primary.node == self.me {
+            // A primary that is alone keeps its folder, so that it needs nobody after a restart.
             self.lineage.present().any(|(node, _)| node != self.me)
         } else {
-            self.is_named_standby() && self.view.membership.is_present(holder.node)
+            self.is_named_standby() && self.view.membership.is_present(primary.node)
         };
         is_entitled && self.rules_out_successor(local)
     }
 
-    /// Returns `false` if synchronous replication forbids this node to give `holder` that `state`.
+    /// Returns `false` if synchronous replication forbids this node to give `primary` that `state`.
     pub(super) fn may_state(
         &self,
         local: &LocalData,
-        holder: &Holder,
-        state: &HolderState,
+        primary: &Primary,
+        state: &PrimaryState,
     ) -> bool {
-        // The holder may have learned of the switch before this node.
+        // The primary may have learned of the switch before this node.
         if !self.lineage.is_synchronous() && self.lineage.replication().is_none() {
             return true;
         }
-        let HolderState::Lost(version) = state else {
-            return self.is_named_standby() && local.has_watched(holder);
+        let PrimaryState::Lost(version) = state else {
+            return self.is_named_standby() && local.has_watched(primary);
         };
 
         // A last commit may have arrived while the verdict was written.
-        let is_correction = local.verdict.as_ref() == Some(holder)
-            && matches!(&holder.state, HolderState::Lost(stated) if version.descends_from(stated));
+        let is_correction = local.verdict.as_ref() == Some(primary)
+            && matches!(&primary.state, PrimaryState::Lost(stated) if version.descends_from(stated));
         let lease = local.lease.as_ref();
-        is_correction || lease.is_some_and(|lease| lease.permits(self.view.now, holder, version))
+        is_correction || lease.is_some_and(|lease| lease.permits(self.view.now, primary, version))
     }
 }
 
-/// Returns `true` if an online member other than `holder` starts or runs the agent.
-fn is_active_beside(holder: NodeId, name: &Name, view: LocalView<'_>) -> bool {
-    phases_beside(holder, name, view)
+/// Returns `true` if an online member other than `primary` starts or runs the agent.
+fn is_active_beside(primary: NodeId, name: &Name, view: LocalView<'_>) -> bool {
+    phases_beside(primary, name, view)
         .any(|(_, phase)| matches!(phase, AgentPhase::Starting | AgentPhase::Running))
 }
 
-/// Returns the phases of the agent on the online members other than `holder`.
+/// Returns the phases of the agent on the online members other than `primary`.
 fn phases_beside(
-    holder: NodeId,
+    primary: NodeId,
     name: &Name,
     view: LocalView<'_>,
 ) -> impl Iterator<Item = (NodeId, AgentPhase)> {
     view.roster
         .iter()
-        .filter(move |(node, _)| *node != holder && view.membership.is_present(*node))
+        .filter(move |(node, _)| *node != primary && view.membership.is_present(*node))
         .filter_map(move |(node, _)| Some((node, status_of(view.gossip, node, name)?.phase)))
 }
 

@@ -62,7 +62,7 @@ fn only_an_admin_writes_the_certificate_authority() {
     let stamp_of = |node| Stamp { wall: Wall(4), counter: 0, node };
     assert!(roster.role(peer(1)).is_some_and(|role| role < Role::Admin));
 
-    for key in [SharedKey::TlsAuthority, SharedKey::TlsKeyHolder(7, ME)] {
+    for key in [SharedKey::TlsAuthority, SharedKey::TlsKeyCustodian(7, ME)] {
         assert!(roster.permits(&key, stamp_of(ME), &SharedValue::Deleted));
         assert!(!roster.permits(&key, stamp_of(peer(1)), &SharedValue::Deleted));
     }

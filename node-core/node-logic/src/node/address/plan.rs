@@ -242,7 +242,7 @@ impl Node {
 
     /// Returns the online member that needs the address of a stack.
     pub(super) fn address_host(&self, name: &Name) -> Option<NodeId> {
-        let (node, status) = self.supervision.holder(name, self.local_view())?;
+        let (node, status) = self.supervision.host_of(name, self.local_view())?;
         needs_address(status.phase).then_some(node)
     }
 }

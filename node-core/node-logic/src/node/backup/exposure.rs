@@ -14,7 +14,7 @@ use crate::{
 
 /// Nodes that have had each earlier password, by its hash. Only admins may read this, because a
 /// hash allows guessing.
-pub(super) type PasswordHolders = BTreeMap<String, BTreeSet<NodeId>>;
+pub(super) type PasswordCustodians = BTreeMap<String, BTreeSet<NodeId>>;
 
 impl Node {
     /// Returns the former admins that have had a password of the current repository.
@@ -40,26 +40,26 @@ impl Node {
         &mut self,
         new: &BackupConfig,
         password: &SecretValue,
-    ) -> PasswordHolders {
+    ) -> PasswordCustodians {
         let Some(old) = self.last_backup_config() else {
-            return PasswordHolders::new();
+            return PasswordCustodians::new();
         };
 
         // Without the access, assume that the password stays.
-        let (old_hash, mut holders) = match self.open_backup_access() {
-            Some(access) => (hash(&access.password), access.password_holders),
-            None => (hash(password), PasswordHolders::new()),
+        let (old_hash, mut custodians) = match self.open_backup_access() {
+            Some(access) => (hash(&access.password), access.password_custodians),
+            None => (hash(password), PasswordCustodians::new()),
         };
         for (key, _) in self.gossip.shared().range(AdminSecret::BackupAccess.keys()) {
             if let SharedKey::BackupAccess(version, node) = key
                 && *version == old.version
             {
-                holders.entry(old_hash.clone()).or_default().insert(*node);
+                custodians.entry(old_hash.clone()).or_default().insert(*node);
             }
         }
 
         // A password that stays or comes back also opens a new repository.
-        for node in holders.get(&hash(password)).into_iter().flatten() {
+        for node in custodians.get(&hash(password)).into_iter().flatten() {
             if !self.is_admin(*node) {
                 let mark = SharedValue::FormerBackup(new.repository.clone());
                 self.share_backup(SharedKey::BackupAccess(new.version, *node), mark);
@@ -70,7 +70,7 @@ impl Node {
             let mark = SharedValue::FormerBackup(old.repository.clone());
             self.share_backup(SharedKey::BackupAccess(version, node), mark);
         }
-        holders
+        custodians
     }
 }
 

@@ -36,7 +36,7 @@ impl Node {
                 continue;
             }
 
-            let problem = match inputs.reported_holder(&desired) {
+            let problem = match inputs.reported_host(&desired) {
                 Some((host, status)) => self.hosted_problem(&desired, host, status, inputs),
                 // A laptop that is away from home cannot tell whether the agent runs at home.
                 None if self.is_away() => None,
@@ -176,7 +176,7 @@ fn is_stopped_or_finished(instance: &Name, inputs: DecisionInputs<'_>) -> bool {
         .is_some_and(|desired| !desired.intent.run);
     is_stopped
         || inputs
-            .holder(instance)
+            .host_of(instance)
             .is_some_and(|(_, status)| status.phase == AgentPhase::Finished)
 }
 

@@ -1,6 +1,6 @@
 //! Problems of agents' data, and the data that an operation would lose or strand.
 //!
-//! The data folder of an agent is copied to other members as snapshots. Its *holder* is the node
+//! The data folder of an agent is copied to other members as snapshots. Its *primary* is the node
 //! that used it last, and a *conflict* is a snapshot with changes that the running agent lacks.
 //! The *lineage* is the history of all these snapshots, and its *head* is the newest one.
 //!
@@ -8,7 +8,7 @@
 //! warnings about the data that a move, a removal or a stop would put at risk.
 
 use covey_types::{
-    agent::{Confirmation, DataSetId, HolderState, replica::base_of},
+    agent::{Confirmation, DataSetId, PrimaryState, replica::base_of},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -83,32 +83,32 @@ impl Node {
         problems
     }
 
-    /// Returns the problem of an agent that waits for the absent holder of its data.
+    /// Returns the problem of an agent that waits for the absent primary of its data.
     fn waiting_problem(&self, name: &Name, wait: &DataWait, nodes: &[NodeView]) -> ProblemView {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
 
-        // The remedy names the node on which the agent would continue without the holder.
+        // The remedy names the node on which the agent would continue without the primary.
         let as_steward = false;
         let choice =
             desired_state(&self.gossip, name).map(|desired| inputs.choose(&desired, as_steward));
         let target = match choice {
-            Some(TargetChoice::Node(node)) if node != wait.holder => Some(name_of(node, nodes)),
+            Some(TargetChoice::Node(node)) if node != wait.primary => Some(name_of(node, nodes)),
             _ => None,
         };
 
-        let holder = name_of(wait.holder, nodes);
+        let primary = name_of(wait.primary, nodes);
         let fallback_snapshot_time = wait.offer.as_ref().map(|snapshot| snapshot.taken);
-        let remedy = if wait.needs_holder {
-            Remedy::view_node(wait.holder, &holder)
+        let remedy = if wait.needs_primary {
+            Remedy::view_node(wait.primary, &primary)
         } else {
-            Remedy::accept_loss(name, &holder, target.as_deref(), fallback_snapshot_time)
+            Remedy::accept_loss(name, &primary, target.as_deref(), fallback_snapshot_time)
         };
 
-        let text = format!("{name} waits for {holder}, which may have its newest data");
+        let text = format!("{name} waits for {primary}, which may have its newest data");
         let problem = agent_problem(ProblemKind::DataWaiting, name, text);
-        ProblemView { waits_for: Some(wait.holder), ..problem }
-            .detail(format!("It continues without a loss when {holder} is back."))
+        ProblemView { waits_for: Some(wait.primary), ..problem }
+            .detail(format!("It continues without a loss when {primary} is back."))
             .remedy(remedy)
     }
 
@@ -272,8 +272,8 @@ impl Node {
 
         let lineage = Lineage::of(&agent, self.local_view());
         let is_in_use_elsewhere = lineage
-            .holder()
-            .is_some_and(|holder| holder.node != self.me && holder.state == HolderState::Open);
+            .primary()
+            .is_some_and(|primary| primary.node != self.me && primary.state == PrimaryState::Open);
         let lacks_head = lineage
             .head()
             .is_some_and(|head| !lineage.sources(&head.version).contains(&self.me));
@@ -438,14 +438,14 @@ fn unconfirmed_problem(
     status: &DataStatus,
     nodes: &[NodeView],
 ) -> Option<ProblemView> {
-    let holder = name_of(status.holder?, nodes);
+    let primary = name_of(status.primary?, nodes);
     if status.confirmation == Confirmation::Confirmed {
         return None;
     }
 
-    let text = format!("The data of {name} on {holder} may be out of date");
+    let text = format!("The data of {name} on {primary} may be out of date");
     let detail = format!(
-        "The computer with the second copy may have run {name} while {holder} was off. Switch that \
+        "The computer with the second copy may have run {name} while {primary} was off. Switch that \
          computer on. If both have changed the data, one version is kept as a conflict."
     );
     let problem = agent_problem(ProblemKind::DataUnconfirmed, name, text);

@@ -31,8 +31,8 @@ impl Node {
         let text = format!("The original folders of {name} on {computer} are out of date");
         let notice =
             ProblemView::new(ProblemKind::OriginalsOutdated, Subject::Agent(name.clone()), text);
-        let holder = lineage.holder()?.node;
-        let location = format!("The current data is on {}.", name_of(holder, nodes));
+        let primary = lineage.primary()?.node;
+        let location = format!("The current data is on {}.", name_of(primary, nodes));
 
         let is_home_gone = nodes.iter().all(|member| member.id != home);
         if is_home_gone {
@@ -43,7 +43,7 @@ impl Node {
             return Some(notice.detail(detail).remedy(Remedy::view_snapshots(name)));
         }
 
-        if holder == home {
+        if primary == home {
             let detail = format!("Covey updates them when {name} starts.");
             return Some(notice.detail(detail).remedy(Remedy::resume_agent(name)));
         }

@@ -18,7 +18,7 @@ use crate::{
     node::{Node, NodeView, headline::list_or_count},
     problems::{ProblemKind, ProblemView},
     records::PeerState,
-    supervision::{DecisionInputs, DesiredState, HoldReason, Lineage, desired_state, holder_loss},
+    supervision::{DecisionInputs, DesiredState, HoldReason, Lineage, desired_state, primary_loss},
 };
 
 /// Agents of a lost member, by their fate.
@@ -166,7 +166,7 @@ impl Node {
                 continue;
             }
 
-            let host = inputs.holder(name).filter(|(_, status)| {
+            let host = inputs.host_of(name).filter(|(_, status)| {
                 matches!(
                     status.phase,
                     AgentPhase::Running | AgentPhase::Migrating | AgentPhase::Finished
@@ -207,7 +207,7 @@ impl Node {
 
         // An agent with data is taken over only once its host has been silent for long enough.
         if let Some(folder) = &desired.spec.data
-            && let Some(Loss::Seen { silent_for }) = holder_loss(self.local_view(), desired, lost)
+            && let Some(Loss::Seen { silent_for }) = primary_loss(self.local_view(), desired, lost)
             && let Some(left) = folder.takeover_wait().checked_sub(silent_for)
         {
             timers.push(left);

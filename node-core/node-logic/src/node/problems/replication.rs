@@ -15,11 +15,11 @@ pub(super) fn replication_problem(
     status: &DataStatus,
     nodes: &[NodeView],
 ) -> Option<ProblemView> {
-    let holder = name_of(status.holder?, nodes);
+    let primary = name_of(status.primary?, nodes);
     let problem = |advice: &str| {
         let text = format!("Writes to {name} are not replicated");
         ProblemView::new(ProblemKind::DataUnprotected, Subject::Agent(name.clone()), text)
-            .detail(format!("If {holder} fails, {name} waits for it. {advice}"))
+            .detail(format!("If {primary} fails, {name} waits for it. {advice}"))
     };
 
     Some(match status.replication.as_ref()? {

@@ -60,7 +60,7 @@ impl Node {
         if !desired_state(&self.gossip, agent)?.intent.run {
             return None;
         }
-        let (host, status) = self.supervision.holder(agent, self.local_view())?;
+        let (host, status) = self.supervision.host_of(agent, self.local_view())?;
         if is_symptom(*rule) && self.follows_outage(breach, status) {
             return None;
         }

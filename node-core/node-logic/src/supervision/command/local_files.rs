@@ -73,7 +73,7 @@ impl Supervision {
         let current_host = previous
             .spec
             .instances()
-            .find_map(|name| self.holder(&name, view))
+            .find_map(|name| self.host_of(&name, view))
             .map(|(node, _)| node);
         Ok(current_host.or(previous.intent.pin).or(Some(actor)))
     }
@@ -152,8 +152,8 @@ fn check_data_is_at_home(
     view: LocalView<'_>,
 ) -> Result<(), SpecError> {
     if Lineage::of(&spec.name, view)
-        .holder()
-        .is_none_or(|holder| holder.node == home)
+        .primary()
+        .is_none_or(|primary| primary.node == home)
     {
         return Ok(());
     }

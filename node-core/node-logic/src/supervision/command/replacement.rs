@@ -142,7 +142,7 @@ impl Supervision {
         let actor = restart.owner;
         let update = Update::of(view.gossip, &spec.name);
         let has_active_instance = previous.spec.instances().any(|instance| {
-            self.holder(&instance, view)
+            self.host_of(&instance, view)
                 .is_some_and(|(_, status)| status.phase.is_active())
         });
         let is_up = restart.run && previous.intent.run && has_active_instance;
@@ -195,7 +195,7 @@ impl Supervision {
         }
 
         for name in previous.instances() {
-            let host = match self.holder(&name, view) {
+            let host = match self.host_of(&name, view) {
                 Some((node, _)) => Some(node),
                 None => proven_host(view.gossip, &name),
             };

@@ -53,12 +53,12 @@ pub(super) fn check_keeps_waiting(
             continue;
         };
 
-        // A holder to which the agent is tied assumes that no other member has run it.
+        // A primary to which the agent is tied assumes that no other member has run it.
         let intent = Intent { pin, ..desired.intent };
-        let is_tied = lineage.holder().is_some_and(|holder| {
-            let travels = summary_of(view.gossip, holder.node)
-                .is_some_and(|summary| travels_with(spec, &intent, holder.node, summary));
-            travels || (spec.is_pinned() && pin == Some(holder.node))
+        let is_tied = lineage.primary().is_some_and(|primary| {
+            let travels = summary_of(view.gossip, primary.node)
+                .is_some_and(|summary| travels_with(spec, &intent, primary.node, summary));
+            travels || (spec.is_pinned() && pin == Some(primary.node))
         });
         let becomes_tied = is_tied && pin != desired.intent.pin;
         let becomes_pinned = spec.is_pinned() && !desired.spec.is_pinned();

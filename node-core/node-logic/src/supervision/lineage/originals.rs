@@ -5,7 +5,7 @@
 //! originals, so the stack must not return and overwrite them until that person has decided.
 //!
 //! The *head* is the snapshot that the stack continues from, and a *conflict* is a snapshot with
-//! changes that the head lacks. The *holder* is the node that used the data last; each new holder
+//! changes that the head lacks. The *primary* is the node that used the data last; each new primary
 //! has a higher *term*.
 
 use covey_types::{
@@ -36,8 +36,8 @@ impl<'a> Lineage<'a> {
     /// Returns `true` if the stack has continued without its original folders.
     pub(crate) fn are_originals_outdated(&self) -> bool {
         let Some(home) = self.original_node else { return false };
-        let Some(holder) = self.holder else { return false };
-        if holder.node != home {
+        let Some(primary) = self.primary else { return false };
+        if primary.node != home {
             return true;
         }
 
@@ -63,7 +63,7 @@ impl<'a> Lineage<'a> {
 
         // A failed update or a rollback also leaves a conflict, but on purpose and without the
         // stack leaving its home. We only suspect edits by a person if the stack has run elsewhere.
-        let was_away = self.holder?.term > conflict.term || self.head?.node != home;
+        let was_away = self.primary?.term > conflict.term || self.head?.node != home;
         let may_have_edits = was_away && !is_crash_only;
         let has_edits = conflict.precedence.edits.is_some();
 
@@ -95,7 +95,7 @@ impl<'a> Lineage<'a> {
         // tell yet whether someone has edited the originals.
         let folder = folder?;
         if folder.is_open() {
-            let was_taken_over = self.holder?.term > folder.holder.term;
+            let was_taken_over = self.primary?.term > folder.primary.term;
             return if was_taken_over {
                 Some(Exclusion::OriginalsUnchecked)
             } else {

@@ -4,7 +4,7 @@
 //! while an offline member may have run it without the knowledge of the others.
 
 use covey_types::{
-    agent::{Holder, HolderState},
+    agent::{Primary, PrimaryState},
     ids::NodeId,
 };
 
@@ -17,20 +17,20 @@ impl<'a> Lineage<'a> {
         self.is_synchronous
     }
 
-    /// Returns what the holder has last published about its standby.
+    /// Returns what the primary has last published about its standby.
     pub(crate) fn replication(&self) -> Option<&'a ReplicationRecord> {
-        self.record(self.holder?.node)?.replication.as_ref()
+        self.record(self.primary?.node)?.replication.as_ref()
     }
 
-    /// Returns the online members that guarantee the latest statement about the holder.
+    /// Returns the online members that guarantee the latest statement about the primary.
     pub(crate) fn guarantors(&self) -> impl Iterator<Item = NodeId> {
         self.present()
-            .filter(|(_, record)| record.is_guarantor && record.holder.as_ref() == self.holder)
+            .filter(|(_, record)| record.is_guarantor && record.primary.as_ref() == self.primary)
             .map(|(node, _)| node)
     }
 
     /// Returns the statements of online members by which a takeover kept all acknowledged writes.
-    pub(crate) fn leased_verdicts(&self) -> impl Iterator<Item = &'a Holder> {
+    pub(crate) fn leased_verdicts(&self) -> impl Iterator<Item = &'a Primary> {
         self.present()
             .filter_map(|(_, record)| record.leased_verdict.as_ref())
     }
@@ -52,21 +52,21 @@ impl<'a> Lineage<'a> {
     /// Returns `true` if the latest statement lets any member start, and has no guarantor. It was
     /// then read from a disk, and may be days old.
     pub(crate) fn may_have_successor(&self) -> bool {
-        let Some(holder) = self.holder else { return false };
-        let is_free = match holder.state {
-            HolderState::Open => false,
-            HolderState::Closed(_) => self.replication().is_some(),
-            HolderState::Released(_) | HolderState::Lost(_) => true,
+        let Some(primary) = self.primary else { return false };
+        let is_free = match primary.state {
+            PrimaryState::Open => false,
+            PrimaryState::Closed(_) => self.replication().is_some(),
+            PrimaryState::Released(_) | PrimaryState::Lost(_) => true,
         };
 
         self.is_synchronous && is_free && self.guarantors().next().is_none()
     }
 
     /// Returns `true` if `node` must not continue from the closed folder of another member yet.
-    /// Until that holder has named a standby, it would restart without asking anybody.
+    /// Until that primary has named a standby, it would restart without asking anybody.
     pub(crate) fn awaits_standby(&self, node: NodeId) -> bool {
-        let Some(holder) = self.holder else { return false };
-        let is_closed_elsewhere = matches!(holder.state, HolderState::Closed(_))
+        let Some(primary) = self.primary else { return false };
+        let is_closed_elsewhere = matches!(primary.state, PrimaryState::Closed(_))
             && self.home().is_some_and(|home| home != node);
 
         is_closed_elsewhere && self.head.is_some() && self.replication().is_none()
@@ -74,7 +74,7 @@ impl<'a> Lineage<'a> {
 
     /// Returns the gate while a member may have continued the agent unnoticed.
     pub(crate) fn synchronous_gate(&self) -> Option<DataGate> {
-        let holder = self.holder.filter(|_| self.is_synchronous)?;
+        let primary = self.primary.filter(|_| self.is_synchronous)?;
         let is_absent = |node: &NodeId| !self.view.membership.is_present(*node);
 
         match self.unheard_standby() {
@@ -89,16 +89,16 @@ impl<'a> Lineage<'a> {
 
         let absent_members = self.view.roster.iter().map(|(node, _)| node).filter(is_absent);
         absent_members
-            .max_by_key(|node| *node == holder.node)
+            .max_by_key(|node| *node == primary.node)
             .map(DataGate::Awaits)
     }
 
-    /// Returns the standby from which the online holder has not heard since its start or sleep.
+    /// Returns the standby from which the online primary has not heard since its start or sleep.
     fn unheard_standby(&self) -> Option<NodeId> {
         let replication = self.replication().filter(|replication| replication.is_unheard)?;
         self.view
             .membership
-            .is_present(self.holder?.node)
+            .is_present(self.primary?.node)
             .then_some(replication.standby)
     }
 }

@@ -117,7 +117,7 @@ impl Supervision {
     ) {
         match key {
             NodeRecordKey::Agent(name) => self.on_status(origin, name, view, out),
-            NodeRecordKey::Forwarding(name) => self.holders.record_target(origin, name, view),
+            NodeRecordKey::Forwarding(name) => self.reporters.record_target(origin, name, view),
             NodeRecordKey::Summary => self.on_summary(origin, view),
             NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
                 self.dirty.insert(name.clone());
@@ -163,14 +163,14 @@ impl Supervision {
             self.remember_exit(name, status);
         }
 
-        let (count_before, count_after) = self.holders.record_hosting(origin, name, is_hosted);
+        let (count_before, count_after) = self.reporters.record_hosting(origin, name, is_hosted);
         if origin == self.me {
             let is_new = count_after > count_before;
             self.moves.on_own_status(origin, name, is_new, view, out);
         } else if count_after < count_before {
-            self.holders.record_withdrawal(origin, name, view);
+            self.reporters.record_withdrawal(origin, name, view);
         }
-        self.moves.observe(name, &self.holders, view);
+        self.moves.observe(name, &self.reporters, view);
 
         if is_hosted {
             self.assignments.remove(name);

@@ -317,7 +317,7 @@ impl Supervision {
         let is_outdated = desired_state(view.gossip, name)
             .is_some_and(|desired| needs_restart(&hosted.spec, &desired.instance_spec()));
         let is_replacement_lost =
-            !is_outdated && self.holder(name, view).is_some_and(|(node, _)| node == self.me);
+            !is_outdated && self.host_of(name, view).is_some_and(|(node, _)| node == self.me);
 
         if is_replacement_lost {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));

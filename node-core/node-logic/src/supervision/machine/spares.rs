@@ -189,8 +189,8 @@ impl Supervision {
 
         // While the original still counts as the instance, the spare lasts as long as the
         // suspicion.
-        let holder = self.holder(name, view);
-        if let Some((node, status)) = holder
+        let hosting = self.host_of(name, view);
+        if let Some((node, status)) = hosting
             && node == spare.suspect
             && status.epoch == spare.original_epoch
         {
@@ -202,7 +202,7 @@ impl Supervision {
         match view.membership.loss(view.now, spare.suspect) {
             Some(Loss::Seen { silent_for }) => {
                 silent_for < Membership::RETURN_TIME
-                    && holder.is_none_or(|(_, status)| status.phase == AgentPhase::Starting)
+                    && hosting.is_none_or(|(_, status)| status.phase == AgentPhase::Starting)
             }
             Some(Loss::Announced | Loss::Unseen) | None => false,
         }
@@ -306,7 +306,7 @@ impl DecisionInputs<'_> {
         let is_steady = self.trial_of(desired).is_none()
             && status.phase == AgentPhase::Running
             && status.generation == desired.intent.generation;
-        let runs_on_suspect = self.holder(&desired.name).is_some_and(|(node, _)| node == suspect);
+        let runs_on_suspect = self.host_of(&desired.name).is_some_and(|(node, _)| node == suspect);
         if !is_steady || !runs_on_suspect {
             return false;
         }

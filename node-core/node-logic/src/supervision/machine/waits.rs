@@ -48,7 +48,7 @@ impl Supervision {
 
     fn end_wait(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         if self.logged_waits.remove(name).is_some()
-            && let Some((host, _)) = self.holder(name, view)
+            && let Some((host, _)) = self.host_of(name, view)
             && host != self.me
         {
             out.log(LogEntry::RunsElsewhere { name: name.clone(), host });

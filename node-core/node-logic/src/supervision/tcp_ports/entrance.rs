@@ -71,7 +71,7 @@ impl TcpPorts {
         &mut self,
         site: NodeSite<'_>,
         hosted: &BTreeMap<Name, HostedAgent>,
-        holders: &ReportingNodes,
+        reporters: &ReportingNodes,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
@@ -97,7 +97,7 @@ impl TcpPorts {
             if self.consent.may_call && should_any_instance_run(spec, view.gossip) {
                 let nodes: Vec<NodeId> = spec
                     .instances()
-                    .filter_map(|instance| holders.holder(&instance, view))
+                    .filter_map(|instance| reporters.host_of(&instance, view))
                     .map(|(node, _)| node)
                     .collect();
                 self.add_listeners(&mut entrance, spec, &nodes, site, view.gossip);

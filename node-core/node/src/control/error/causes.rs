@@ -349,7 +349,7 @@ impl From<ContentFetchError> for ApiError {
     fn from(error: ContentFetchError) -> Self {
         match error {
             ContentFetchError::Store(error) => error.into(),
-            ContentFetchError::NoHolder(_) => {
+            ContentFetchError::NoProvider(_) => {
                 let target = "a computer that has all of these files".to_owned();
                 ErrorCode::Unreachable { target }.into()
             }

@@ -13,7 +13,7 @@ use crate::{
 };
 
 #[tokio::test]
-async fn key_follows_the_admins_and_a_former_holder_is_a_problem() {
+async fn key_follows_the_admins_and_a_former_custodian_is_a_problem() {
     let site = Site::new();
     let otter = site.start("otter").await;
     let heron = site.start("heron").await;

@@ -117,13 +117,13 @@ pub(super) async fn get(
     let id: ContentId = id.parse().map_err(|_| ErrorCode::BadArguments {
         reason: "an id has 64 hexadecimal digits".to_owned(),
     })?;
-    let holder: Option<NodeId> = uri
+    let provider: Option<NodeId> = uri
         .query()
         .and_then(|query| query.strip_prefix("from=")?.parse().ok());
 
     let content = &control.node.parts.content;
     let guard = content.store().guard();
-    content.fetch(id, holder.as_slice()).await?;
+    content.fetch(id, provider.as_slice()).await?;
 
     let store = content.store().clone();
     let runtime = Handle::current();

@@ -31,9 +31,9 @@ pub(crate) struct MachineEvidence {
     pub(crate) firewall: Option<Firewall>,
     /// Our configured ports that another program occupies, each with a description of that program.
     /// Programs that we cannot identify are left out.
-    pub(crate) holders: Vec<(u16, String)>,
+    pub(crate) owners: Vec<(u16, String)>,
     /// Program that holds the multicast port exclusively, if visible.
-    pub(crate) multicast_holder: Option<String>,
+    pub(crate) multicast_owner: Option<String>,
     /// Maps each peer's address to the local address from which this machine sends packets to it.
     pub(crate) sources: BTreeMap<IpAddr, IpAddr>,
 }
@@ -46,18 +46,18 @@ pub(crate) fn collect_evidence(
     peers: &[IpAddr],
     is_multicast_port_taken: bool,
 ) -> MachineEvidence {
-    let mut holders = Vec::new();
+    let mut owners = Vec::new();
     for report in ports {
         // Port 0 asks for any free port, so it cannot be taken.
         let port = report.configured_port;
         let is_taken = port != 0 && report.bound_port != Some(port);
-        if is_taken && let Some(program) = find_port_holder(TCP, port) {
-            holders.push((port, program));
+        if is_taken && let Some(program) = find_port_owner(TCP, port) {
+            owners.push((port, program));
         }
     }
 
-    let multicast_holder = if is_multicast_port_taken {
-        find_port_holder(UDP, MULTICAST_PORT)
+    let multicast_owner = if is_multicast_port_taken {
+        find_port_owner(UDP, MULTICAST_PORT)
     } else {
         None
     };
@@ -69,7 +69,7 @@ pub(crate) fn collect_evidence(
         }
     }
 
-    MachineEvidence { firewall: detect_firewall(), holders, multicast_holder, sources }
+    MachineEvidence { firewall: detect_firewall(), owners, multicast_owner, sources }
 }
 
 /// Returns the local address from which packets to `peer` are sent. Connecting a UDP socket makes
@@ -150,7 +150,7 @@ fn detect_firewall() -> Option<Firewall> {
 
 /// Returns the program that holds a port, as `name (process 12)`. Works only on Linux; programs of
 /// other users are visible only to root.
-fn find_port_holder(PortTables { tables, state }: PortTables, port: u16) -> Option<String> {
+fn find_port_owner(PortTables { tables, state }: PortTables, port: u16) -> Option<String> {
     let inode = tables.into_iter().find_map(|path| {
         let table = fs::read_to_string(path).ok()?;
         listener_inode(&table, port, state)
@@ -226,12 +226,12 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn holder_of_a_port_is_named() {
+    fn owner_of_a_port_is_named() {
         let socket = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = socket.local_addr().unwrap().port();
 
-        let holder = find_port_holder(TCP, port).unwrap();
+        let owner = find_port_owner(TCP, port).unwrap();
 
-        assert!(holder.contains(&format!("(process {})", std::process::id())), "{holder}");
+        assert!(owner.contains(&format!("(process {})", std::process::id())), "{owner}");
     }
 }

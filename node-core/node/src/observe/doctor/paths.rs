@@ -213,8 +213,8 @@ fn describe_multicast_failure(check: &MulticastCheck, facts: &DoctorFacts<'_>) -
     let MulticastCheck { interface, ip, group, send_error, receive_error, .. } = check;
     let reason = match (receive_error, send_error) {
         (Some(MulticastFailure::PortTaken), _) => {
-            let holder = facts.machine.multicast_holder.as_deref().unwrap_or("another program");
-            format!("{holder} holds UDP port 5353 and does not share it")
+            let owner = facts.machine.multicast_owner.as_deref().unwrap_or("another program");
+            format!("{owner} holds UDP port 5353 and does not share it")
         }
         (Some(MulticastFailure::Refused(error)), _) => {
             format!("nothing can be received from {group}: {error}")

@@ -38,7 +38,7 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
         let configured_port = port.configured_port;
         let by = match facts
             .machine
-            .holders
+            .owners
             .iter()
             .find(|(taken, _)| *taken == configured_port)
         {

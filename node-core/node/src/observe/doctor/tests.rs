@@ -156,7 +156,7 @@ fn program_that_monopolizes_multicast_is_blamed_instead_of_a_firewall() {
         ..multicast()
     };
     case.evidence.multicast = Some(vec![blocked_check]);
-    case.machine.multicast_holder = Some("mdnsd (process 12)".to_owned());
+    case.machine.multicast_owner = Some("mdnsd (process 12)".to_owned());
 
     let check = case.assert_only(CheckKind::Multicast, Verdict::Fail);
 
@@ -198,10 +198,10 @@ fn disabled_multicast_is_a_fault_only_without_other_discovery() {
 }
 
 #[test]
-fn taken_port_is_named_with_its_holder() {
+fn taken_port_is_named_with_its_owner() {
     let mut case = healthy();
     case.evidence.ports[0].bound_port = Some(40_000);
-    case.machine.holders = vec![(4_700, "nginx (process 12)".to_owned())];
+    case.machine.owners = vec![(4_700, "nginx (process 12)".to_owned())];
 
     let check = case.assert_only(CheckKind::Port, Verdict::Warn);
 

@@ -128,7 +128,7 @@ pub(crate) async fn download(
     };
     match fetch_intact(content, id, &selection).await {
         // Continue with an incomplete tree: `salvage` writes the intact files and lists the others.
-        Ok(()) | Err(ContentFetchError::NoHolder(_)) => {}
+        Ok(()) | Err(ContentFetchError::NoProvider(_)) => {}
         Err(error) => return Err(error.into()),
     }
 

@@ -2,8 +2,8 @@
 //!
 //! Every node knows the *tips* from gossip: the snapshots from which no other snapshot descends.
 //! For the earlier snapshots, each member has to be asked. The *standing* of a snapshot is its
-//! relation to the current data, such as newest, earlier or conflict. The *holder* is the node that
-//! used the data folder last.
+//! relation to the current data, such as newest, earlier or conflict. The *primary* is the node
+//! that used the data folder last.
 
 use std::{
     cmp::Reverse,
@@ -75,8 +75,8 @@ impl KnownData {
     fn tips(&self) -> Vec<StoredSnapshot> {
         let DataStatus { newest, conflicts, earlier, wait, .. } = &self.status;
 
-        // An agent waits if its newest data may be on an absent holder. The "offer" is the snapshot
-        // from which it could start instead.
+        // An agent waits if its newest data may be on an absent primary. The "offer" is the
+        // snapshot from which it could start instead.
         let mut tips = Vec::new();
         if let Some(wait) = wait
             && let Some(offer) = &wait.offer
@@ -215,16 +215,16 @@ impl History {
 
         let rows = snapshot_views(&local_data, &snapshots);
         let wait = local_data.status.wait.as_ref().map(|wait| DataWaitView {
-            holder: wait.holder,
+            primary: wait.primary,
             offer: wait
                 .offer
                 .as_ref()
                 .and_then(|offer| offer_view(offer, &snapshots, views)),
-            needs_holder: wait.needs_holder,
+            needs_primary: wait.needs_primary,
         });
 
         // Report no risk while the agent waits, because the latest changes are then on the absent
-        // holder.
+        // primary.
         let risk = if wait.is_none() {
             describe_risks(&local_data.status, views)
         } else {
@@ -319,7 +319,7 @@ pub async fn discard(node: &NodeHandle, name: Name, id: String) -> Result<(), Da
         .await?)
 }
 
-/// Gives up waiting for an absent holder, and starts the agent from the best reachable snapshot.
+/// Gives up waiting for an absent primary, and starts the agent from the best reachable snapshot.
 /// Returns what the agent was waiting for.
 pub(crate) async fn accept_loss(
     node: &NodeHandle,

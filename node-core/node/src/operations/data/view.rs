@@ -82,12 +82,12 @@ impl SnapshotStanding {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DataWaitView {
     /// Node for which the agent waits.
-    pub holder: NodeId,
+    pub primary: NodeId,
     /// Snapshot from which the agent can start without that node; `None` for an empty folder.
     pub offer: Option<SnapshotOffer>,
     /// `true` if the agent cannot start without that node, not even with an empty folder.
     #[serde(default)]
-    pub needs_holder: bool,
+    pub needs_primary: bool,
 }
 
 /// Snapshot from which a waiting agent can start.

@@ -134,9 +134,9 @@ impl CommitTable {
 impl Barrier {
     /// Waits until all earlier writes are as safe as the policy demands. Cancel safe.
     ///
-    /// Without a standby's acknowledgement, `is_holder` must confirm that no other node is known to
-    /// have taken over.
-    pub(crate) async fn pass(&self, is_holder: impl FnOnce() -> bool) -> Result<(), CommitError> {
+    /// Without a standby's acknowledgement, `is_primary` must confirm that no other node is known
+    /// to have taken over.
+    pub(crate) async fn pass(&self, is_primary: impl FnOnce() -> bool) -> Result<(), CommitError> {
         let mut ticket = 0;
         self.progress.send_modify(|progress| {
             progress.requested += 1;
@@ -145,7 +145,7 @@ impl Barrier {
 
         self.verdict(ticket).await?;
         let is_replicated = self.read(|progress| progress.replicated >= ticket);
-        if is_replicated || is_holder() {
+        if is_replicated || is_primary() {
             Ok(())
         } else {
             Err(CommitError::Ended)

@@ -1,11 +1,11 @@
-//! Messages between a holder and its standby, each preceded by its length in four bytes,
+//! Messages between a primary and its standby, each preceded by its length in four bytes,
 //! big-endian.
 
 use std::{io, time::Duration};
 
 use covey_blobs::Delta;
 use covey_types::{
-    agent::{DataSnapshot, Holder},
+    agent::{DataSnapshot, Primary},
     wire,
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -16,10 +16,10 @@ pub(super) const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum length of a message in bytes: a delta, and ample room for the rest.
 const MAX_LEN: u64 = Delta::MAX_SIZE + (1 << 20);
 
-/// Commit that a holder sends. It sends the next one after the final [`Reply`].
+/// Commit that a primary sends. It sends the next one after the final [`Reply`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Push {
-    pub(super) holder: Holder,
+    pub(super) primary: Primary,
     pub(super) snapshot: DataSnapshot,
     /// Objects that the standby probably lacks. It fetches any others that it needs.
     pub(super) objects: Delta,

@@ -1,4 +1,4 @@
-//! The standby's side: stores the commits that a holder pushes, and keeps their files staged.
+//! The standby's side: stores the commits that a primary pushes, and keeps their files staged.
 
 use std::{
     io,
@@ -10,7 +10,7 @@ use std::{
 use covey_blobs::Delta;
 use covey_types::{
     DurationExt as _, Name, NodeId,
-    agent::{DataOutcome, DataSnapshot, Holder, SnapshotFiles},
+    agent::{DataOutcome, DataSnapshot, Primary, SnapshotFiles},
 };
 use tokio::{
     io::{AsyncReadExt as _, AsyncWrite},
@@ -117,18 +117,18 @@ impl Standby<'_> {
 
     /// Makes a commit durable, and reports it to the node.
     async fn store(&self, push: Push) -> io::Result<()> {
-        let Push { holder, snapshot, objects } = push;
-        if holder.node != self.from || holder.set != snapshot.version.set {
+        let Push { primary, snapshot, objects } = push;
+        if primary.node != self.from || primary.set != snapshot.version.set {
             return Err(io::Error::other("the sender does not hold the data"));
         }
 
-        // A holder repeats a slow commit through another tunnel, which must not repeat the work.
+        // A primary repeats a slow commit through another tunnel, which must not repeat the work.
         let reception = self.table.reception(self.name);
         let _storing = reception.storing.lock().await;
         let _guard = self.host.programs.folders.guard();
         let start = Instant::now();
 
-        let was_complete = self.add(&holder, &snapshot, objects).await?;
+        let was_complete = self.add(&primary, &snapshot, objects).await?;
         if !was_complete {
             let trees: Vec<_> = snapshot.trees().collect();
             for tree in trees {
@@ -138,7 +138,7 @@ impl Standby<'_> {
                     .await
                     .map_err(io::Error::other)?;
             }
-            if !self.add(&holder, &snapshot, Delta::default()).await? {
+            if !self.add(&primary, &snapshot, Delta::default()).await? {
                 return Err(io::Error::other("the standby's disk has damaged the files"));
             }
         }
@@ -154,16 +154,16 @@ impl Standby<'_> {
     /// Stores `objects`, and then the snapshot. Returns `false` if it needs further objects.
     async fn add(
         &self,
-        holder: &Holder,
+        primary: &Primary,
         snapshot: &DataSnapshot,
         objects: Delta,
     ) -> io::Result<bool> {
-        let (name, holder, snapshot) = (self.name.clone(), holder.clone(), snapshot.clone());
+        let (name, primary, snapshot) = (self.name.clone(), primary.clone(), snapshot.clone());
         self.host
             .on_disk(move |folders| match folders.content().put_delta(&objects) {
                 // A full store leaves the snapshot incomplete, and the fetch then makes room.
                 Err(error) if !error.is_full() => Err(io::Error::other(error)),
-                _ => folders.add_commit(&name, &holder, &snapshot),
+                _ => folders.add_commit(&name, &primary, &snapshot),
             })
             .await
     }
@@ -200,7 +200,7 @@ impl Backlog {
     }
 }
 
-/// Completes `work`, and tells the holder of each interval in which it has progressed.
+/// Completes `work`, and tells the primary of each interval in which it has progressed.
 async fn with_progress<T>(
     writer: &mut (impl AsyncWrite + Unpin),
     work: impl Future<Output = T>,

@@ -123,7 +123,7 @@ async fn ended_instance_is_released_only_by_its_standby() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn superseded_holder_releases_nothing_alone() {
+async fn superseded_primary_releases_nothing_alone() {
     let world = World::new(Facts::default());
     world.set(CommitPolicy::Alone);
 

@@ -132,7 +132,7 @@ impl Engine {
         // If the power fails while Podman creates a container, storage is left that occupies the
         // name although the container does not exist. Remove that storage, and try again.
         if let Err(EngineError::Reported(error)) = &result
-            && let Some(id) = holder_of_name(error)
+            && let Some(id) = owner_of_name(error)
             && matches!(self.state(id).await, Err(EngineError::Missing(_)))
         {
             tracing::info!(container = name, "removing the remains of an interrupted creation");
@@ -446,7 +446,7 @@ fn is_port_taken(error: &str) -> bool {
 }
 
 /// Extracts the id of the container that has the name from Podman's "name is already in use" error.
-fn holder_of_name(error: &str) -> Option<&str> {
+fn owner_of_name(error: &str) -> Option<&str> {
     const ID_LEN: usize = 64;
 
     let (_, rest) = error.split_once("is already in use by ")?;

@@ -8,7 +8,7 @@ use std::{io, sync::Arc};
 use covey_blobs::{ContentStore, Journal};
 use covey_types::{
     Name,
-    agent::{Catalog, DataSnapshot, Holder, SnapshotFiles},
+    agent::{Catalog, DataSnapshot, Primary, SnapshotFiles},
     wire,
 };
 
@@ -61,15 +61,15 @@ impl DataFolders {
     ///
     /// # Errors
     ///
-    /// The disk fails, or `holder` is superseded or lost. The latter check is atomic with the write
-    /// of a holder to the catalog, so no commit is added after that write.
+    /// The disk fails, or `primary` is superseded or lost. The latter check is atomic with the
+    /// write of a primary to the catalog, so no commit is added after that write.
     pub(crate) fn add_commit(
         &self,
         name: &Name,
-        holder: &Holder,
+        primary: &Primary,
         snapshot: &DataSnapshot,
     ) -> io::Result<bool> {
-        check_sender(&self.catalog(name), holder)?;
+        check_sender(&self.catalog(name), primary)?;
         for tree in snapshot.trees() {
             if !self.content.missing(tree).map_err(io::Error::other)?.is_empty() {
                 return Ok(false);
@@ -77,7 +77,7 @@ impl DataFolders {
         }
 
         self.update_journal(name, |catalog| {
-            check_sender(catalog, holder)?;
+            check_sender(catalog, primary)?;
             catalog.add(snapshot.clone());
             Ok(())
         })?;
@@ -143,8 +143,8 @@ impl DataFolders {
     }
 }
 
-fn check_sender(catalog: &Catalog, holder: &Holder) -> io::Result<()> {
-    if catalog.accepts_commits_of(holder) {
+fn check_sender(catalog: &Catalog, primary: &Primary) -> io::Result<()> {
+    if catalog.accepts_commits_of(primary) {
         Ok(())
     } else {
         Err(io::Error::other("another computer may have taken over the agent"))

@@ -13,7 +13,7 @@ use covey_blobs::{
 use covey_os::{clock, entropy};
 use covey_types::{
     ContentId, DurationExt as _, Name, Wall,
-    agent::{Capture, Catalog, Holder, SnapshotCause, SnapshotFiles},
+    agent::{Capture, Catalog, Primary, SnapshotCause, SnapshotFiles},
 };
 
 use super::{DataFolders, FolderUse, SnapshotContext, files_of, places::STAMPS};
@@ -184,18 +184,18 @@ impl DataFolders {
         self.snapshot(name, &mut folder, context)
     }
 
-    /// Takes the last snapshot on behalf of an instance that crashed. `holder` identifies that
+    /// Takes the last snapshot on behalf of an instance that crashed. `primary` identifies that
     /// instance's use of the folder. Returns `false` if a later instance has used the folder since.
-    pub(crate) fn close_abandoned(&self, name: &Name, holder: &Holder) -> io::Result<bool> {
+    pub(crate) fn close_abandoned(&self, name: &Name, primary: &Primary) -> io::Result<bool> {
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
 
-        let has_same_holder = self
+        let has_same_primary = self
             .catalog(name)
             .folder
             .as_ref()
-            .is_some_and(|record| record.holder == *holder);
-        if folder.has_instance || !has_same_holder {
+            .is_some_and(|record| record.primary == *primary);
+        if folder.has_instance || !has_same_primary {
             return Ok(false);
         }
 

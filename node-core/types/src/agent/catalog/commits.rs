@@ -4,7 +4,7 @@
 //! history stays as dense as that of periodic snapshots.
 
 use super::{Capture, Catalog};
-use crate::agent::{DataSnapshot, Holder, HolderState, ReplicatedSince, SnapshotCause};
+use crate::agent::{DataSnapshot, Primary, PrimaryState, ReplicatedSince, SnapshotCause};
 
 impl Catalog {
     /// Period of which the history keeps the last commit, in milliseconds. This is the default
@@ -31,13 +31,13 @@ impl Catalog {
     /// Returns `true` if a standby may acknowledge a commit of the folder that `sender` holds. It
     /// must not once another node may continue without that commit.
     #[must_use]
-    pub fn accepts_commits_of(&self, sender: &Holder) -> bool {
-        let Some(known) = self.holder.as_ref().filter(|known| known.supersedes(sender)) else {
+    pub fn accepts_commits_of(&self, sender: &Primary) -> bool {
+        let Some(known) = self.primary.as_ref().filter(|known| known.supersedes(sender)) else {
             return true;
         };
 
         (known.node, known.term) == (sender.node, sender.term)
-            && matches!(known.state, HolderState::Open | HolderState::Closed(_))
+            && matches!(known.state, PrimaryState::Open | PrimaryState::Closed(_))
     }
 
     /// Returns since when the folder is replicated, for a new child of `parent` in `term`.

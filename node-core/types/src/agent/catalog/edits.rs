@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::{Capture, Catalog};
 use crate::{
     agent::{
-        AgentSpec, Amendment, HolderState, MountReason, Runtime, SideRecord, SnapshotCause,
+        AgentSpec, Amendment, MountReason, PrimaryState, Runtime, SideRecord, SnapshotCause,
         SnapshotFiles, Version,
     },
     ids::NodeId,
@@ -81,14 +81,14 @@ impl Catalog {
     /// has taken over, or the folder's contents have already been recorded as outside edits.
     #[must_use]
     pub fn is_folder_outdated(&self) -> bool {
-        let (Some(folder), Some(latest)) = (&self.folder, &self.holder) else {
+        let (Some(folder), Some(latest)) = (&self.folder, &self.primary) else {
             return false;
         };
-        if latest.set != folder.holder.set {
+        if latest.set != folder.primary.set {
             return false;
         }
 
-        let has_successor = latest.term > folder.holder.term;
+        let has_successor = latest.term > folder.primary.term;
         let is_edited = self
             .folder_snapshot()
             .is_some_and(|own| own.precedence.edits.is_some());
@@ -137,15 +137,15 @@ impl Catalog {
             self.last_change = None;
         }
 
-        folder.version = self.add_child(&base, Some(&parent), &folder.holder, capture);
+        folder.version = self.add_child(&base, Some(&parent), &folder.primary, capture);
         if let Some(snapshot) = self.snapshots.last_mut() {
             snapshot.precedence = SideRecord { edits: Some(edits), ..SideRecord::default() };
         }
 
-        // Unlike an ordinary snapshot, this one does not advance the holder record, which says who
-        // used the data last. Edits must not make this node look like a more recent holder.
+        // Unlike an ordinary snapshot, this one does not advance the primary record, which says who
+        // used the data last. Edits must not make this node look like a more recent primary.
         if folder.is_open() {
-            folder.holder.state = HolderState::Closed(parent.version);
+            folder.primary.state = PrimaryState::Closed(parent.version);
         }
         folder.amendment = Amendment::default();
         folder.is_behind = false;

@@ -5,7 +5,7 @@
 
 use super::{Capture, Catalog};
 use crate::{
-    agent::{DataSetId, Holder, HolderState, Version},
+    agent::{DataSetId, Primary, PrimaryState, Version},
     ids::NodeId,
 };
 
@@ -16,13 +16,13 @@ impl Catalog {
     pub fn recovered(me: NodeId, captures: &[Capture]) -> Self {
         let set = DataSetId::RECOVERED;
         // Only a placeholder, from which `add_child` takes each snapshot's node and term.
-        let holder = Holder { set, node: me, term: 0, round: 0, state: HolderState::Open };
+        let primary = Primary { set, node: me, term: 0, round: 0, state: PrimaryState::Open };
 
         let mut catalog = Self::default();
         let mut version = Version::empty(set);
         for capture in captures {
             let parent = catalog.snapshots.last().cloned();
-            version = catalog.add_child(&version, parent.as_ref(), &holder, capture);
+            version = catalog.add_child(&version, parent.as_ref(), &primary, capture);
         }
 
         catalog

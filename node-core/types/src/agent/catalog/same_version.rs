@@ -16,11 +16,11 @@ impl Catalog {
             change: Change { writer: folder.version.set.0, count: 0 },
             parent: None,
             files: capture.files,
-            node: folder.holder.node,
+            node: folder.primary.node,
             taken: capture.taken,
             cause: SnapshotCause::Running,
             pause_us: None,
-            term: folder.holder.term,
+            term: folder.primary.term,
             served: None,
             trial: None,
             os: None,
@@ -46,7 +46,7 @@ impl Catalog {
         }
 
         let Amendment { term, count } = base.amendment;
-        folder.amendment = Amendment { term: term.max(folder.holder.term), count: count + 1 };
+        folder.amendment = Amendment { term: term.max(folder.primary.term), count: count + 1 };
         self.insert(DataSnapshot {
             files: capture.files,
             taken: capture.taken,

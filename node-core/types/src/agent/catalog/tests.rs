@@ -12,7 +12,7 @@ const MINUTE: u64 = 60_000;
 const DAY: u64 = 24 * 60 * MINUTE;
 
 #[test]
-fn restore_on_a_holder_that_started_alone_yields_to_its_successor() {
+fn restore_on_a_primary_that_started_alone_yields_to_its_successor() {
     let mut server = Disk::open(1, None);
     let common = server.write(1, 0);
     let mut laptop = Disk::open(2, Some(&common));
@@ -136,15 +136,15 @@ fn node_that_returns_does_not_claim_its_abandoned_snapshot() {
 }
 
 #[test]
-fn start_does_not_succeed_a_holder_that_became_known_meanwhile() {
+fn start_does_not_succeed_a_primary_that_became_known_meanwhile() {
     let mut desktop = Disk::open(1, None);
     let common_snapshot = desktop.write(1, 0);
-    let successor = Disk::open(2, Some(&common_snapshot)).catalog.holder.unwrap();
+    let successor = Disk::open(2, Some(&common_snapshot)).catalog.primary.unwrap();
 
-    desktop.catalog.record_holder(successor.clone());
+    desktop.catalog.record_primary(successor.clone());
     desktop.start(Some(&common_snapshot));
 
-    assert!(successor.supersedes(&desktop.catalog.folder.unwrap().holder));
+    assert!(successor.supersedes(&desktop.catalog.folder.unwrap().primary));
 }
 
 #[test]

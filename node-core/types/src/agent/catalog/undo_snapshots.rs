@@ -37,7 +37,7 @@ pub struct BeforeUpdate {
     pub last: u32,
     /// Time at which the next version started.
     pub at: Wall,
-    /// Term of the holder that started the next version; set by [`Catalog::open`].
+    /// Term of the primary that started the next version; set by [`Catalog::open`].
     #[serde(default)]
     pub term: u64,
 }

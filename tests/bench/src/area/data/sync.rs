@@ -7,7 +7,7 @@
 //!
 //! - `sync_added_p50`: time that the switch adds to the median POST of a single client.
 //! - `sync_rate`: POSTs a second of 64 clients with the switch, relative to those without.
-//! - `sync_plug_wait`: time from a power loss of the holder to the first successful POST.
+//! - `sync_plug_wait`: time from a power loss of the primary to the first successful POST.
 
 use std::{
     io::{self, ErrorKind, Read as _, Write as _},
@@ -76,7 +76,7 @@ pub(crate) async fn measure(report: &mut Report) -> Result<(), BenchError> {
 
     let waits: Vec<_> = blocking(move || {
         cluster.first().cli_ok(&["stop", PLAIN.0]);
-        Ok((0..RUNS).map(|_| lose_holder(&mut cluster).as_secs_f64()).collect())
+        Ok((0..RUNS).map(|_| lose_primary(&mut cluster).as_secs_f64()).collect())
     })
     .await?;
     report.median("sync_plug_wait", "s", &waits);
@@ -128,7 +128,7 @@ fn measure_posts(cluster: &Cluster) -> io::Result<[Samples; 2]> {
             samples.rates.extend((run > 0).then_some(rate));
         }
 
-        // A holder that has given up its standby would look fast.
+        // A primary that has given up its standby would look fast.
         if !cluster.first().agent(SYNCHRONOUS.0).is_in_sync() {
             return Err(io::Error::other("the standby has fallen behind"));
         }
@@ -159,27 +159,28 @@ fn run_clients(lan: &Lan, port: u16, count: usize) -> io::Result<Vec<f64>> {
     })
 }
 
-/// Returns the time for which a power loss of the holder interrupts writes, and boots that computer.
-fn lose_holder(cluster: &mut Cluster) -> Duration {
+/// Returns the time for which a power loss of the primary interrupts writes, and boots that
+/// computer.
+fn lose_primary(cluster: &mut Cluster) -> Duration {
     await_sync(cluster);
     // The loss comes at a random phase of the heartbeats.
     let phase_ms = u64::from_le_bytes(entropy::bytes().unwrap_or_default()) % 2_000;
     thread::sleep(Duration::from_millis(phase_ms));
 
     let index = cluster.host_index(SYNCHRONOUS.0);
-    let Ok([holder, standby]) = cluster.nodes.get_disjoint_mut([index, 1 - index]) else {
+    let Ok([primary, standby]) = cluster.nodes.get_disjoint_mut([index, 1 - index]) else {
         unreachable!("the cluster has two nodes")
     };
     let write =
         || post(&mut connect(&cluster.lan, CLIENT_HOSTS[0], standby.host(), SYNCHRONOUS.1)?);
-    await_ok("the holder accepts a row", write);
+    await_ok("the primary accepts a row", write);
 
     let start = Instant::now();
-    holder.pull_plug();
+    primary.pull_plug();
     await_ok("the standby accepts a row", write);
     let wait = start.elapsed();
 
-    holder.power_on();
+    primary.power_on();
     wait
 }
 

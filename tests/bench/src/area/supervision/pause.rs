@@ -32,14 +32,14 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let site = Site::new()?;
     let node = embed(site.data("caller", Discovery::Keyed)?).await?;
-    let mut holders = Vec::new();
+    let mut hosts = Vec::new();
     for name in ["one", "two"] {
-        let mut holder = Node::new(&site, name, Discovery::Keyed, NodeNetwork::Here)?;
-        holder.start().await?;
-        holders.push(holder);
+        let mut host = Node::new(&site, name, Discovery::Keyed, NodeNetwork::Here)?;
+        host.start().await?;
+        hosts.push(host);
     }
     registry::await_convergence(&node, 3).await?;
-    let ids: Vec<NodeId> = holders.iter().filter_map(|holder| holder.id().parse().ok()).collect();
+    let ids: Vec<NodeId> = hosts.iter().filter_map(|host| host.id().parse().ok()).collect();
     let counter = name("counter", 0)?;
     start(&node, &counter, ids.first().copied()).await?;
 
@@ -75,9 +75,9 @@ struct Caller<'a> {
 }
 
 impl Caller<'_> {
-    /// Calls continuously until `holder` has answered for `TRAILING_CALL_TIME`. Returns the longest
+    /// Calls continuously until `host` has answered for `TRAILING_CALL_TIME`. Returns the longest
     /// time without a response. A lost or repeated increment is an error.
-    async fn until_answered_by(&mut self, holder: Option<NodeId>) -> Result<Duration, BenchError> {
+    async fn until_answered_by(&mut self, host: Option<NodeId>) -> Result<Duration, BenchError> {
         let started_at = Instant::now();
         let mut longest_gap = Duration::ZERO;
         let mut last_reply_at = started_at;
@@ -100,7 +100,7 @@ impl Caller<'_> {
                 }
                 longest_gap = longest_gap.max(now - last_reply_at);
                 last_reply_at = now;
-                if holder == Some(reply.node) {
+                if host == Some(reply.node) {
                     moved_at = moved_at.or(Some(now));
                 }
             } else if self.count > 0 {

@@ -1,11 +1,11 @@
 //! Synchronous replication on the simulated hosts: held responses, and rounds of commits.
 //!
-//! A round has three steps, and any fault may fall between them: the holder takes the commit, the
-//! standby stores it, and the holder receives the acknowledgement.
+//! A round has three steps, and any fault may fall between them: the primary takes the commit, the
+//! standby stores it, and the primary receives the acknowledgement.
 
 use covey_types::{
     Name, Wall,
-    agent::{Capture, CommitPolicy, DataOutcome, DataSnapshot, Holder, SnapshotCause},
+    agent::{Capture, CommitPolicy, DataOutcome, DataSnapshot, Primary, SnapshotCause},
 };
 
 use super::{DataStep, Stage};
@@ -37,7 +37,7 @@ pub(crate) enum CommitStep {
 pub(crate) struct Round {
     policy: CommitPolicy,
     standby: usize,
-    holder: Holder,
+    primary: Primary,
     snapshot: DataSnapshot,
     /// Writes whose responses were held when the round began.
     writes: Vec<usize>,
@@ -155,7 +155,7 @@ impl World {
         Some(Round {
             policy,
             standby: self.index(standby)?,
-            holder: catalog.folder.as_ref()?.holder.clone(),
+            primary: catalog.folder.as_ref()?.primary.clone(),
             snapshot: catalog.folder_snapshot()?.clone(),
             writes: commits.held,
         })
@@ -166,7 +166,7 @@ impl World {
         process.is_some_and(|process| !process.frozen())
             && self.passes(machine, round.standby)
             && !self.full_disks.contains(&round.standby)
-            && self.catalog(round.standby, name).accepts_commits_of(&round.holder)
+            && self.catalog(round.standby, name).accepts_commits_of(&round.primary)
     }
 
     fn finish_round(&mut self, machine: usize, name: &Name, round: Round) {

@@ -4,44 +4,44 @@ use super::*;
 
 #[test]
 fn commits_leave_one_snapshot_per_period_and_count_real_time() {
-    let mut holder = Disk::open(1, None);
-    let first = holder.write(1, 0);
+    let mut primary = Disk::open(1, None);
+    let first = primary.write(1, 0);
     let mut standby = Catalog::default();
 
     for step in 1..1_000 {
-        standby.add(commit(&mut holder, step + 1, step * 10));
+        standby.add(commit(&mut primary, step + 1, step * 10));
     }
 
     let times: Vec<u64> = standby.snapshots.iter().map(|snapshot| snapshot.taken.0).collect();
     assert_eq!(times, [4_990, 9_990]);
-    assert_eq!(holder.catalog.snapshots[1..], standby.snapshots);
+    assert_eq!(primary.catalog.snapshots[1..], standby.snapshots);
     assert_eq!(standby.snapshots[1].version.work_beyond(&first.version), 11);
 }
 
 #[test]
 fn last_commit_before_a_restore_or_a_put_stays() {
     for cause in [SnapshotCause::Restored, SnapshotCause::Put] {
-        let mut holder = Disk::open(1, None);
-        let replaced = commit(&mut holder, 1, 10);
-        let stop = Capture { cause: SnapshotCause::Stopped, ..holder.capture(1, 20) };
-        holder.catalog.capture(&stop);
+        let mut primary = Disk::open(1, None);
+        let replaced = commit(&mut primary, 1, 10);
+        let stop = Capture { cause: SnapshotCause::Stopped, ..primary.capture(1, 20) };
+        primary.catalog.capture(&stop);
 
-        let capture = Capture { cause, ..holder.capture(2, 30) };
-        holder.catalog.put(holder.node, &start(Some(&replaced)), &capture);
-        let result = holder.catalog.snapshots.last().cloned().unwrap();
-        holder.start(Some(&result));
-        commit(&mut holder, 3, 40);
+        let capture = Capture { cause, ..primary.capture(2, 30) };
+        primary.catalog.put(primary.node, &start(Some(&replaced)), &capture);
+        let result = primary.catalog.snapshots.last().cloned().unwrap();
+        primary.start(Some(&result));
+        commit(&mut primary, 3, 40);
 
-        assert!(holder.catalog.snapshot(&replaced.version).is_some());
+        assert!(primary.catalog.snapshot(&replaced.version).is_some());
     }
 }
 
 #[test]
 fn crashed_successor_prevails_over_unacknowledged_commits() {
-    let mut holder = Disk::open(1, None);
-    holder.catalog.synchronous_standby = Some(NodeId([2; 32]));
-    let acknowledged = commit(&mut holder, 1, 0);
-    let unacknowledged = commit(&mut holder, 2, MINUTE);
+    let mut primary = Disk::open(1, None);
+    primary.catalog.synchronous_standby = Some(NodeId([2; 32]));
+    let acknowledged = commit(&mut primary, 1, 0);
+    let unacknowledged = commit(&mut primary, 2, MINUTE);
 
     let mut successor = Disk::open(2, Some(&acknowledged));
     let crash = Capture { cause: SnapshotCause::Crashed, ..successor.capture(3, 0) };
@@ -50,20 +50,20 @@ fn crashed_successor_prevails_over_unacknowledged_commits() {
     let last = successor.catalog.folder_snapshot().unwrap();
     assert!(last.prevails_over(&unacknowledged));
 
-    // A holder that has continued with another standby has acknowledged its writes.
-    holder.catalog.synchronous_standby = Some(NodeId([3; 32]));
-    assert!(commit(&mut holder, 4, 2 * MINUTE).prevails_over(last));
+    // A primary that has continued with another standby has acknowledged its writes.
+    primary.catalog.synchronous_standby = Some(NodeId([3; 32]));
+    assert!(commit(&mut primary, 4, 2 * MINUTE).prevails_over(last));
 }
 
 #[test]
-fn standby_refuses_a_holder_that_is_lost_or_superseded() {
-    let sender = Disk::open(1, None).catalog.holder.unwrap();
+fn standby_refuses_a_primary_that_is_lost_or_superseded() {
+    let sender = Disk::open(1, None).catalog.primary.unwrap();
     let accepts =
-        |known| Catalog { holder: Some(known), ..Catalog::default() }.accepts_commits_of(&sender);
+        |known| Catalog { primary: Some(known), ..Catalog::default() }.accepts_commits_of(&sender);
 
-    assert!(accepts(Holder { round: 1, ..sender.clone() }));
-    assert!(!accepts(Holder { state: HolderState::Lost(Version::empty(SET)), ..sender.clone() }));
-    assert!(!accepts(Holder { node: NodeId([2; 32]), term: 2, ..sender.clone() }));
+    assert!(accepts(Primary { round: 1, ..sender.clone() }));
+    assert!(!accepts(Primary { state: PrimaryState::Lost(Version::empty(SET)), ..sender.clone() }));
+    assert!(!accepts(Primary { node: NodeId([2; 32]), term: 2, ..sender.clone() }));
 }
 
 fn commit(disk: &mut Disk, digest: u64, at: u64) -> DataSnapshot {

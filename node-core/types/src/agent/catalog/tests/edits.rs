@@ -47,7 +47,7 @@ fn left_behind() -> (Disk, DataSnapshot) {
     let mut home = Disk::open(1, None);
     let last = home.write(1, 0);
     home.catalog
-        .record_holder(Disk::open(2, Some(&last)).catalog.holder.unwrap());
+        .record_primary(Disk::open(2, Some(&last)).catalog.primary.unwrap());
     (home, last)
 }
 

@@ -81,7 +81,7 @@ impl Computer {
         if let Some(folder) = &self.folders.catalog(&name()).folder
             && !self.folders.snapshot_closed(&name()).unwrap()
         {
-            self.folders.close_abandoned(&name(), &folder.holder).unwrap();
+            self.folders.close_abandoned(&name(), &folder.primary).unwrap();
         }
     }
 

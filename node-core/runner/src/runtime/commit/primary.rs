@@ -1,11 +1,11 @@
-//! The holder's side: takes the commits of an instance, and pushes them to the standby.
+//! The primary's side: takes the commits of an instance, and pushes them to the standby.
 
 use std::{io, sync::Arc, time::Duration};
 
 use covey_blobs::{Delta, TreePin};
 use covey_types::{
     DurationExt as _, Name, NodeId,
-    agent::{DataOutcome, DataSnapshot, Holder, SnapshotId, Version},
+    agent::{DataOutcome, DataSnapshot, Primary, SnapshotId, Version},
 };
 use futures::future::BoxFuture;
 use tokio::{
@@ -29,7 +29,7 @@ const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after the end of an instance in which its last responses can still pass.
 const LINGER: Duration = Duration::from_secs(10);
 
-struct HolderSteps {
+struct PrimarySteps {
     host: Arc<HostInner>,
     agent: Arc<RunningAgent>,
     standby: Option<NodeId>,
@@ -43,7 +43,7 @@ struct HolderSteps {
 
 /// Commit that is durable on this node.
 struct LocalCommit {
-    holder: Holder,
+    primary: Primary,
     snapshot: DataSnapshot,
     /// Keeps the files for the standby, whose fetch may outlast the snapshot.
     pin: Arc<TreePin>,
@@ -69,7 +69,7 @@ pub(crate) async fn run(host: Arc<HostInner>, agent: Arc<RunningAgent>, barrier:
         }
         barrier.enter(Phase::Closed);
     };
-    let mut steps = HolderSteps {
+    let mut steps = PrimarySteps {
         host: Arc::clone(&host),
         agent: Arc::clone(&agent),
         standby: None,
@@ -96,7 +96,7 @@ async fn flush(host: &HostInner, name: &Name) -> io::Result<()> {
     Ok(())
 }
 
-impl Replication for HolderSteps {
+impl Replication for PrimarySteps {
     type Commit = LocalCommit;
 
     fn record(&mut self) -> BoxFuture<'_, io::Result<LocalCommit>> {
@@ -129,9 +129,9 @@ impl Replication for HolderSteps {
     }
 }
 
-impl HolderSteps {
+impl PrimarySteps {
     async fn send(&mut self, standby: NodeId, commit: LocalCommit) -> io::Result<()> {
-        let LocalCommit { holder, snapshot, pin } = commit;
+        let LocalCommit { primary, snapshot, pin } = commit;
         let name = self.agent.instance.name.clone();
         let start = Instant::now();
 
@@ -154,7 +154,7 @@ impl HolderSteps {
                 in_time(node.open_commit_tunnel(name.clone(), standby)).await?
             }
         };
-        exchange(&mut tunnel, &Push { holder, snapshot, objects }).await?;
+        exchange(&mut tunnel, &Push { primary, snapshot, objects }).await?;
         self.tunnel = Some(tunnel);
         self.set_base(Some(pin));
 
@@ -210,7 +210,7 @@ fn pin_latest(folders: &DataFolders, name: &Name) -> io::Result<LocalCommit> {
         .content()
         .pin(snapshot.files.content)
         .map_err(io::Error::other)?;
-    Ok(LocalCommit { holder: folder.holder.clone(), snapshot, pin: Arc::new(pin) })
+    Ok(LocalCommit { primary: folder.primary.clone(), snapshot, pin: Arc::new(pin) })
 }
 
 fn no_snapshot() -> io::Error {

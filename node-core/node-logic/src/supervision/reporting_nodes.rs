@@ -1,7 +1,7 @@
 //! Index from each agent to the nodes that report it.
 //!
 //! Several nodes may report one agent: during a move, after a partition, or because the record of
-//! an offline node remains. The holder is the one online node whose report counts. The index also
+//! an offline node remains. The host is the one online node whose report counts. The index also
 //! remembers agents whose new records are still in transit, so that they are not started twice.
 
 use std::collections::BTreeMap;
@@ -149,7 +149,7 @@ impl ReportingNodes {
     /// Returns the online host of `name`, with the status. If several nodes report the agent, an
     /// active instance ranks first, then the higher epoch.
     #[must_use]
-    pub fn holder<'a>(
+    pub fn host_of<'a>(
         &self,
         name: &Name,
         view: LocalView<'a>,
