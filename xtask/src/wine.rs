@@ -54,12 +54,12 @@ impl Prefix {
         let prefix = Self(places::target().join("wine").join(name));
 
         // The prefix is set up again whenever the libraries or the settings have changed.
-        let stamp = prefix.path().join("recipe");
+        let marker = prefix.path().join("recipe");
         let recipe = format!("{LIBRARIES:?}{SETTINGS:?}");
-        let is_up_to_date = fs::read_to_string(&stamp).is_ok_and(|text| text == recipe);
+        let is_up_to_date = fs::read_to_string(&marker).is_ok_and(|text| text == recipe);
         if !is_up_to_date {
             prefix.create()?;
-            fs::write(&stamp, recipe).map_err(|source| io_failure(&stamp, source))?;
+            fs::write(&marker, recipe).map_err(|source| io_failure(&marker, source))?;
         }
 
         prefix.stop();

@@ -150,7 +150,8 @@ impl ContentStore {
             }
 
             check.admit(&path, kind == EntryKind::Folder)?;
-            // The entry has no stamp (metadata for the next scan), because it is not from a disk.
+            // The entry has no fingerprint (metadata for the next scan), because it is not from a
+            // disk.
             tree.push(Entry { path, attributes, kind }, None)?;
         }
 

@@ -20,7 +20,7 @@ use crate::{
     page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
     path::Bytes,
     record::{RecordedLeaf, Totals},
-    walk::Stamp,
+    walk::Fingerprint,
 };
 
 /// Average size of a leaf in bytes. With larger leaves, each changed file rewrites more bytes; with
@@ -52,7 +52,7 @@ pub(crate) struct TreeBuilder<'a> {
     /// Entries of the *open* leaf, the one that is being filled.
     entries: Vec<Entry>,
     /// File metadata for each of `entries`, by which the next scan recognises an unchanged file.
-    stamps: Vec<Option<Stamp>>,
+    fingerprints: Vec<Option<Fingerprint>>,
     /// Estimated size of the open leaf, in bytes.
     size: usize,
 }
@@ -60,7 +60,14 @@ pub(crate) struct TreeBuilder<'a> {
 impl<'a> TreeBuilder<'a> {
     /// Begins a tree without entries.
     pub(crate) fn new(store: &'a ContentStore, class: Class) -> Self {
-        Self { store, class, leaves: Vec::new(), entries: Vec::new(), stamps: Vec::new(), size: 0 }
+        Self {
+            store,
+            class,
+            leaves: Vec::new(),
+            entries: Vec::new(),
+            fingerprints: Vec::new(),
+            size: 0,
+        }
     }
 
     /// Returns `true` if the next entry begins a leaf.
@@ -75,7 +82,11 @@ impl<'a> TreeBuilder<'a> {
     }
 
     /// Adds an entry, whose path must sort after those of all earlier entries.
-    pub(crate) fn push(&mut self, entry: Entry, stamp: Option<Stamp>) -> Result<(), ContentError> {
+    pub(crate) fn push(
+        &mut self,
+        entry: Entry,
+        fingerprint: Option<Fingerprint>,
+    ) -> Result<(), ContentError> {
         if encoded_size(&entry) > ContentStore::MAX_OBJECT_LEN / 2 {
             let error = io::Error::other("its extended attributes have more than 128 KiB");
             return Err(ContentError::from(error).at(&entry.path.to_path()));
@@ -84,7 +95,7 @@ impl<'a> TreeBuilder<'a> {
         self.size += encoded_size(&entry);
         let is_last = ends_leaf(&entry, self.size);
         self.entries.push(entry);
-        self.stamps.push(stamp);
+        self.fingerprints.push(fingerprint);
 
         if is_last { self.close_leaf() } else { Ok(()) }
     }
@@ -161,9 +172,14 @@ impl<'a> TreeBuilder<'a> {
         let has_references = !page.references().is_empty();
         let child = Child { id: self.store.put_page(&page, self.class)?, first, has_references };
 
-        let stamps = mem::take(&mut self.stamps);
-        self.leaves
-            .push(Arc::new(RecordedLeaf { child, totals, is_closed, stamps, entries }));
+        let fingerprints = mem::take(&mut self.fingerprints);
+        self.leaves.push(Arc::new(RecordedLeaf {
+            child,
+            totals,
+            is_closed,
+            fingerprints,
+            entries,
+        }));
         self.size = 0;
 
         Ok(())

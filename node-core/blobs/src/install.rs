@@ -26,9 +26,9 @@ use crate::{
     ContentError, ContentStore, FileChange, FileKind,
     disk::{self, FolderHandle, Stat, StatKind},
     file::FileReader,
+    fingerprints::PYTHON_CACHE,
     page::Entry,
     path::TreePath,
-    stamps::PYTHON_CACHE,
     walk::{self, DiskEntry},
 };
 

@@ -9,7 +9,7 @@
 //!
 //! - A *tree* is a stored folder, and a *scan* reads a folder from the disk into a tree.
 //! - An *owner* is a name under which trees are *kept*, which protects them from eviction.
-//! - A *stamp* is a hash of a file's metadata, by which a scan skips unchanged files.
+//! - A *fingerprint* is a hash of a file's metadata, by which a scan skips unchanged files.
 //! - A *place* is a folder or file elsewhere on the computer that counts as part of an agent's data
 //!   folder.
 //!
@@ -62,6 +62,7 @@ mod excluded_files;
 mod extract;
 mod file;
 mod file_proxy;
+mod fingerprints;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod in_place;
@@ -84,7 +85,6 @@ mod record;
 mod record_cache;
 mod restore;
 mod scan;
-mod stamps;
 mod store;
 mod stream;
 #[cfg(test)]
@@ -102,6 +102,7 @@ pub use extract::extract_files;
 pub use file::FileChunk;
 pub use file_proxy::FileProxy;
 pub use file_proxy::outside::OutsideFiles;
+pub use fingerprints::FolderFingerprints;
 pub use in_place::{PlaceUpdate, TreeOrigin};
 pub use install::Installation;
 pub use journal::Journal;
@@ -113,7 +114,6 @@ pub use page::{Attributes, FileOwner};
 pub use path::{Bytes, is_same_database};
 pub use program::append_files;
 pub use scan::{CopyProgress, FirstPass, FirstPassOutcome, FolderWatch, FrozenFolder, ScanSource};
-pub use stamps::FolderStamps;
 pub use store::{ContentStore, EvictionGuard};
 pub use stream::draft::{Draft, DraftTarget};
 pub use stream::live::{LiveConnection, LiveExclusions, LiveFolder, LiveReader, LiveReport};

@@ -69,8 +69,8 @@ impl ContentStore {
             if let EntryKind::File { same_as, .. } = &mut entry.kind {
                 same_as.take_if(|first| is_grafted(first) != is_grafted(&path));
             }
-            let stamp = None;
-            tree.push(entry, stamp)?;
+            let fingerprint = None;
+            tree.push(entry, fingerprint)?;
         }
 
         let root = self.root(base.unwrap_or(source))?;

@@ -44,8 +44,8 @@ impl ContentStore {
         let mut tree = TreeBuilder::new(self, Class::Data);
         self.visit(id, &top, OnDamage::Fail, |mut entry| {
             entry.attributes.owner = owners.inherit(&entry.path, entry.attributes.owner);
-            let stamp = None;
-            tree.push(entry, stamp)
+            let fingerprint = None;
+            tree.push(entry, fingerprint)
         })?;
 
         let mut root = self.root(id)?;

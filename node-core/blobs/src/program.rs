@@ -182,8 +182,8 @@ impl ContentStore {
             if let EntryKind::File { same_as, .. } = &mut entry.kind {
                 *same_as = None;
             }
-            let stamp = None;
-            tree.push(entry, stamp)?;
+            let fingerprint = None;
+            tree.push(entry, fingerprint)?;
         }
 
         // Only data folders record an agent and their own attributes.

@@ -1,9 +1,9 @@
 //! Records of the last known state of folders.
 //!
 //! A *scan* reads a folder into a stored tree, and an *update* writes a tree to a folder. Both
-//! leave a record, which lists the tree's leaves (the pages of its file list) with a *stamp* for
-//! each file: a hash of its path and metadata. The next scan or update skips every file whose stamp
-//! still matches the record.
+//! leave a record, which lists the tree's leaves (the pages of its file list) with a *fingerprint*
+//! for each file: a hash of its path and metadata. The next scan or update skips every file whose
+//! fingerprint still matches the record.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::{
     disk::FileId,
     page::{Child, Entry, EntryKind},
     path::TreePath,
-    walk::{DiskEntry, Stamp},
+    walk::{DiskEntry, Fingerprint},
 };
 
 /// State of a folder after its last scan or update.
@@ -22,13 +22,14 @@ pub(crate) struct FolderRecord {
     /// Device and inode of the folder, which stay the same when it is renamed.
     pub(crate) folder: Option<FileId>,
     /// `true` if an update made the record, and `false` if a scan did. An update syncs all files.
-    /// That matters because a write through `mmap` is only sure to change a synced file's stamp.
+    /// That matters because a write through `mmap` is only sure to change a synced file's
+    /// fingerprint.
     pub(crate) is_written: bool,
     /// Successive records share their unchanged leaves.
     pub(crate) leaves: Vec<Arc<RecordedLeaf>>,
 }
 
-/// Leaf with the stamps of its files.
+/// Leaf with the fingerprints of its files.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct RecordedLeaf {
     pub(crate) child: Child,
@@ -36,8 +37,8 @@ pub(crate) struct RecordedLeaf {
     /// `true` if the leaf ends at a regular boundary. If it ends only because the tree does, it
     /// cannot be reused once more files follow.
     pub(crate) is_closed: bool,
-    /// Stamp of each entry; `None` if a change to the file might not change its stamp.
-    pub(crate) stamps: Vec<Option<Stamp>>,
+    /// Fingerprint of each entry; `None` if a change to the file might not change its fingerprint.
+    pub(crate) fingerprints: Vec<Option<Fingerprint>>,
     /// Copy of the entries, if the leaf has large files. The store may evict the leaf itself, for
     /// example when a scan found only new file times and its tree was discarded. Without this copy,
     /// the next scan would have to read the large files again.
@@ -52,14 +53,14 @@ impl FolderRecord {
         let first_file = disk_entries.first()?;
         let leaf = self.leaf_of(&first_file.path)?;
 
-        // A record that was built from a stored tree has no stamps, and so proves nothing.
-        if leaf.stamps.is_empty() {
+        // A record that was built from a stored tree has no fingerprints, and so proves nothing.
+        if leaf.fingerprints.is_empty() {
             return None;
         }
 
-        let files = disk_entries.get(..leaf.stamps.len())?;
-        for (file, stamp) in files.iter().zip(&leaf.stamps) {
-            if stamp.is_none() || file.stamp != *stamp {
+        let files = disk_entries.get(..leaf.fingerprints.len())?;
+        for (file, fingerprint) in files.iter().zip(&leaf.fingerprints) {
+            if fingerprint.is_none() || file.fingerprint != *fingerprint {
                 return None;
             }
         }
@@ -69,10 +70,10 @@ impl FolderRecord {
 
     /// Returns `true` if the file is unchanged since the record was made.
     pub(crate) fn is_current(&self, file: &DiskEntry) -> bool {
-        file.stamp.is_some()
+        file.fingerprint.is_some()
             && self
                 .leaf_of(&file.path)
-                .is_some_and(|leaf| leaf.stamps.contains(&file.stamp))
+                .is_some_and(|leaf| leaf.fingerprints.contains(&file.fingerprint))
     }
 
     /// Returns the leaf whose range of paths includes `path`.

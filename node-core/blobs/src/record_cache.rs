@@ -1,8 +1,8 @@
 //! In-memory cache of folder records, and the reader of their entries.
 //!
-//! A record has the stamps (hashes of metadata) that the files of a folder had at its last scan.
-//! The next scan looks up each file here, and reuses the earlier entry if the stamp is the same.
-//! Losing a record only costs time.
+//! A record has the fingerprints (hashes of metadata) that the files of a folder had at its last
+//! scan. The next scan looks up each file here, and reuses the earlier entry if the fingerprint is
+//! the same. Losing a record only costs time.
 
 use std::{cmp::Reverse, sync::Arc};
 
@@ -68,7 +68,8 @@ impl<'a> RecordReader<'a> {
             return Ok(None);
         };
 
-        let is_current = file.stamp.is_some() && leaf.stamps.get(index) == Some(&file.stamp);
+        let is_current =
+            file.fingerprint.is_some() && leaf.fingerprints.get(index) == Some(&file.fingerprint);
         Ok(Some(EarlierEntry { entry: entry.clone(), is_current }))
     }
 }
@@ -81,8 +82,8 @@ impl ContentStore {
         records.iter().find(|record| record.folder == Some(folder)).cloned()
     }
 
-    /// Builds a record without stamps from a stored tree. Every file then counts as changed, but
-    /// can be compared with its version in that tree.
+    /// Builds a record without fingerprints from a stored tree. Every file then counts as changed,
+    /// but can be compared with its version in that tree.
     pub(crate) fn record_of_tree(&self, id: ContentId) -> Result<FolderRecord, ContentError> {
         let children = match self.root(id) {
             // A lost tree gives an empty record, so that all files are read in full.
@@ -96,7 +97,7 @@ impl ContentStore {
                 child,
                 totals: Totals::default(),
                 is_closed: false,
-                stamps: Vec::new(),
+                fingerprints: Vec::new(),
                 entries: None,
             })
             .map(Arc::new)

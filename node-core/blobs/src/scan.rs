@@ -2,18 +2,18 @@
 //!
 //! A scan first lists all files, and then stores them in the order of their paths. The result is a
 //! *tree*, whose file list is split into pages called *leaves*. For an agent's data folder, the
-//! scan also leaves a *record* with a *stamp* (a hash of the metadata) for each file, so that the
-//! next scan reads only the files whose stamps have changed. With a [`FolderWatch`], it does not
-//! even list the others.
+//! scan also leaves a *record* with a *fingerprint* (a hash of the metadata) for each file, so that
+//! the next scan reads only the files whose fingerprints have changed. With a [`FolderWatch`], it
+//! does not even list the others.
 //!
 //! A program is paused while a consistent snapshot of its folder is taken. To shorten the pause,
 //! the folder can be *frozen*: see `freeze`.
 
 mod estimate;
+mod fingerprint_file;
 mod freeze;
 mod merge;
 mod source;
-mod stamp_file;
 #[cfg_attr(not(target_os = "linux"), path = "scan/no_watch.rs")]
 mod watch;
 
@@ -29,15 +29,15 @@ use std::{
 use covey_os::clock;
 use covey_types::{ContentId, Name, Wall};
 
+use self::{
+    fingerprint_file::FingerprintFile,
+    source::{CountedReader, ScannedPlaces},
+    watch::WatchedScan,
+};
 pub use self::{
     freeze::{FirstPass, FirstPassOutcome, FrozenFolder},
     source::{CopyProgress, ScanSource},
     watch::FolderWatch,
-};
-use self::{
-    source::{CountedReader, ScannedPlaces},
-    stamp_file::StampFile,
-    watch::WatchedScan,
 };
 use crate::{
     ContentError, ContentStore, FileProxy, StoredFolder,
@@ -67,7 +67,7 @@ pub(crate) struct Scan {
     /// Folders and files elsewhere on the computer that count as parts of `folder`.
     places: Option<ScannedPlaces>,
     /// File in which the record survives a restart of the node.
-    stamp_file: Option<StampFile>,
+    fingerprint_file: Option<FingerprintFile>,
     progress: Arc<CopyProgress>,
     /// Device and inode of `folder`.
     identity: Option<FileId>,
@@ -173,8 +173,8 @@ impl ContentStore {
         let attributes = Attributes { mode: 0o644, modified: Some(0), ..Attributes::default() };
 
         let mut tree = TreeBuilder::new(self, Class::Cached);
-        let stamp = None;
-        tree.push(Entry { path, attributes, kind }, stamp)?;
+        let fingerprint = None;
+        tree.push(Entry { path, attributes, kind }, fingerprint)?;
 
         let (agent, folder_attributes) = (None, None);
         let (stored, _leaves) = tree.finish(agent, folder_attributes)?;
@@ -225,10 +225,10 @@ impl Scan {
 
         let identity = folder.root().stat().map_err(with_path)?.id();
 
-        // A record with stamps lets us skip unchanged files. Without one, the last snapshot at
-        // least lets us reuse the unchanged chunks of large files.
-        let stamp_file = source.stamp_file.map(StampFile::new).transpose()?;
-        let record = match &stamp_file {
+        // A record with fingerprints lets us skip unchanged files. Without one, the last snapshot
+        // at least lets us reuse the unchanged chunks of large files.
+        let fingerprint_file = source.fingerprint_file.map(FingerprintFile::new).transpose()?;
+        let record = match &fingerprint_file {
             Some(file) => file.record(store),
             None if last.is_some() => store.record(identity),
             None => None,
@@ -245,7 +245,7 @@ impl Scan {
             folder,
             proxy,
             places: None,
-            stamp_file,
+            fingerprint_file,
             progress: source.progress.cloned().unwrap_or_default(),
             identity,
             data,
@@ -280,7 +280,7 @@ impl Scan {
         let store = self.store.clone();
         let class = self.class();
         let mut tree = TreeBuilder::new(&store, class);
-        let stamped_bytes = match self.watched.as_mut().and_then(WatchedScan::take_replaced) {
+        let fingerprinted_bytes = match self.watched.as_mut().and_then(WatchedScan::take_replaced) {
             Some(replaced) => self.merge_entries(&mut tree, &replaced)?,
             None => self.add_entries(&mut tree)?,
         };
@@ -293,8 +293,8 @@ impl Scan {
 
         let (agent, attributes) = self.data.clone().unzip();
         let (stored, leaves) = tree.finish(agent, attributes)?;
-        let record = if let Some(file) = &self.stamp_file {
-            file.remember(&store, leaves, stamped_bytes)
+        let record = if let Some(file) = &self.fingerprint_file {
+            file.remember(&store, leaves, fingerprinted_bytes)
         } else if class == Class::Data {
             store.remember(FolderRecord { folder: self.identity, is_written: false, leaves })
         } else {
@@ -307,7 +307,8 @@ impl Scan {
         Ok(stored)
     }
 
-    /// Adds all listed files to `tree`. Returns the total size of the files that got a new stamp.
+    /// Adds all listed files to `tree`. Returns the total size of the files that got a new
+    /// fingerprint.
     fn add_entries(&mut self, tree: &mut TreeBuilder<'_>) -> Result<u64, ContentError> {
         let store = self.store.clone();
         let class = self.class();
@@ -318,7 +319,7 @@ impl Scan {
 
         let total_bytes = disk_entries.iter().map(DiskEntry::file_size).sum();
         let mut done_bytes = 0;
-        let mut stamped_bytes = 0;
+        let mut fingerprinted_bytes = 0;
         self.progress.total_bytes.store(total_bytes, Ordering::Relaxed);
 
         let mut rest = disk_entries.as_slice();
@@ -330,25 +331,25 @@ impl Scan {
             // must still be the last one.
             if tree.is_between_leaves()
                 && let Some(leaf) = previous_record.unchanged_leaf(rest)
-                && (leaf.is_closed || leaf.stamps.len() == rest.len())
+                && (leaf.is_closed || leaf.fingerprints.len() == rest.len())
                 && store.has_all(vec![leaf.child.reference()], class)?
             {
-                rest = rest.get(leaf.stamps.len()..).unwrap_or_default();
+                rest = rest.get(leaf.fingerprints.len()..).unwrap_or_default();
                 done_bytes += leaf.totals.size;
                 tree.push_leaf(Arc::clone(leaf));
                 continue;
             }
 
             rest = tail;
-            stamped_bytes += self.add_entry(tree, file, &mut reader, &mut linked_contents)?;
+            fingerprinted_bytes += self.add_entry(tree, file, &mut reader, &mut linked_contents)?;
             done_bytes += file.file_size();
         }
 
         self.progress.done_bytes.store(total_bytes, Ordering::Relaxed);
-        Ok(stamped_bytes)
+        Ok(fingerprinted_bytes)
     }
 
-    /// Adds one file to `tree`. Returns its size if it got a new stamp, and 0 otherwise.
+    /// Adds one file to `tree`. Returns its size if it got a new fingerprint, and 0 otherwise.
     fn add_entry(
         &mut self,
         tree: &mut TreeBuilder<'_>,
@@ -368,31 +369,31 @@ impl Scan {
             previous => self.store_entry(file, previous.as_ref(), linked_contents)?,
         };
 
-        // A file that changed very recently gets no stamp, because another write within the same
-        // tick of the file system's clock would go unnoticed.
+        // A file that changed very recently gets no fingerprint, because another write within the
+        // same tick of the file system's clock would go unnoticed.
         let is_settled = is_current || file.is_older_than(self.started);
-        let stamp = if is_settled { file.stamp } else { None };
+        let fingerprint = if is_settled { file.fingerprint } else { None };
         if let Some(entry) = entry {
-            tree.push(entry, stamp)?;
+            tree.push(entry, fingerprint)?;
         }
 
-        Ok(if stamp.is_some() && !is_current {
+        Ok(if fingerprint.is_some() && !is_current {
             file.file_size()
         } else {
             0
         })
     }
 
-    /// Syncs the files that are about to get a new stamp.
+    /// Syncs the files that are about to get a new fingerprint.
     ///
     /// A write through `mmap` updates a file's times only if the memory page was clean. If we left
-    /// dirty pages, the program could change them without changing the stamp, and later scans would
-    /// miss the change.
+    /// dirty pages, the program could change them without changing the fingerprint, and later scans
+    /// would miss the change.
     fn sync_changes(&self) -> io::Result<()> {
         let files: Vec<&DiskEntry> = self
             .disk_entries
             .iter()
-            .filter(|file| self.gets_new_stamp(file))
+            .filter(|file| self.gets_new_fingerprint(file))
             .take(disk::MAX_SINGLE_SYNCS + 1)
             .collect();
 
@@ -420,7 +421,7 @@ impl Scan {
             .filter(|file| !self.previous_record.is_current(file))
     }
 
-    fn gets_new_stamp(&self, file: &DiskEntry) -> bool {
+    fn gets_new_fingerprint(&self, file: &DiskEntry) -> bool {
         file.stat.kind == StatKind::File
             && file.is_older_than(self.started)
             && !self.previous_record.is_current(file)

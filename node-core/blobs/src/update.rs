@@ -1,12 +1,12 @@
 //! Makes a folder equal to a tree by writing the differences.
 //!
 //! The entries of the tree and the files on the disk are both sorted by path, so an update goes
-//! through the two lists side by side, like a merge. It leaves a *record* with a *stamp* for each
-//! file, which is a hash of the file's metadata. The next update need not read a file whose stamp
-//! is unchanged.
+//! through the two lists side by side, like a merge. It leaves a *record* with a *fingerprint* for
+//! each file, which is a hash of the file's metadata. The next update need not read a file whose
+//! fingerprint is unchanged.
 //!
 //! The tree's entries come in pages called *leaves*. If a leaf is the same as in the record, and
-//! all its stamps match, it is skipped as a whole.
+//! all its fingerprints match, it is skipped as a whole.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -51,7 +51,7 @@ struct Update<'a> {
     /// Folders of the tree that were visited so far, including the root.
     folders: BTreeMap<TreePath, PendingAttributes>,
     /// Entries that `finish` has to sync. For a hard link, the value is the path that it links to,
-    /// which goes into its stamp. For all other entries it is `None`.
+    /// which goes into its fingerprint. For all other entries it is `None`.
     unsynced: BTreeMap<TreePath, Option<TreePath>>,
     /// Leaves that were visited so far, which become the record of this update.
     leaves: Vec<Arc<RecordedLeaf>>,
@@ -223,7 +223,10 @@ impl ContentStore {
 impl Update<'_> {
     /// Skips a leaf whose files are unchanged on the disk, and records only its folders.
     fn skip_leaf(&mut self, leaf: &Arc<RecordedLeaf>) -> Result<(), ContentError> {
-        let files = self.disk_entries.split_off(..leaf.stamps.len()).unwrap_or_default();
+        let files = self
+            .disk_entries
+            .split_off(..leaf.fingerprints.len())
+            .unwrap_or_default();
         for (index, DiskEntry { path, stat, .. }) in files.iter().enumerate() {
             let is_folder = stat.kind == StatKind::Folder;
             self.check.admit(path, is_folder)?;
@@ -243,7 +246,7 @@ impl Update<'_> {
     /// Compares each entry of a leaf with the disk, and writes the entries that differ.
     fn write_leaf(&mut self, child: Child) -> Result<(), ContentError> {
         let entries = self.store.entries(&child)?.ok_or(ContentError::Missing(self.tree))?;
-        let mut stamps = Vec::new();
+        let mut fingerprints = Vec::new();
 
         for entry in &entries {
             self.remove_before(Some(&entry.path))?;
@@ -273,10 +276,10 @@ impl Update<'_> {
                     .map_err(|error| error.at(&self.on_disk(&entry.path)))?;
             }
 
-            // If the entry was written, `finish` replaces this stamp.
-            let position = EntryPosition { leaf: self.leaves.len(), entry: stamps.len() };
+            // If the entry was written, `finish` replaces this fingerprint.
+            let position = EntryPosition { leaf: self.leaves.len(), entry: fingerprints.len() };
             self.positions.insert(entry.path.clone(), position);
-            stamps.push(file.and_then(|file| file.stamp));
+            fingerprints.push(file.and_then(|file| file.fingerprint));
         }
 
         let totals = Totals::from_entries(&entries);
@@ -285,7 +288,7 @@ impl Update<'_> {
             child,
             totals,
             is_closed,
-            stamps,
+            fingerprints,
             entries: None,
         }));
         Ok(())
@@ -427,7 +430,7 @@ impl Update<'_> {
     }
 
     /// Sets the final modes and times of the changed folders, and syncs all changes. Returns the
-    /// leaves with their new stamps.
+    /// leaves with their new fingerprints.
     fn finish(mut self) -> Result<Vec<Arc<RecordedLeaf>>, ContentError> {
         if self.unsynced.is_empty() {
             return Ok(self.leaves);
@@ -450,16 +453,17 @@ impl Update<'_> {
             let file = DiskEntry::new(path, location.stat()?, same_as);
             if let Some(position) = self.positions.get(&file.path)
                 && let Some(leaf) = self.leaves.get_mut(position.leaf)
-                && let Some(stamp) = Arc::make_mut(leaf).stamps.get_mut(position.entry)
+                && let Some(fingerprint) = Arc::make_mut(leaf).fingerprints.get_mut(position.entry)
             {
                 // Some file systems store times in whole seconds. There, a write right after ours
-                // could leave the stamp unchanged, so we record none for a recently changed file.
+                // could leave the fingerprint unchanged, so we record none for a recently changed
+                // file.
                 let has_subsecond_time = file
                     .stat
                     .inode
                     .is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
                 let is_reliable = has_subsecond_time || file.is_older_than(started);
-                *stamp = if is_reliable { file.stamp } else { None };
+                *fingerprint = if is_reliable { file.fingerprint } else { None };
             }
 
             if file.stat.kind != StatKind::Link {
@@ -469,7 +473,7 @@ impl Update<'_> {
 
         disk::sync_paths(self.folder.path(), &paths)?;
         // Wait for the file system's clock to tick, so that any write after this call gets a later
-        // time, and thus changes the file's stamp.
+        // time, and thus changes the file's fingerprint.
         thread::sleep(TIME_RESOLUTION);
         Ok(self.leaves)
     }

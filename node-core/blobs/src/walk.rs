@@ -1,6 +1,6 @@
 //! Lists the files of a folder in the order of a tree, without reading them.
 //!
-//! Scans and updates begin with such a walk, and compare each file's *stamp*, a hash of its
+//! Scans and updates begin with such a walk, and compare each file's *fingerprint*, a hash of its
 //! metadata, with an earlier one to find the files that have changed. A walk can also list a
 //! *place*: a folder elsewhere on this computer that snapshots treat as part of a data folder.
 
@@ -41,14 +41,15 @@ pub(crate) struct DiskEntry {
     /// For a hard link, the first path of the same file in the walk.
     pub(crate) same_as: Option<TreePath>,
     /// `None` on systems without inodes, where changes cannot be detected from metadata.
-    pub(crate) stamp: Option<Stamp>,
-    /// Time after a change from which `stamp` can be trusted, in milliseconds.
+    pub(crate) fingerprint: Option<Fingerprint>,
+    /// Time after a change from which `fingerprint` can be trusted, in milliseconds.
     margin_ms: u64,
 }
 
-/// Hash of the path and the metadata of a file. A changed stamp shows that the file has changed.
+/// Hash of the path and the metadata of a file. A changed fingerprint shows that the file has
+/// changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Stamp([u8; 16]);
+pub(crate) struct Fingerprint([u8; 16]);
 
 /// Glob patterns of the paths that a tree leaves out.
 #[derive(Debug)]
@@ -68,8 +69,8 @@ struct Walk<'a> {
     linked: BTreeMap<FileId, TreePath>,
 }
 
-impl Stamp {
-    /// Computes the stamp of a file; `None` on systems without inodes.
+impl Fingerprint {
+    /// Computes the fingerprint of a file; `None` on systems without inodes.
     fn of(path: &TreePath, stat: &Stat, same_as: Option<&TreePath>) -> Option<Self> {
         let inode = stat.inode?;
         let numbers = [
@@ -90,10 +91,10 @@ impl Stamp {
 }
 
 impl DiskEntry {
-    /// Describes the file at `path`, and computes its stamp.
+    /// Describes the file at `path`, and computes its fingerprint.
     pub(crate) fn new(path: TreePath, stat: Stat, same_as: Option<TreePath>) -> Self {
-        let stamp = Stamp::of(&path, &stat, same_as.as_ref());
-        Self { path, stat, same_as, stamp, margin_ms: TIME_MARGIN_MS }
+        let fingerprint = Fingerprint::of(&path, &stat, same_as.as_ref());
+        Self { path, stat, same_as, fingerprint, margin_ms: TIME_MARGIN_MS }
     }
 
     /// Returns the size of a regular file in bytes; 0 for other entries.
@@ -105,8 +106,8 @@ impl DiskEntry {
         }
     }
 
-    /// Returns `true` if the file last changed well before `started`. Only then can its stamp be
-    /// trusted, because two writes in quick succession may get the same file time.
+    /// Returns `true` if the file last changed well before `started`. Only then can its fingerprint
+    /// be trusted, because two writes in quick succession may get the same file time.
     pub(crate) fn is_older_than(&self, started: Wall) -> bool {
         let Some(inode) = self.stat.inode else { return false };
         let Ok(changed_ms) = u64::try_from(inode.changed / 1_000_000) else {

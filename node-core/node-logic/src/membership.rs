@@ -20,7 +20,7 @@
 //! - **M3 Late timers accuse nobody.** Time in which this node's timers did not run does not count
 //!   as a peer's silence, and late timers stretch every threshold.
 //! - **M4 Refutable.** An accusation no longer counts once the accused node has a later liveness
-//!   stamp. A node's stamp grows when it restarts, and each time it refutes an accusation.
+//!   version. A node's version grows when it restarts, and each time it refutes an accusation.
 //! - **M5 Waking first asks.** After waking from sleep, a node accuses no member, starts no agent
 //!   and claims no name until it has synchronized with a member and a grace period has passed.
 //! - **M6 Seen from inside.** The loss of a member counts as seen only if this node has been awake

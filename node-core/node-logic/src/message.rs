@@ -14,7 +14,7 @@ mod takeover_lease;
 #[cfg(test)]
 mod tests;
 
-pub use detector::{DetectorMessage, LivenessStamp, Reachability};
+pub use detector::{DetectorMessage, LivenessVersion, Reachability};
 pub use events::{EventBatch, EventSync};
 pub use gossip::{
     Digest, GossipDelta, NodeDigest, ShardDelta, ShardDigest, StateOutline, SyncMessage,

@@ -20,7 +20,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_blobs::FolderStamps;
+use covey_blobs::FolderFingerprints;
 use covey_os::{entropy, folder, volume};
 use covey_types::{Name, Wall, wire};
 use parking_lot::{Mutex, MutexGuard};
@@ -106,8 +106,8 @@ impl Leftovers {
     /// I/O errors.
     pub fn record_start(folder: &Path) -> io::Result<()> {
         // If the folder cannot be listed, all of its files count as written.
-        let stamps = FolderStamps::read(folder).unwrap_or_default();
-        fs::write(start_record_of(folder), wire::encode(&stamps))
+        let fingerprints = FolderFingerprints::read(folder).unwrap_or_default();
+        fs::write(start_record_of(folder), wire::encode(&fingerprints))
     }
 
     /// Sets aside the files that were written to `folder` since [`Self::record_start`], or all
@@ -130,10 +130,10 @@ impl Leftovers {
 
         let record = start_record_of(folder);
         let record_bytes = fs::read(&record).unwrap_or_default();
-        let stamps: FolderStamps = wire::decode(&record_bytes).unwrap_or_default();
+        let fingerprints: FolderFingerprints = wire::decode(&record_bytes).unwrap_or_default();
 
         // If the comparison fails, assume that the program wrote files, so that none are lost.
-        let has_written_files = stamps.remove_unchanged(folder).unwrap_or(true);
+        let has_written_files = fingerprints.remove_unchanged(folder).unwrap_or(true);
         if !has_written_files {
             return Ok(None);
         }

@@ -207,8 +207,8 @@ fn install() -> io::Result<PathBuf> {
     let lock = File::create(target.join("model-servers.lock"))?;
     lock.lock()?;
     let folder = target.join("model-servers");
-    let stamp = folder.join("installed.sh");
-    if fs::read_to_string(&stamp).is_ok_and(|script| script == INSTALL_SCRIPT) {
+    let marker = folder.join("installed.sh");
+    if fs::read_to_string(&marker).is_ok_and(|script| script == INSTALL_SCRIPT) {
         return Ok(folder);
     }
     if fs::exists(&folder)? {
@@ -220,7 +220,7 @@ fn install() -> io::Result<PathBuf> {
     if !status.success() {
         return Err(io::Error::other(format!("the installation failed: {status}")));
     }
-    fs::write(stamp, INSTALL_SCRIPT)?;
+    fs::write(marker, INSTALL_SCRIPT)?;
     Ok(folder)
 }
 

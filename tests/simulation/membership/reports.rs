@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_node_logic::{
     Input,
-    message::{DetectorMessage, LivenessStamp, Message},
+    message::{DetectorMessage, LivenessVersion, Message},
     node::NodeState,
 };
 use covey_simulator::World;
@@ -35,9 +35,9 @@ fn false_accusation_ends_with_everyone_agreeing_on_alive() {
         let accused = run_agent(&mut world, 0, &name("counter"));
         let accuser = (accused + 1) % 4;
         let old_starts = world.starts.clone();
-        let stamp =
-            LivenessStamp { incarnation: world.machine(accused).disk.incarnation, refuted: 0 };
-        let accusation = DetectorMessage::Accusation { target: world.id(accused), stamp };
+        let version =
+            LivenessVersion { incarnation: world.machine(accused).disk.incarnation, refuted: 0 };
+        let accusation = DetectorMessage::Accusation { target: world.id(accused), version };
 
         for index in (0..4).filter(|index| *index != accuser) {
             let from = world.id(accuser);

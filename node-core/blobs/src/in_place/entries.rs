@@ -149,8 +149,8 @@ impl ContentStore {
 
             let chosen = if scope_of(&path).is_some() { in_source } else { in_base };
             if let Some(entry) = chosen {
-                let stamp = None;
-                tree.push(entry, stamp)?;
+                let fingerprint = None;
+                tree.push(entry, fingerprint)?;
             }
         }
 

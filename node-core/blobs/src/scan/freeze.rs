@@ -34,7 +34,7 @@ const MAX_COPIED_FILE_BYTES: u64 = 16 << 20;
 /// Maximum size of all copies in memory, in bytes.
 const MAX_COPIED_BYTES: u64 = 48 << 20;
 /// Number of quiet files, and their size in bytes, from which a first pass is worth its time. Only
-/// that pass stamps files, so every pause copies them again until there is one.
+/// that pass fingerprints files, so every pause copies them again until there is one.
 const MIN_QUIET_FILES: usize = 16;
 const MIN_QUIET_BYTES: u64 = 1 << 20;
 
@@ -136,8 +136,8 @@ impl ContentStore {
         let _guard = self.guard();
         let mut scan = Scan::list_source(self, source, Some(agent), last)?;
 
-        // A file must be synced before it gets a new stamp, which would prolong the pause. Only
-        // files older than `started` get one, so we set that to zero to rule out all of them.
+        // A file must be synced before it gets a new fingerprint, which would prolong the pause.
+        // Only files older than `started` get one, so we set that to zero to rule out all of them.
         scan.started = Wall(0);
         scan.captured_files = scan.capture_changes()?;
 
@@ -205,8 +205,8 @@ impl Scan {
                 && !previous.is_current
                 && previous.entry.size() >= file.stat.size - file.stat.size / 16
             {
-                // Without a stamp, the outdated entry counts as changed in the next scan.
-                file.stamp = None;
+                // Without a fingerprint, the outdated entry counts as changed in the next scan.
+                file.fingerprint = None;
                 self.deferred_files.push(file.path.clone());
             }
         }

@@ -14,7 +14,8 @@ use crate::{ContentError, builder::TreeBuilder, path::TreePath, record_cache::Re
 
 impl Scan {
     /// Adds the listed files to `tree`, and all other entries of the previous tree except for those
-    /// at or below a `replaced` path. Returns the total size of the files that got a new stamp.
+    /// at or below a `replaced` path. Returns the total size of the files that got a new
+    /// fingerprint.
     ///
     /// The caller has checked that the previous tree is complete, and holds an eviction guard.
     pub(super) fn merge_entries(
@@ -27,12 +28,13 @@ impl Scan {
         let mut files = mem::take(&mut self.disk_entries).into_iter().peekable();
         let mut reader = RecordReader::new(&store, &record);
         let mut linked_contents = BTreeMap::new();
-        let mut stamped_bytes = 0;
+        let mut fingerprinted_bytes = 0;
 
         for (index, leaf) in record.leaves.iter().enumerate() {
             let first = &leaf.child.first;
             while let Some(file) = files.next_if(|file| file.path < *first) {
-                stamped_bytes += self.add_entry(tree, &file, &mut reader, &mut linked_contents)?;
+                fingerprinted_bytes +=
+                    self.add_entry(tree, &file, &mut reader, &mut linked_contents)?;
             }
 
             let next_leaf = record.leaves.get(index + 1);
@@ -49,25 +51,26 @@ impl Scan {
             let entries = store.entries(&leaf.child)?.ok_or_else(|| {
                 io::Error::other("a part of the previous snapshot was lost meanwhile")
             })?;
-            for (entry, stamp) in entries.into_iter().zip(&leaf.stamps) {
+            for (entry, fingerprint) in entries.into_iter().zip(&leaf.fingerprints) {
                 let mut is_listed = false;
                 while let Some(file) = files.next_if(|file| file.path <= entry.path) {
                     is_listed = file.path == entry.path;
-                    stamped_bytes +=
+                    fingerprinted_bytes +=
                         self.add_entry(tree, &file, &mut reader, &mut linked_contents)?;
                 }
 
                 if !is_listed && !is_within(replaced, &entry.path) {
-                    tree.push(entry, *stamp)?;
+                    tree.push(entry, *fingerprint)?;
                 }
             }
         }
 
         for file in files {
-            stamped_bytes += self.add_entry(tree, &file, &mut reader, &mut linked_contents)?;
+            fingerprinted_bytes +=
+                self.add_entry(tree, &file, &mut reader, &mut linked_contents)?;
         }
 
-        Ok(stamped_bytes)
+        Ok(fingerprinted_bytes)
     }
 }
 

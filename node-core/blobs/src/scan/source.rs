@@ -33,9 +33,10 @@ pub struct ScanSource<'a> {
     /// Places to include. Like a mount, each hides whatever `folder` has at its path (its `key`).
     /// The parent of that path must exist in `folder`.
     pub places: &'a [OutsidePlace],
-    /// File that saves the stamps (hashes of metadata) by which a scan recognizes unchanged files,
-    /// so that they survive a restart. Scans with the same file share them, whatever their folder.
-    pub stamp_file: Option<&'a Path>,
+    /// File that saves the fingerprints (hashes of metadata) by which a scan recognizes unchanged
+    /// files, so that they survive a restart. Scans with the same file share them, whatever their
+    /// folder.
+    pub fingerprint_file: Option<&'a Path>,
     pub progress: Option<&'a Arc<CopyProgress>>,
     /// Watch of the folder, with which the scan looks only at files that may have changed.
     pub watch: Option<&'a FolderWatch>,
@@ -71,7 +72,7 @@ impl<'a> ScanSource<'a> {
             exclude: &[],
             proxy: None,
             places: &[],
-            stamp_file: None,
+            fingerprint_file: None,
             progress: None,
             watch: None,
         }

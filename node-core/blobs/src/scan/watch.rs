@@ -3,8 +3,8 @@
 //! The kernel queues an event for each change (`inotify(7)`), and scans and flushes read the queue;
 //! nothing runs between them. Writes through `mmap` and Linux AIO raise no event, but they need an
 //! open file, and opening raises one. So a file that was opened or listed is a *suspect*, whose
-//! stamp every scan checks until `/proc` shows that nobody writes to it. Opens and closes cannot be
-//! counted instead, because the kernel merges identical events.
+//! fingerprint every scan checks until `/proc` shows that nobody writes to it. Opens and closes
+//! cannot be counted instead, because the kernel merges identical events.
 //!
 //! An event names only the hard link that was used, so a file with several stays a suspect.
 //!
@@ -37,7 +37,7 @@ use crate::{
     path::TreePath,
 };
 
-/// Number of suspects whose stamps take a few milliseconds to check.
+/// Number of suspects whose fingerprints take a few milliseconds to check.
 const MANY_SUSPECTS: usize = 1_024;
 /// Longest wait before another attempt to watch a folder.
 const MAX_RETRY_WAIT: Duration = Duration::from_hours(1);
@@ -166,11 +166,11 @@ fn flush_changes(changes: &Mutex<Changes>, source: ScanSource<'_>) -> Result<(),
     let mut known = changes.lock();
     for file in files {
         if file
-            .with_early_stamp()
+            .with_early_fingerprint()
             .is_some_and(|early| early.is_older_than(started))
             && let Some(suspect) = known.suspects.get_mut(&file.path)
         {
-            suspect.flushed = file.stamp;
+            suspect.flushed = file.fingerprint;
         }
     }
 

@@ -356,8 +356,8 @@ impl ContentStore {
                 }
             };
 
-            let stamp = None;
-            tree.push(Entry { path: tree_path, attributes, kind }, stamp)?;
+            let fingerprint = None;
+            tree.push(Entry { path: tree_path, attributes, kind }, fingerprint)?;
         }
 
         let (stored, _leaves) = tree.finish(agent, folder)?;

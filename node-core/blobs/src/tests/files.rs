@@ -257,7 +257,7 @@ fn scan_reads_only_changed_files() {
     write(&source, "150-large", bytes(1, 1 << 20));
     let scan = |last| {
         let mut scan = Scan::new(&store, source.path(), Some(&agent()), &[], last).unwrap();
-        // Lets the files appear a minute old, so that they get stamps.
+        // Lets the files appear a minute old, so that they get fingerprints.
         scan.started = Wall(scan.started.0 + 60_000);
         scan.finish().unwrap()
     };
@@ -282,7 +282,7 @@ fn large_file_is_not_read_again_after_its_neighbour_was_touched() {
     write(&source, "lock", "");
     let scan = |last| {
         let mut scan = Scan::new(&store, source.path(), Some(&agent()), &[], last).unwrap();
-        // Lets the files appear a minute old, so that they get stamps.
+        // Lets the files appear a minute old, so that they get fingerprints.
         scan.started = Wall(scan.started.0 + 60_000);
         Some(scan.finish().unwrap().content)
     };

@@ -4,14 +4,14 @@ use std::{collections::BTreeMap, io};
 
 use serde::{Deserialize, Serialize};
 
-use super::{DiskEntry, Stamp, Walk};
+use super::{DiskEntry, Fingerprint, Walk};
 use crate::{
     ContentError, OutsidePlace,
     disk::{EntryLocation, FolderHandle},
     path::TreePath,
 };
 
-/// Margin of an early stamp, in milliseconds: two ticks of the slowest kernel clock (100 Hz).
+/// Margin of an early fingerprint, in milliseconds: two ticks of the slowest kernel clock (100 Hz).
 const TICK_MARGIN_MS: u64 = 20;
 
 /// Paths of a tree that a partial walk lists.
@@ -26,18 +26,19 @@ pub(crate) enum Depth {
 }
 
 impl DiskEntry {
-    /// Returns this entry with an *early stamp*, which is trusted one tick of the clock after a
-    /// change; `None` if the file system has coarser times.
+    /// Returns this entry with an *early fingerprint*, which is trusted one tick of the clock after
+    /// a change; `None` if the file system has coarser times.
     ///
-    /// An early stamp misses a write that is still in progress, so it suits only a caller that is
-    /// told when writes end. It never equals the ordinary stamp, so that no other relies on it.
-    pub(crate) fn with_early_stamp(&self) -> Option<Self> {
+    /// An early fingerprint misses a write that is still in progress, so it suits only a caller
+    /// that is told when writes end. It never equals the ordinary fingerprint, so that no other
+    /// relies on it.
+    pub(crate) fn with_early_fingerprint(&self) -> Option<Self> {
         if self.stat.inode?.changed % 1_000_000_000 == 0 {
             return None;
         }
 
-        let stamp = Stamp(self.stamp?.0.map(|byte| !byte));
-        Some(Self { stamp: Some(stamp), margin_ms: TICK_MARGIN_MS, ..self.clone() })
+        let fingerprint = Fingerprint(self.fingerprint?.0.map(|byte| !byte));
+        Some(Self { fingerprint: Some(fingerprint), margin_ms: TICK_MARGIN_MS, ..self.clone() })
     }
 }
 

@@ -10,7 +10,7 @@ use std::{
 use bytes::Bytes;
 use covey_node_logic::{
     Input,
-    message::{DetectorMessage, Hello, LivenessStamp, LobbyAnswer, LobbyRequest, Message},
+    message::{DetectorMessage, Hello, LivenessVersion, LobbyAnswer, LobbyRequest, Message},
 };
 use covey_types::{ClusterId, Incarnation, NodeId, Wall};
 use tokio::{
@@ -186,8 +186,8 @@ pub(super) async fn connected_pair() -> (Peer, Peer) {
 }
 
 pub(super) fn heartbeat(seq: u64) -> Message {
-    let stamp = LivenessStamp { incarnation: Incarnation(1), refuted: 0 };
-    Message::Detector(DetectorMessage::Heartbeat { stamp, seq, resuming: false })
+    let version = LivenessVersion { incarnation: Incarnation(1), refuted: 0 };
+    Message::Detector(DetectorMessage::Heartbeat { version, seq, resuming: false })
 }
 
 pub(super) fn hello(name: &str) -> Hello {

@@ -1,8 +1,8 @@
 //! Heartbeats, their echoes, and graceful leaves.
 //!
-//! Every node sends heartbeats to its connected peers. They carry a liveness *stamp*, which begins
-//! with the sender's *incarnation* (the number of its current run), so that delayed messages can be
-//! recognized. Some heartbeats are echoed, which measures the round trip.
+//! Every node sends heartbeats to its connected peers. They carry a liveness *version*, which
+//! begins with the sender's *incarnation* (the number of its current run), so that delayed messages
+//! can be recognized. Some heartbeats are echoed, which measures the round trip.
 
 use covey_types::{
     event::DownCause,
@@ -15,7 +15,7 @@ use crate::{
         Membership,
         machine::{PeerChange, send},
     },
-    message::{DetectorMessage, LivenessStamp},
+    message::{DetectorMessage, LivenessVersion},
     outbox::{InternalEvent, Outbox},
     records::PeerState,
 };
@@ -26,7 +26,7 @@ impl Membership {
 
     /// Sends the current heartbeat to `node`, and notes the time if an echo is expected.
     pub(super) fn send_heartbeat(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
-        let stamp = self.stamp;
+        let version = self.version;
         let seq = self.seq;
         let resuming = self.is_resuming(self.me);
 
@@ -36,7 +36,7 @@ impl Membership {
             peer.on_echo_requested(now.at, seq);
         }
 
-        send(node, DetectorMessage::Heartbeat { stamp, seq, resuming }, out);
+        send(node, DetectorMessage::Heartbeat { version, seq, resuming }, out);
     }
 
     /// Handles a heartbeat, which clears all suspicion of its sender.
@@ -44,16 +44,16 @@ impl Membership {
         &mut self,
         now: Now,
         from: NodeId,
-        stamp: LivenessStamp,
+        version: LivenessVersion,
         seq: u64,
         resuming: bool,
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
-        let incarnation = stamp.incarnation;
+        let incarnation = version.incarnation;
 
         // Heartbeats after a graceful leave are late messages of an incarnation that ended.
-        if stamp < peer.stamp || peer.left == Some(incarnation) {
+        if version < peer.version || peer.left == Some(incarnation) {
             return;
         }
 
@@ -66,11 +66,11 @@ impl Membership {
         }
 
         peer.sleep_start = None;
-        if incarnation > peer.stamp.incarnation {
-            peer.begin_incarnation(stamp);
+        if incarnation > peer.version.incarnation {
+            peer.begin_incarnation(version);
         }
 
-        peer.stamp = stamp;
+        peer.version = version;
         peer.is_resuming = resuming;
         peer.phi.record_heartbeat(now.at);
         peer.heard_at = now.at;
@@ -101,9 +101,9 @@ impl Membership {
         out: &mut Outbox,
     ) {
         if let Some(peer) = self.peers.get_mut(&from)
-            && peer.stamp.incarnation <= incarnation
+            && peer.version.incarnation <= incarnation
         {
-            peer.stamp = peer.stamp.max(LivenessStamp { incarnation, refuted: 0 });
+            peer.version = peer.version.max(LivenessVersion { incarnation, refuted: 0 });
             peer.left = Some(incarnation);
             self.set_state(now, from, PeerChange::Gone(DownCause::Left), out);
         }
@@ -113,7 +113,7 @@ impl Membership {
     pub fn leave(&mut self, out: &mut Outbox) {
         self.leaving = true;
         for node in self.connected() {
-            send(node, DetectorMessage::Goodbye { incarnation: self.stamp.incarnation }, out);
+            send(node, DetectorMessage::Goodbye { incarnation: self.version.incarnation }, out);
         }
     }
 }

@@ -46,7 +46,7 @@ impl Membership {
         let silence = peer.silence(now.at);
         let state = peer.state;
         let accuser_count = peer.accusers.len();
-        let incarnation = peer.stamp.incarnation;
+        let incarnation = peer.version.incarnation;
 
         let is_probe_due = peer.probe_at <= now.at;
         if is_probe_due {

@@ -88,7 +88,7 @@ impl Membership {
         peer.redials = 1;
         out.effect(Effect::Dial { peer: node, addresses: Vec::new() });
 
-        let incarnation = peer.stamp.incarnation;
+        let incarnation = peer.version.incarnation;
         self.broadcast(node, DetectorMessage::Probe { target: node, incarnation }, out);
     }
 
@@ -126,7 +126,7 @@ impl Membership {
         if peer.state.is_present() && may_accuse {
             let report = DetectorMessage::ProbeAnswer {
                 target: node,
-                incarnation: peer.stamp.incarnation,
+                incarnation: peer.version.incarnation,
                 reach: Reachability::Refused,
             };
             self.broadcast(node, report, out);
@@ -145,7 +145,7 @@ impl Membership {
             return;
         }
 
-        let incarnation = peer.stamp.incarnation;
+        let incarnation = peer.version.incarnation;
         self.broadcast(node, DetectorMessage::Probe { target: node, incarnation }, out);
     }
 

@@ -20,7 +20,7 @@ use crate::{
     membership::{
         Health, Roster, peer::Peer, sleep::SleepState, views::PublishedViews, witness::WitnessLog,
     },
-    message::{DetectorMessage, LivenessStamp, Message},
+    message::{DetectorMessage, LivenessVersion, Message},
     outbox::{Effect, InternalEvent, Liveness, Outbox},
     records::PeerState,
 };
@@ -29,8 +29,8 @@ use crate::{
 #[derive(Debug)]
 pub struct Membership {
     pub(super) me: NodeId,
-    /// Liveness stamp of this node, which its heartbeats carry.
-    pub(super) stamp: LivenessStamp,
+    /// Liveness version of this node, which its heartbeats carry.
+    pub(super) version: LivenessVersion,
     pub(super) peers: BTreeMap<NodeId, Peer>,
     /// Sequence number of the latest heartbeat of this node.
     pub(super) seq: u64,
@@ -72,7 +72,7 @@ impl Membership {
     pub fn new(now: Now, me: NodeId, incarnation: Incarnation) -> Self {
         Self {
             me,
-            stamp: LivenessStamp { incarnation, refuted: 0 },
+            version: LivenessVersion { incarnation, refuted: 0 },
             peers: BTreeMap::new(),
             seq: 0,
             heartbeat_at: now.at + HEARTBEAT_INTERVAL,
@@ -211,8 +211,8 @@ impl Membership {
         out: &mut Outbox,
     ) {
         match message {
-            DetectorMessage::Heartbeat { stamp, seq, resuming } => {
-                self.on_heartbeat(now, from, stamp, seq, resuming, out);
+            DetectorMessage::Heartbeat { version, seq, resuming } => {
+                self.on_heartbeat(now, from, version, seq, resuming, out);
             }
             DetectorMessage::Echo { seq } => {
                 if let Some(peer) = self.peers.get_mut(&from) {
@@ -225,11 +225,11 @@ impl Membership {
             DetectorMessage::ProbeAnswer { target, incarnation, reach } => {
                 self.on_probe_answer(now, from, target, incarnation, reach, out);
             }
-            DetectorMessage::Accusation { target, stamp } => {
-                self.on_accusation(from, target, stamp, out);
+            DetectorMessage::Accusation { target, version } => {
+                self.on_accusation(from, target, version, out);
             }
-            DetectorMessage::Refutation { target, stamp } => {
-                self.on_refutation(now, target, stamp, out);
+            DetectorMessage::Refutation { target, version } => {
+                self.on_refutation(now, target, version, out);
             }
             DetectorMessage::Sleep { incarnation, seq } => {
                 self.on_sleep(now, from, incarnation, seq, out);

@@ -17,7 +17,7 @@ use covey_types::{
 
 use crate::{
     membership::{PhiEstimator, loss::Absence},
-    message::LivenessStamp,
+    message::LivenessVersion,
     records::PeerState,
 };
 
@@ -27,8 +27,8 @@ pub struct Peer {
     pub state: PeerState,
     /// Time of the latest change of `state`.
     pub since: Wall,
-    /// Latest known liveness stamp.
-    pub stamp: LivenessStamp,
+    /// Latest known liveness version.
+    pub version: LivenessVersion,
     /// End of the time that a new member has to connect.
     pub awaited_until: Instant,
     /// Incarnation that left gracefully.
@@ -51,7 +51,7 @@ pub struct Peer {
     pub remote_heartbeat: Option<Instant>,
     /// Time at which the silence of the peer became unusually long; indirect probes start then.
     pub doubtful_since: Option<Instant>,
-    /// Members that also suspect the peer since its latest liveness stamp.
+    /// Members that also suspect the peer since its latest liveness version.
     pub accusers: BTreeSet<NodeId>,
     /// Earliest time of the next dial attempt.
     pub dial_at: Instant,
@@ -91,7 +91,7 @@ impl Peer {
         Self {
             state: PeerState::Unseen,
             since,
-            stamp: LivenessStamp::default(),
+            version: LivenessVersion::default(),
             awaited_until: discovered_at + SETTLE_TIMEOUT,
             left: None,
             sleep_start: None,
@@ -156,8 +156,8 @@ impl Peer {
     }
 
     /// Starts a new incarnation: the state of the previous incarnation is void.
-    pub fn begin_incarnation(&mut self, stamp: LivenessStamp) {
-        self.stamp = stamp;
+    pub fn begin_incarnation(&mut self, version: LivenessVersion) {
+        self.version = version;
         self.heartbeats = 0;
         self.phi.reset();
         self.remote_heartbeat = None;

@@ -85,7 +85,7 @@ impl Membership {
         let is_refusing = peer.refused.is_some_and(|at| now.at.since(at) < Self::REFUSAL_TTL);
         let (incarnation, reach) = if is_heard {
             let silence_ms = u32::try_from(silence.as_millis()).unwrap_or(u32::MAX);
-            (peer.stamp.incarnation, Reachability::Heard { silence_ms })
+            (peer.version.incarnation, Reachability::Heard { silence_ms })
         } else if is_refusing && may_accuse {
             (probed_incarnation, Reachability::Refused)
         } else {
@@ -115,7 +115,7 @@ impl Membership {
         };
 
         // Evidence about another run of the peer says nothing about this run.
-        if incarnation != peer.stamp.incarnation || !peer.state.is_present() {
+        if incarnation != peer.version.incarnation || !peer.state.is_present() {
             return;
         }
 

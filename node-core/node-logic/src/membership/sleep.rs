@@ -118,7 +118,7 @@ impl Membership {
     pub fn suspend(&mut self, now: Now, out: &mut Outbox) {
         self.sleep_state = SleepState::Asleep { since: now.at };
 
-        let incarnation = self.stamp.incarnation;
+        let incarnation = self.version.incarnation;
         for node in self.connected() {
             send(node, DetectorMessage::Sleep { incarnation, seq: self.seq }, out);
         }
@@ -190,7 +190,7 @@ impl Membership {
         out: &mut Outbox,
     ) {
         if let Some(peer) = self.peers.get_mut(&from)
-            && peer.stamp.incarnation == incarnation
+            && peer.version.incarnation == incarnation
             && peer.state.is_present()
         {
             peer.sleep_start = Some((incarnation, seq));

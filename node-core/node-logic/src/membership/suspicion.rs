@@ -1,8 +1,8 @@
 //! Accusations of suspects and their refutation.
 //!
 //! As in Das et al. (2002), section 4.2, a suspicion is broadcast, and the suspect refutes it by
-//! raising the count in its liveness stamp. Of two stamps, the greater is the later. In Covey an
-//! accusation alone marks no node as down: every node judges by the heartbeats that it receives
+//! raising the count in its liveness version. Of two versions, the greater is the later. In Covey
+//! an accusation alone marks no node as down: every node judges by the heartbeats that it receives
 //! itself or that probed members report. An accusation only lets the suspect respond, and
 //! independent accusations shorten the timeout (Dadgar et al. (2018), section IV.B).
 
@@ -19,7 +19,7 @@ use crate::{
         Membership,
         machine::{PeerChange, send},
     },
-    message::{DetectorMessage, LivenessStamp},
+    message::{DetectorMessage, LivenessVersion},
     outbox::Outbox,
     records::PeerState,
 };
@@ -55,7 +55,7 @@ impl Membership {
     /// ones to a few random members.
     pub(super) fn accuse(&self, target: NodeId, is_first: bool, out: &mut Outbox) {
         let Some(peer) = self.peers.get(&target) else { return };
-        let accusation = DetectorMessage::Accusation { target, stamp: peer.stamp };
+        let accusation = DetectorMessage::Accusation { target, version: peer.version };
         if peer.connected {
             send(target, accusation, out);
         }
@@ -76,44 +76,44 @@ impl Membership {
         &mut self,
         from: NodeId,
         target: NodeId,
-        stamp: LivenessStamp,
+        version: LivenessVersion,
         out: &mut Outbox,
     ) {
         if target == self.me {
-            self.refute(from, stamp, out);
+            self.refute(from, version, out);
             return;
         }
 
         let Some(peer) = self.peers.get_mut(&target) else {
             return;
         };
-        if !peer.state.is_present() || stamp.incarnation != peer.stamp.incarnation {
+        if !peer.state.is_present() || version.incarnation != peer.version.incarnation {
             return;
         }
 
-        if stamp < peer.stamp {
+        if version < peer.version {
             // The suspect has refuted this already, but the accuser has missed the refutation.
-            send(from, DetectorMessage::Refutation { target, stamp: peer.stamp }, out);
+            send(from, DetectorMessage::Refutation { target, version: peer.version }, out);
         } else {
             peer.accusers.insert(from);
         }
     }
 
-    /// Refutes an accusation of this node by raising the count in its stamp. If the count was
+    /// Refutes an accusation of this node by raising the count in its version. If the count was
     /// raised already, only the accuser gets a response.
-    fn refute(&mut self, from: NodeId, stamp: LivenessStamp, out: &mut Outbox) {
-        if stamp.incarnation != self.stamp.incarnation || self.leaving || self.is_asleep() {
+    fn refute(&mut self, from: NodeId, version: LivenessVersion, out: &mut Outbox) {
+        if version.incarnation != self.version.incarnation || self.leaving || self.is_asleep() {
             return;
         }
 
         let target = self.me;
-        if stamp < self.stamp {
-            send(from, DetectorMessage::Refutation { target, stamp: self.stamp }, out);
+        if version < self.version {
+            send(from, DetectorMessage::Refutation { target, version: self.version }, out);
             return;
         }
 
-        self.stamp.refuted = stamp.refuted.saturating_add(1);
-        let refutation = DetectorMessage::Refutation { target, stamp: self.stamp };
+        self.version.refuted = version.refuted.saturating_add(1);
+        let refutation = DetectorMessage::Refutation { target, version: self.version };
         for node in self.connected() {
             send(node, refutation, out);
         }
@@ -124,7 +124,7 @@ impl Membership {
         &mut self,
         now: Now,
         target: NodeId,
-        stamp: LivenessStamp,
+        version: LivenessVersion,
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else {
@@ -133,12 +133,12 @@ impl Membership {
 
         // A refutation from another run (incarnation) of the peer is ignored. A new run counts only
         // after its first heartbeat has arrived here.
-        let same_incarnation = stamp.incarnation == peer.stamp.incarnation;
-        if !same_incarnation || stamp <= peer.stamp || !peer.state.is_present() {
+        let same_incarnation = version.incarnation == peer.version.incarnation;
+        if !same_incarnation || version <= peer.version || !peer.state.is_present() {
             return;
         }
 
-        peer.stamp = stamp;
+        peer.version = version;
         peer.remote_heartbeat = Some(now.at);
         let accusers = std::mem::take(&mut peer.accusers);
         peer.clear_suspicion();
@@ -149,7 +149,7 @@ impl Membership {
 
         // The accusers may be unable to hear the suspect directly.
         for node in accusers {
-            send(node, DetectorMessage::Refutation { target, stamp }, out);
+            send(node, DetectorMessage::Refutation { target, version }, out);
         }
     }
 }

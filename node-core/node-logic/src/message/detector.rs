@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub enum DetectorMessage {
     /// Periodic sign of life, sent to every connected member.
     Heartbeat {
-        stamp: LivenessStamp,
+        version: LivenessVersion,
         seq: u64,
         /// `true` while the sender synchronizes after a resume from sleep.
         resuming: bool,
@@ -36,15 +36,15 @@ pub enum DetectorMessage {
     /// member, and to the suspect first.
     Accusation {
         target: NodeId,
-        /// Latest liveness stamp known to the sender.
-        stamp: LivenessStamp,
+        /// Latest liveness version known to the sender.
+        version: LivenessVersion,
     },
     /// Refutation of an accusation; sent by the accused node to every member, and relayed to the
     /// accusers.
     Refutation {
         target: NodeId,
-        /// Newer liveness stamp of the accused node.
-        stamp: LivenessStamp,
+        /// Newer liveness version of the accused node.
+        version: LivenessVersion,
     },
     /// Announcement that the machine of the sender goes to sleep; its membership continues.
     Sleep {
@@ -62,8 +62,8 @@ impl DetectorMessage {
     #[must_use]
     pub fn incarnation(&self, from: NodeId) -> Option<(NodeId, Incarnation)> {
         match self {
-            Self::Heartbeat { stamp, .. } => Some((from, stamp.incarnation)),
-            Self::Refutation { target, stamp } => Some((*target, stamp.incarnation)),
+            Self::Heartbeat { version, .. } => Some((from, version.incarnation)),
+            Self::Refutation { target, version } => Some((*target, version.incarnation)),
             Self::Echo { .. }
             | Self::Probe { .. }
             | Self::ProbeAnswer { .. }
@@ -74,13 +74,13 @@ impl DetectorMessage {
     }
 }
 
-/// Liveness stamp of a node; the greater stamp is the later.
+/// Liveness version of a node; the greater version is the later.
 ///
 /// In Das et al. (2002), section 4.2, a node raises its incarnation to refute a suspicion. In Covey
 /// an incarnation identifies one run of the node and versions its node record, so the node raises
 /// the separate count `refuted` instead.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct LivenessStamp {
+pub struct LivenessVersion {
     pub incarnation: Incarnation,
     /// Number of accusations refuted within the incarnation.
     pub refuted: u32,

@@ -10,7 +10,7 @@ use rand_chacha::{
 };
 
 use crate::message::{
-    DetectorMessage, Digest, GossipDelta, LivenessStamp, LobbyAnswer, LobbyRequest, Message,
+    DetectorMessage, Digest, GossipDelta, LivenessVersion, LobbyAnswer, LobbyRequest, Message,
     NodeDigest, Publication, SeqRange, ShardDigest, SyncMessage,
 };
 
@@ -31,8 +31,9 @@ fn message_round_trips() {
 
 #[test]
 fn heartbeat_encoding_is_stable() {
-    let stamp = LivenessStamp { incarnation: Incarnation(7), refuted: 2 };
-    let message = Message::Detector(DetectorMessage::Heartbeat { stamp, seq: 300, resuming: true });
+    let version = LivenessVersion { incarnation: Incarnation(7), refuted: 2 };
+    let message =
+        Message::Detector(DetectorMessage::Heartbeat { version, seq: 300, resuming: true });
 
     assert_eq!(encode(&message), [VERSION, 1, 8, 1, 6, 2, 7, 2, 0xac, 2, 1]);
 }

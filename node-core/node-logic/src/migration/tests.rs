@@ -17,7 +17,7 @@ use crate::{
     gossip::{GossipState, shared::SharedValues},
     membership::{Membership, Roster},
     message::{
-        DetectorMessage, GossipDelta, LivenessStamp, Message, MigrationMessage, ShardDelta,
+        DetectorMessage, GossipDelta, LivenessVersion, Message, MigrationMessage, ShardDelta,
         TransferId,
     },
     outbox::{Effect, Outbox},
@@ -180,11 +180,11 @@ fn roster() -> Roster {
 fn live_providers(roster: &Roster, out: &mut Outbox) -> Membership {
     let mut membership = Membership::new(NOW, ME, Incarnation(1));
     membership.on_roster(NOW, roster, out);
-    let stamp = LivenessStamp { incarnation: Incarnation(1), refuted: 0 };
+    let version = LivenessVersion { incarnation: Incarnation(1), refuted: 0 };
     for provider in PROVIDERS {
         membership.on_connected(NOW, provider, out);
         for seq in 1..=2 {
-            let heartbeat = DetectorMessage::Heartbeat { stamp, seq, resuming: false };
+            let heartbeat = DetectorMessage::Heartbeat { version, seq, resuming: false };
             membership.on_detect(NOW, provider, heartbeat, out);
         }
     }

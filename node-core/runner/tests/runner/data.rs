@@ -104,12 +104,13 @@ async fn requested_snapshot_has_a_change_that_raised_no_event() {
         catalog(&world).folder_snapshot().unwrap().files.size
     };
 
-    // A watch stops checking the older ones among many files, once they have stamps.
+    // A watch stops checking the older ones among many files, once they have fingerprints.
     for index in 0..700 {
         fs::write(files_folder(&world).join(index.to_string()), "").unwrap();
     }
     let written = std::time::Instant::now();
-    eventually("the files are old enough for stamps", || written.elapsed().as_secs() > 2).await;
+    eventually("the files are old enough for fingerprints", || written.elapsed().as_secs() > 2)
+        .await;
     let size_before = snapshot_size().await;
 
     let link = world.folder.path().join("link");

@@ -21,7 +21,7 @@ use crate::{
     record::FolderRecord,
     scan::merge::is_within,
     walk::{
-        DiskEntry, Exclusions, Stamp,
+        DiskEntry, Exclusions, Fingerprint,
         partial::{Depth, Targets},
     },
 };
@@ -46,7 +46,7 @@ pub(super) struct Changes {
     pub(super) pending: Targets,
     /// Earlier changes. They stay until a scan finishes, because a scan may fail or be dropped.
     pub(super) taken: Targets,
-    /// Entries whose stamps every scan checks.
+    /// Entries whose fingerprints every scan checks.
     pub(super) suspects: BTreeMap<TreePath, Suspect>,
     /// Files with hard links, all of whose paths are suspects.
     pub(super) linked: BTreeSet<FileId>,
@@ -64,10 +64,10 @@ pub(super) struct Changes {
 /// Entry that may change without an event.
 #[derive(Debug, Default)]
 pub(super) struct Suspect {
-    /// State at the latest listing, with the ordinary stamp.
+    /// State at the latest listing, with the ordinary fingerprint.
     pub(super) listed: Option<DiskEntry>,
-    /// Stamp with which a flush has synced the file.
-    pub(super) flushed: Option<Stamp>,
+    /// Fingerprint with which a flush has synced the file.
+    pub(super) flushed: Option<Fingerprint>,
     /// `true` if the latest write raised an event.
     pub(super) reports_writes: bool,
     /// `true` if there was any event since the latest pruning began.
@@ -116,7 +116,7 @@ impl Changes {
             || self
                 .suspects
                 .get(&file.path)
-                .is_some_and(|suspect| suspect.flushed == file.stamp)
+                .is_some_and(|suspect| suspect.flushed == file.fingerprint)
     }
 
     /// Applies all queued events.
@@ -193,7 +193,7 @@ impl Changes {
 
             let suspect = self.suspects.entry(entry.path.clone()).or_default();
             let before = suspect.listed.replace(entry.clone());
-            if before.is_some_and(|before| before.stamp != entry.stamp)
+            if before.is_some_and(|before| before.fingerprint != entry.fingerprint)
                 && !self.taken.contains_key(&entry.path)
             {
                 suspect.reports_writes = false;

@@ -39,8 +39,9 @@ pub(super) const FEW_SUSPECTS: usize = 64;
 const LARGE_FOLDER_ENTRIES: u64 = 1_000;
 /// Full scans are an hour apart for each this many entries, and at most a day.
 const ENTRIES_PER_HOUR: u64 = 100_000;
-/// Minimum size in bytes for an early stamp. Reading a smaller file costs less than syncing it.
-const EARLY_STAMP_SIZE: u64 = 1 << 20;
+/// Minimum size in bytes for an early fingerprint. Reading a smaller file costs less than syncing
+/// it.
+const EARLY_FINGERPRINT_SIZE: u64 = 1 << 20;
 /// Interval at which events are read during a walk, whose own opens would overflow the queue.
 const DRAIN_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -192,7 +193,7 @@ impl WatchedScan {
         }
 
         for mut entry in listed.entries {
-            // A full scan may follow lost events, so it trusts no early stamp.
+            // A full scan may follow lost events, so it trusts no early fingerprint.
             if !is_full && let Some(early) = self.early_entry(&changes, scan, &entry) {
                 entry = early;
             }
@@ -202,7 +203,7 @@ impl WatchedScan {
                 && changes.taken.contains_key(&entry.path)
                 && scan.previous_record.is_current(&entry)
             {
-                entry.stamp = None;
+                entry.fingerprint = None;
             }
 
             if is_within(&replaced, &entry.path) || !scan.previous_record.is_current(&entry) {
@@ -214,19 +215,19 @@ impl WatchedScan {
         Ok(())
     }
 
-    /// Returns `entry` with an early stamp, if that spares later scans from reading it.
+    /// Returns `entry` with an early fingerprint, if that spares later scans from reading it.
     ///
     /// A file may mix writes with events and slow asynchronous ones without. Maintenance therefore
-    /// reads it once more, and gives it the ordinary stamp.
+    /// reads it once more, and gives it the ordinary fingerprint.
     fn early_entry(&self, changes: &Changes, scan: &Scan, entry: &DiskEntry) -> Option<DiskEntry> {
-        if entry.file_size() < EARLY_STAMP_SIZE
+        if entry.file_size() < EARLY_FINGERPRINT_SIZE
             || entry.stat.has_hard_links()
             || !changes.suspects.get(&entry.path)?.reports_writes
         {
             return None;
         }
 
-        let early = entry.with_early_stamp()?;
+        let early = entry.with_early_fingerprint()?;
         let is_kept = !self.is_maintenance && scan.previous_record.is_current(&early);
         (is_kept || !entry.is_older_than(scan.started)).then_some(early)
     }
@@ -289,5 +290,5 @@ fn has_unlisted_link(listed: &Listed, known: &BTreeSet<FileId>) -> bool {
 }
 
 fn entry_count(record: &FolderRecord) -> u64 {
-    record.leaves.iter().map(|leaf| leaf.stamps.len() as u64).sum()
+    record.leaves.iter().map(|leaf| leaf.fingerprints.len() as u64).sum()
 }

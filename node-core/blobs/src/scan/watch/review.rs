@@ -62,21 +62,23 @@ impl WatchedScan {
                 .suspects
                 .get(&file.path)
                 .and_then(|suspect| suspect.listed.as_ref());
-            if listed.is_none_or(|listed| listed.stamp != file.stamp) {
+            if listed.is_none_or(|listed| listed.fingerprint != file.fingerprint) {
                 return Ok(false);
             }
         }
 
-        // A file without a stamp was not synced, so a write through `mmap` may have left its times
-        // alone. SQLite never maps its write-ahead log.
+        // A file without a fingerprint was not synced, so a write through `mmap` may have left its
+        // times alone. SQLite never maps its write-ahead log.
         files.retain(|file| {
             let is_log = file.path.as_bytes().ends_with(b"-wal")
                 && changes
                     .suspects
                     .get(&file.path)
                     .is_some_and(|suspect| suspect.reports_writes);
-            let has_stamp = file.with_early_stamp().is_some_and(|early| record.is_current(&early));
-            file.stat.kind == StatKind::File && !is_log && !has_stamp
+            let has_fingerprint = file
+                .with_early_fingerprint()
+                .is_some_and(|early| record.is_current(&early));
+            file.stat.kind == StatKind::File && !is_log && !has_fingerprint
         });
         drop(changes);
         if files.iter().map(DiskEntry::file_size).sum::<u64>() > MAX_COMPARED_BYTES {
@@ -127,7 +129,7 @@ impl WatchedScan {
         drop(changes);
 
         // The order matters. A writer that the search misses has either closed the file before, and
-        // shows in the stamp, or has opened it since, and shows in the queue.
+        // shows in the fingerprint, or has opened it since, and shows in the queue.
         let mut unpruned = candidates.len();
         let Some(written) = self.inspector.written_inodes()? else {
             // Maintenance tries again.

@@ -232,7 +232,7 @@ impl Fixture {
         scan
     }
 
-    /// Lists the folder as if a minute had passed, so that all files get stamps.
+    /// Lists the folder as if a minute had passed, so that all files get fingerprints.
     fn list_later(&self) -> Scan {
         self.wait_for_tick();
         let mut scan = self.list();
@@ -252,7 +252,7 @@ impl Fixture {
         }
     }
 
-    /// Scans until the files have stamps and the suspects are pruned.
+    /// Scans until the files have fingerprints and the suspects are pruned.
     fn settle(&self) {
         for _ in 0..5 {
             self.watch.maintain();

@@ -232,7 +232,7 @@ impl LiveFolder {
     }
 
     fn list_file(&mut self, path: &TreePath, stat: Stat) -> ListedFile {
-        // The stamp has no path, so that hard links share it.
+        // The fingerprint has no path, so that hard links share it.
         let same_as = None;
         let file = DiskEntry::new(TreePath::default(), stat, same_as);
         let inode = stat.id().map(|id| id.number);
@@ -249,14 +249,14 @@ impl LiveFolder {
             }
         }
 
-        // A second write may get the same file time as a very recent one, and so the same stamp.
-        // The present time then keeps the fingerprint from ever matching.
+        // A second write may get the same file time as a very recent one, and so the same
+        // fingerprint. The present time then keeps the fingerprint from ever matching.
         let unsettled_at = if file.is_older_than(now) { None } else { Some(now) };
 
         ListedFile {
             size: stat.size,
             inode,
-            fingerprint: Bytes(wire::encode(&(file.stamp, unsettled_at))),
+            fingerprint: Bytes(wire::encode(&(file.fingerprint, unsettled_at))),
             is_busy,
             link_id: stat.has_hard_links().then(|| Bytes(wire::encode(&stat.id()))),
         }

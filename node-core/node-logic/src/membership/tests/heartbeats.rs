@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use covey_types::ids::Incarnation;
 
-use super::watcher::{ME, Watcher, liveness_stamp, peer};
+use super::watcher::{ME, Watcher, liveness_version, peer};
 use crate::{
-    message::{DetectorMessage, LivenessStamp, Reachability},
+    message::{DetectorMessage, LivenessVersion, Reachability},
     outbox::DialFailure,
     records::PeerState,
 };
@@ -31,10 +31,10 @@ fn heartbeats_share_the_wakeups_of_late_checks() {
 fn single_heartbeat_does_not_mark_a_peer_alive() {
     let mut watcher = Watcher::connected(1);
 
-    watcher.heartbeat(1, liveness_stamp(0));
+    watcher.heartbeat(1, liveness_version(0));
 
     assert_eq!(watcher.state(1), PeerState::Unseen);
-    watcher.heartbeat(1, liveness_stamp(0));
+    watcher.heartbeat(1, liveness_version(0));
     assert_eq!(watcher.state(1), PeerState::Alive);
 }
 
@@ -55,21 +55,21 @@ fn heartbeat_without_an_echo_is_late_and_has_no_round_trip() {
 fn accused_node_broadcasts_a_refutation_with_a_higher_count() {
     let mut watcher = Watcher::with_live_peers(3);
 
-    watcher.receive(1, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
+    watcher.receive(1, DetectorMessage::Accusation { target: ME, version: liveness_version(0) });
 
-    let refutation = DetectorMessage::Refutation { target: ME, stamp: liveness_stamp(1) };
+    let refutation = DetectorMessage::Refutation { target: ME, version: liveness_version(1) };
     assert_eq!(watcher.take_messages(), [1, 2, 3].map(|number| (peer(number), refutation)));
 }
 
 #[test]
 fn refuted_accusation_is_answered_to_the_accuser_only() {
     let mut watcher = Watcher::with_live_peers(3);
-    watcher.receive(1, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
+    watcher.receive(1, DetectorMessage::Accusation { target: ME, version: liveness_version(0) });
     watcher.take_messages();
 
-    watcher.receive(2, DetectorMessage::Accusation { target: ME, stamp: liveness_stamp(0) });
+    watcher.receive(2, DetectorMessage::Accusation { target: ME, version: liveness_version(0) });
 
-    let refutation = DetectorMessage::Refutation { target: ME, stamp: liveness_stamp(1) };
+    let refutation = DetectorMessage::Refutation { target: ME, version: liveness_version(1) };
     assert_eq!(watcher.take_messages(), [(peer(2), refutation)]);
 }
 
@@ -78,10 +78,11 @@ fn refutation_ends_suspicion_and_reaches_the_other_accusers() {
     let mut watcher = Watcher::with_live_peers(3);
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    watcher.receive(3, DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) });
+    watcher
+        .receive(3, DetectorMessage::Accusation { target: peer(1), version: liveness_version(0) });
     watcher.take_messages();
 
-    let refutation = DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(1) };
+    let refutation = DetectorMessage::Refutation { target: peer(1), version: liveness_version(1) };
     watcher.receive(2, refutation);
 
     assert_eq!(watcher.state(1), PeerState::Alive);
@@ -94,7 +95,7 @@ fn suspicion_is_sent_to_the_suspect_and_broadcast() {
 
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3, 4]);
 
-    let accusation = DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) };
+    let accusation = DetectorMessage::Accusation { target: peer(1), version: liveness_version(0) };
     let accusations: Vec<_> = watcher
         .take_messages()
         .into_iter()
@@ -106,27 +107,28 @@ fn suspicion_is_sent_to_the_suspect_and_broadcast() {
 }
 
 #[test]
-fn older_liveness_stamps_are_ignored() {
+fn older_liveness_versions_are_ignored() {
     let mut watcher = Watcher::with_live_peers(3);
-    watcher.heartbeat(1, liveness_stamp(2));
+    watcher.heartbeat(1, liveness_version(2));
     watcher.receive_heartbeats_for(Duration::from_secs(3), &[2, 3]);
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    let old_incarnation_stamp = LivenessStamp { incarnation: Incarnation(4), refuted: 9 };
+    let old_incarnation_version = LivenessVersion { incarnation: Incarnation(4), refuted: 9 };
     watcher.take_messages();
 
-    for old_stamp in [liveness_stamp(1), old_incarnation_stamp] {
-        watcher.heartbeat(1, old_stamp);
-        watcher.receive(2, DetectorMessage::Refutation { target: peer(1), stamp: old_stamp });
-        watcher.receive(2, DetectorMessage::Accusation { target: peer(1), stamp: old_stamp });
+    for old_version in [liveness_version(1), old_incarnation_version] {
+        watcher.heartbeat(1, old_version);
+        watcher.receive(2, DetectorMessage::Refutation { target: peer(1), version: old_version });
+        watcher.receive(2, DetectorMessage::Accusation { target: peer(1), version: old_version });
     }
     watcher.receive(1, DetectorMessage::Goodbye { incarnation: Incarnation(4) });
     watcher.receive(1, DetectorMessage::Sleep { incarnation: Incarnation(4), seq: 1_000 });
-    watcher.receive(2, DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(2) });
+    watcher
+        .receive(2, DetectorMessage::Refutation { target: peer(1), version: liveness_version(2) });
 
     assert_eq!(watcher.state(1), PeerState::Suspect);
-    assert_eq!(watcher.node.peers[&peer(1)].stamp, liveness_stamp(2));
+    assert_eq!(watcher.node.peers[&peer(1)].version, liveness_version(2));
     assert!(watcher.node.peers[&peer(1)].accusers.is_empty());
-    let refutation = DetectorMessage::Refutation { target: peer(1), stamp: liveness_stamp(2) };
+    let refutation = DetectorMessage::Refutation { target: peer(1), version: liveness_version(2) };
     assert_eq!(
         watcher.take_messages(),
         [(peer(2), refutation)],
@@ -138,13 +140,13 @@ fn older_liveness_stamps_are_ignored() {
 fn later_incarnation_needs_two_heartbeats_and_voids_the_earlier() {
     let mut watcher = Watcher::with_live_peers(2);
     watcher.receive(1, DetectorMessage::Goodbye { incarnation: Incarnation(5) });
-    let next_stamp = LivenessStamp { incarnation: Incarnation(6), refuted: 0 };
+    let next_version = LivenessVersion { incarnation: Incarnation(6), refuted: 0 };
 
-    watcher.heartbeat(1, next_stamp);
+    watcher.heartbeat(1, next_version);
     assert_eq!(watcher.state(1), PeerState::Left);
-    watcher.heartbeat(1, liveness_stamp(7));
+    watcher.heartbeat(1, liveness_version(7));
     assert_eq!(watcher.state(1), PeerState::Left);
-    watcher.heartbeat(1, next_stamp);
+    watcher.heartbeat(1, next_version);
 
     assert_eq!(watcher.state(1), PeerState::Alive);
 }
@@ -194,14 +196,14 @@ fn heartbeat_from_before_a_sleep_does_not_revive_the_peer() {
     for seq in 990..1_001 {
         watcher.receive(
             1,
-            DetectorMessage::Heartbeat { stamp: liveness_stamp(0), seq, resuming: false },
+            DetectorMessage::Heartbeat { version: liveness_version(0), seq, resuming: false },
         );
     }
     assert_eq!(watcher.state(1), PeerState::Sleeping);
     for seq in 1_001..1_003 {
         watcher.receive(
             1,
-            DetectorMessage::Heartbeat { stamp: liveness_stamp(0), seq, resuming: true },
+            DetectorMessage::Heartbeat { version: liveness_version(0), seq, resuming: true },
         );
     }
 

@@ -4,7 +4,7 @@ use std::{net::Ipv4Addr, time::Duration};
 
 use covey_types::uplink::{Router, Uplink};
 
-use super::watcher::{Watcher, liveness_stamp, peer};
+use super::watcher::{Watcher, liveness_version, peer};
 use crate::membership::Loss;
 
 /// Between its first and its second heartbeat, a member that returns still counts as absent.
@@ -17,7 +17,7 @@ fn first_heartbeat_after_a_router_outage_is_no_evidence_of_a_loss() {
     run_with_uplink(&mut watcher, 2, Uplink::Replied(router), &[]);
     assert_eq!(watcher.node.loss(watcher.now, peer(1)), Some(Loss::Unseen));
 
-    watcher.heartbeat(1, liveness_stamp(0));
+    watcher.heartbeat(1, liveness_version(0));
 
     assert_eq!(watcher.node.loss(watcher.now, peer(1)), Some(Loss::Unseen));
 }

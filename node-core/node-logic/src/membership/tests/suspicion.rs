@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_types::limits::{SILENCE_TIMEOUT, UNCONFIRMED_SILENCE_TIMEOUT};
 
-use super::watcher::{Watcher, liveness_stamp, peer};
+use super::watcher::{Watcher, liveness_version, peer};
 use crate::{
     membership::{CONFIRMATIONS, timeout},
     message::DetectorMessage,
@@ -58,13 +58,13 @@ fn silence_until_down(accusers: &[u8]) -> Duration {
     for accuser in accusers {
         watcher.receive(
             *accuser,
-            DetectorMessage::Accusation { target: peer(1), stamp: liveness_stamp(0) },
+            DetectorMessage::Accusation { target: peer(1), version: liveness_version(0) },
         );
     }
     while watcher.state(1) != PeerState::Down {
         watcher.receive_heartbeats_for(Duration::from_millis(100), &[]);
         for live_peer in live_peers {
-            watcher.heartbeat(live_peer, liveness_stamp(0));
+            watcher.heartbeat(live_peer, liveness_version(0));
         }
     }
     let silence = initial_phi.silence(watcher.now.at);

@@ -11,7 +11,7 @@ use covey_types::{
 
 use crate::{
     membership::{Membership, Peer},
-    message::{DetectorMessage, LivenessStamp, Message},
+    message::{DetectorMessage, LivenessVersion, Message},
     outbox::{Effect, InternalEvent, Outbox},
     records::PeerState,
 };
@@ -30,9 +30,9 @@ pub(super) fn peer(number: u8) -> NodeId {
     NodeId([number; 32])
 }
 
-/// Returns a liveness stamp of the first incarnation.
-pub(super) fn liveness_stamp(refuted: u32) -> LivenessStamp {
-    LivenessStamp { incarnation: Incarnation(5), refuted }
+/// Returns a liveness version of the first incarnation.
+pub(super) fn liveness_version(refuted: u32) -> LivenessVersion {
+    LivenessVersion { incarnation: Incarnation(5), refuted }
 }
 
 impl Watcher {
@@ -66,9 +66,9 @@ impl Watcher {
         self.node.on_detect(self.now, peer(from), message, &mut self.out);
     }
 
-    pub(super) fn heartbeat(&mut self, from: u8, stamp: LivenessStamp) {
+    pub(super) fn heartbeat(&mut self, from: u8, version: LivenessVersion) {
         self.seq += 1;
-        self.receive(from, DetectorMessage::Heartbeat { stamp, seq: self.seq, resuming: false });
+        self.receive(from, DetectorMessage::Heartbeat { version, seq: self.seq, resuming: false });
     }
 
     /// Advances the clock with punctual timers. Only the peers in `alive` send heartbeats.
@@ -91,8 +91,8 @@ impl Watcher {
             if self.now.at.since(last_heartbeat) >= HEARTBEAT_INTERVAL {
                 last_heartbeat = self.now.at;
                 for from in alive {
-                    let stamp = self.node.peers[&peer(*from)].stamp.max(liveness_stamp(0));
-                    self.heartbeat(*from, stamp);
+                    let version = self.node.peers[&peer(*from)].version.max(liveness_version(0));
+                    self.heartbeat(*from, version);
                 }
             }
             self.node.begin_step(self.now, &mut self.out);

@@ -214,7 +214,8 @@ impl InstanceFolder {
         let mut outcome = run(pass).await?;
 
         // With synchronous replication a busy file soon becomes quiet, because the clients wait for
-        // their responses. It then gets a stamp, so that the next commit need not read it again.
+        // their responses. It then gets a fingerprint, so that the next commit need not read it
+        // again.
         if is_synchronous {
             pass.may_postpone = false;
             if outcome == FirstPassOutcome::Postponed {

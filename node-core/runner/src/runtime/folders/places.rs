@@ -44,7 +44,7 @@ use super::DataFolders;
 const RECORD: &str = "places.json";
 /// Name of the file in which a scan notes file metadata, so that the next scan can skip unchanged
 /// files.
-pub(super) const STAMPS: &str = "stamps";
+pub(super) const FINGERPRINTS: &str = "stamps";
 /// Limit for `probe` that examines only the path itself, and counts no files below it.
 const COUNT_NO_FILES: u64 = 0;
 

@@ -16,7 +16,7 @@ use covey_types::{
     agent::{Capture, Catalog, Primary, SnapshotCause, SnapshotFiles},
 };
 
-use super::{DataFolders, FolderUse, SnapshotContext, files_of, places::STAMPS};
+use super::{DataFolders, FolderUse, SnapshotContext, files_of, places::FINGERPRINTS};
 
 impl DataFolders {
     /// Stores the files of the folder, without recording a snapshot.
@@ -276,20 +276,20 @@ impl DataFolders {
 
         // A scan skips the files whose timestamps have not changed since the `last` tree. Where
         // timestamps are unreliable, it gets no such tree, and reads every file.
-        let has_stamps =
+        let has_fingerprints =
             !is_on_tmpfs(&path) && !places.iter().map(OutsidePlace::path).any(is_on_tmpfs);
         let recorded = catalog.folder_snapshot().map(|snapshot| snapshot.files.content);
-        let last = if has_stamps { scanned.or(recorded) } else { None };
+        let last = if has_fingerprints { scanned.or(recorded) } else { None };
 
-        let stamp_file = self.agent_path(name).join(STAMPS);
+        let fingerprint_file = self.agent_path(name).join(FINGERPRINTS);
         let watch = self.watch(name);
         let source = ScanSource {
             watch: watch.as_ref(),
             exclude: &catalog.exclude,
             proxy: proxy.as_ref(),
             places: &places,
-            stamp_file: if has_stamps && !places.is_empty() {
-                Some(stamp_file.as_path())
+            fingerprint_file: if has_fingerprints && !places.is_empty() {
+                Some(fingerprint_file.as_path())
             } else {
                 None
             },

@@ -19,7 +19,7 @@ use covey_blobs::{CopyProgress, PathKind, ScanSource};
 use covey_os::mount_table::MountTable;
 use covey_types::{Name, agent::Project};
 
-use super::{COUNT_NO_FILES, DiskIdentity, Grants, PlaceGrant, STAMPS, create_parents};
+use super::{COUNT_NO_FILES, DiskIdentity, FINGERPRINTS, Grants, PlaceGrant, create_parents};
 use crate::runtime::folders::DataFolders;
 
 /// Name of the empty folder that stands for the data folder during a pre-copy.
@@ -160,14 +160,14 @@ impl DataFolders {
             self.check_room(name, &added)?;
         }
 
-        // Each scan overwrites the stamp file, which lets the next scan skip unchanged files. So
-        // the active places are scanned too, or all their files would have to be read again.
+        // Each scan overwrites the fingerprint file, which lets the next scan skip unchanged files.
+        // So the active places are scanned too, or all their files would have to be read again.
         grants
             .retain(|_, grant| self.outside_files().and_then(|files| grant.locate(&files)).is_ok());
         grants.append(&mut added);
 
         let folder = self.agent_path(name).join(PRECOPY);
-        let stamp_file = self.agent_path(name).join(STAMPS);
+        let fingerprint_file = self.agent_path(name).join(FINGERPRINTS);
         create_parents(&folder, &grants)?;
 
         let proxy = self.running_proxy()?;
@@ -177,7 +177,7 @@ impl DataFolders {
             exclude: &catalog.exclude,
             proxy: proxy.as_ref(),
             places: &self.locate(&grants)?,
-            stamp_file: Some(&stamp_file),
+            fingerprint_file: Some(&fingerprint_file),
             progress: Some(progress),
             watch: None,
         };
@@ -277,7 +277,7 @@ impl DataFolders {
         }
 
         // Only the first attempt is refused, because an earlier one may have stored most files.
-        let is_first = !self.agent_path(name).join(STAMPS).exists();
+        let is_first = !self.agent_path(name).join(FINGERPRINTS).exists();
         let deficit = self.content.deficit(size).map_err(io::Error::other)?;
         if is_first && deficit > 0 {
             return Err(io::Error::other(format!(

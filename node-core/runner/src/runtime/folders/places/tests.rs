@@ -69,8 +69,9 @@ fn crash_at_any_step_of_the_first_start_records_no_empty_data() {
 fn return_touches_only_changed_files_of_writable_mounts() {
     let home = Computer::new().adopted();
     let stat = |path| fs::metadata(home.path(path)).unwrap();
-    let stamps = || (stat("state").ino(), stat("db/large").ino(), stat("db/same").ctime_nsec());
-    let before = stamps();
+    let fingerprints =
+        || (stat("state").ino(), stat("db/large").ino(), stat("db/same").ctime_nsec());
+    let before = fingerprints();
 
     home.run(&home.work_elsewhere(), MOUNTS).unwrap();
 
@@ -79,7 +80,7 @@ fn return_touches_only_changed_files_of_writable_mounts() {
     assert_eq!(stat("db/kind/new").ino(), stat("db/second").ino());
     assert!(stat("conf").uid() != 0 || stat("db/second").uid() == 999);
     assert!(!home.path("db/old").exists());
-    assert_eq!(stamps(), before);
+    assert_eq!(fingerprints(), before);
 }
 
 #[test]

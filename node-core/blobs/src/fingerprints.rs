@@ -1,7 +1,8 @@
 //! Tells the files that a program wrote from those that it was given.
 //!
 //! The sizes and times of all files are recorded before the program runs. Afterwards, the files
-//! that still have these *stamps* can be deleted, which leaves only what the program has written.
+//! that still have these *fingerprints* can be deleted, which leaves only what the program has
+//! written.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,10 +23,10 @@ pub(crate) const PYTHON_CACHE: &str = "__pycache__";
 
 /// Sizes and times of the files in a folder at one moment.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct FolderStamps(BTreeMap<TreePath, FileStamp>);
+pub struct FolderFingerprints(BTreeMap<TreePath, FileFingerprint>);
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct FileStamp {
+struct FileFingerprint {
     size: u64,
     /// Time of the last modification, in nanoseconds since 1970.
     modified: i64,
@@ -33,7 +34,7 @@ struct FileStamp {
     changed: Option<i64>,
 }
 
-impl FolderStamps {
+impl FolderFingerprints {
     /// Lists a folder, without reading its files.
     ///
     /// # Errors
@@ -41,11 +42,11 @@ impl FolderStamps {
     /// I/O errors.
     pub fn read(folder: &Path) -> Result<Self, ContentError> {
         let entries = walk::walk(&FolderHandle::open(folder)?, &[])?;
-        let stamps = entries
+        let fingerprints = entries
             .into_iter()
-            .map(|entry| (entry.path, FileStamp::of(&entry.stat)))
+            .map(|entry| (entry.path, FileFingerprint::of(&entry.stat)))
             .collect();
-        Ok(Self(stamps))
+        Ok(Self(fingerprints))
     }
 
     /// Deletes the files that have not changed since they were listed, and entries without data:
@@ -62,7 +63,7 @@ impl FolderStamps {
 
         let mut changed_groups = BTreeSet::new();
         for entry in &entries {
-            if self.0.get(&entry.path) != Some(&FileStamp::of(&entry.stat)) {
+            if self.0.get(&entry.path) != Some(&FileFingerprint::of(&entry.stat)) {
                 changed_groups.insert(group_of(&entry.path));
             }
         }
@@ -91,7 +92,7 @@ impl FolderStamps {
     }
 }
 
-impl FileStamp {
+impl FileFingerprint {
     fn of(stat: &Stat) -> Self {
         let changed = stat.inode.map(|inode| inode.changed);
         Self { size: stat.size, modified: stat.modified, changed }
@@ -117,10 +118,10 @@ mod tests {
     #[test]
     fn new_empty_folder_stays_but_is_no_written_file() {
         let folder = tempfile::tempdir().unwrap();
-        let stamps = FolderStamps::read(folder.path()).unwrap();
+        let fingerprints = FolderFingerprints::read(folder.path()).unwrap();
         fs::create_dir(folder.path().join("pg_notify")).unwrap();
 
-        assert!(!stamps.remove_unchanged(folder.path()).unwrap());
+        assert!(!fingerprints.remove_unchanged(folder.path()).unwrap());
 
         assert!(folder.path().join("pg_notify").exists());
     }
@@ -132,10 +133,10 @@ mod tests {
             ["app.py", "notes.db", "notes.db-wal"].map(|name| folder.path().join(name));
         fs::write(&program, "sent").unwrap();
         fs::write(&database, "sent").unwrap();
-        let stamps = FolderStamps::read(folder.path()).unwrap();
+        let fingerprints = FolderFingerprints::read(folder.path()).unwrap();
         fs::write(&journal, "rows").unwrap();
 
-        stamps.remove_unchanged(folder.path()).unwrap();
+        fingerprints.remove_unchanged(folder.path()).unwrap();
 
         assert_eq!([program, database, journal].map(|path| path.exists()), [false, true, true]);
     }
