@@ -28,8 +28,8 @@ fn barrier_of_a_thousand_opens_once() {
     let responses = arrive_concurrently(&cluster.nodes, PARTIES, PARTIES);
 
     let responses: Vec<_> = responses.into_iter().map(Result::unwrap).collect();
-    let generations: BTreeSet<u64> = responses.iter().map(|response| response.generation).collect();
-    assert_eq!((responses.len(), generations.len()), (PARTIES, 1), "{generations:?}");
+    let rounds: BTreeSet<u64> = responses.iter().map(|response| response.round).collect();
+    assert_eq!((responses.len(), rounds.len()), (PARTIES, 1), "{rounds:?}");
     assert!(
         responses
             .iter()

@@ -254,7 +254,7 @@ fn start_program(world: &mut World, index: usize, spec: AgentSpec, pin: Option<u
 fn pinned_program(agent: &Name, target: NodeId) -> [(SharedKey, SharedValue); 2] {
     let intent = Intent {
         run: true,
-        generation: 0,
+        serial: 0,
         moves: 0,
         pin: Some(target),
         owner: target,

@@ -122,16 +122,16 @@ async fn barrier(client: &Client, out: &Out, verb: BarrierVerb) -> CliResult<()>
 async fn break_barrier(client: &Client, out: &Out, barrier: Name) -> CliResult<()> {
     let coordination = client.request(&GetCoordination {}).await?;
 
-    // A barrier can be reused, so the request names the current round, its generation. The
-    // generation is 0 while no party waits.
+    // A barrier can be reused, so the request names the current round. The
+    // round is 0 while no party waits.
     let view = match coordination.barriers.iter().find(|view| view.name == barrier) {
-        Some(view) if view.generation > 0 => view,
+        Some(view) if view.round > 0 => view,
         _ => return Err(CliError::Failed(format!("no party waits at {barrier}"))),
     };
 
     let confirmation = format!("broke the barrier for {} waiting parties", view.arrived.len());
     client
-        .change(out, &BreakBarrier { generation: view.generation, barrier }, &confirmation)
+        .change(out, &BreakBarrier { round: view.round, barrier }, &confirmation)
         .await
 }
 

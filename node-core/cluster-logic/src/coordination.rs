@@ -12,7 +12,7 @@
 //!   revision of the grant.
 //! - **L2 In turn.** Leases are granted in the order of the requests; only a waiter that leaves the
 //!   queue loses its place.
-//! - **L3 All or none.** A generation of a barrier either opens once all parties have arrived, or
+//! - **L3 All or none.** A round of a barrier either opens once all parties have arrived, or
 //!   is broken for all.
 //! - **L4 Settled once.** A decision keeps the first value proposed for it until it is reopened.
 //! - **L5 Bounded.** All state that grows has a limit; a request beyond the limit returns an error.

@@ -103,7 +103,7 @@ pub enum InternalEvent {
     /// Progress of the hand-off of an agent instance from this node to a remote node.
     HandOff(Name, Epoch, HandOffStep),
     /// This node is to start an instance that receives the state of an instance on a remote node.
-    /// The `u64` is the generation of the agent's intent.
+    /// The `u64` is the serial number of the agent's intent.
     Arrives(Name, Epoch, u64),
     /// The state of an arriving instance was received: the instance runs once the state is loaded.
     Arrived(Name, Epoch),

@@ -13,7 +13,7 @@
 //! # Terms
 //!
 //! - The *specification* says what to run. The *intent* says whether it should run, and may *pin*
-//!   the agent to a preferred node. Raising the intent's *generation* restarts the agent.
+//!   the agent to a preferred node. Raising the intent's *serial number* restarts the agent.
 //! - An *instance* is one run of an agent. Its *epoch* is a number that grows with each run.
 //! - A member is *present* while this node considers it online, and *absent* otherwise.
 //! - The *host* of an agent is the online node that runs it. The *primary* of its data is the node

@@ -88,8 +88,8 @@ pub struct Intent {
     /// `true` if the agent should run.
     pub run: bool,
     /// Incremented to restart a running agent.
-    pub generation: u64,
-    /// How many of the latest increments of `generation` were moves to another node. A restart
+    pub serial: u64,
+    /// How many of the latest increments of `serial` were moves to another node. A restart
     /// command resets the count of exits towards the restart limit, but a move must not.
     pub moves: u64,
     /// Preferred node, chosen by a user; used while that node is up.

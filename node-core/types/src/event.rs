@@ -168,8 +168,8 @@ pub enum EventKind {
     LeaseGranted { lock: LockKey, holder: LeaseHolder, token: u64 },
     /// The lease of a lock, an election or a permit ended.
     LeaseEnded { lock: LockKey, holder: LeaseHolder, token: u64, reason: ReleaseReason },
-    /// A generation of a barrier ended.
-    BarrierEnded { barrier: Name, generation: u64, parties: u32, outcome: BarrierOutcome },
+    /// A round of a barrier ended.
+    BarrierEnded { barrier: Name, round: u64, parties: u32, outcome: BarrierOutcome },
     /// A counter was created by its first change.
     CounterCreated { counter: Name },
     /// A counter was removed.

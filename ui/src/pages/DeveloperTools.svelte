@@ -164,7 +164,7 @@
             barriers={view.barriers}
             {nodeName}
             permitted={isOperator}
-            onbreak={({ name, generation }) => breakBarrier(name, generation)}
+            onbreak={({ name, round }) => breakBarrier(name, round)}
           />
         </Section>
         <Section title="Decisions" card>

@@ -178,7 +178,7 @@ pub(super) fn coordination(reason: &CoordinationError) -> &'static str {
         CoordinationError::Held { .. } | CoordinationError::QueueFull { .. } => {
             "Wait in the queue, or try again later."
         }
-        CoordinationError::GenerationEnded { .. } => "Read the current state, then retry.",
+        CoordinationError::RoundEnded { .. } => "Read the current state, then retry.",
         CoordinationError::Permits { .. } | CoordinationError::Parties { .. } => {
             "Use the same number as the others, or wait until they are done."
         }

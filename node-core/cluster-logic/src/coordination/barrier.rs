@@ -1,9 +1,9 @@
 //! Reusable barriers: a fixed number of parties wait until all have arrived.
 //!
-//! Each use of a barrier is a *generation*. It begins with the first arrival, and ends when the
+//! Each use of a barrier is a *round*. It begins with the first arrival, and ends when the
 //! barrier opens or breaks. The outcome is kept for a while, so that the parties can look it up.
 //!
-//! Reuse by generations follows Mellor-Crummey and Scott, *Algorithms for scalable synchronization*
+//! Reuse by rounds follows Mellor-Crummey and Scott, *Algorithms for scalable synchronization*
 //! (1991), section 3. A party that leaves breaks the barrier for all, as in Java's `CyclicBarrier`.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -24,16 +24,16 @@ use crate::coordination::{
 pub struct Barrier {
     /// Number of parties required to open.
     pub parties: u32,
-    /// Id of the current generation, or 0 while no party waits. The id is the revision (the number
+    /// Id of the current round, or 0 while no party waits. The id is the revision (the number
     /// of the log entry) at which the first party arrived.
-    pub generation: u64,
+    pub round: u64,
     /// Waiting parties, with the revision of their arrival.
     pub arrived: BTreeMap<LeaseHolder, u64>,
-    /// Outcomes of recent generations, newest last; at most [`Self::MAX_PAST_GENERATIONS`].
+    /// Outcomes of recent rounds, newest last; at most [`Self::MAX_PAST_ROUNDS`].
     pub ended: VecDeque<(u64, BarrierOutcome)>,
 }
 
-/// All barriers with waiting parties or recent generations.
+/// All barriers with waiting parties or recent rounds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Barriers(BTreeMap<Name, Barrier>);
 
@@ -69,32 +69,32 @@ impl Barriers {
     pub(super) fn leave(
         &mut self,
         barrier: &Name,
-        generation: u64,
+        round: u64,
         by: LeaseHolder,
         cause: BarrierBreak,
     ) {
         if let Some(barrier) = self.0.get_mut(barrier) {
-            barrier.leave(generation, by, cause);
+            barrier.leave(round, by, cause);
         }
     }
 
-    /// Breaks the current generation. Unlike with `leave`, the caller need not be a waiting party.
+    /// Breaks the current round. Unlike with `leave`, the caller need not be a waiting party.
     pub(super) fn interrupt(
         &mut self,
         barrier: &Name,
-        generation: u64,
+        round: u64,
         by: LeaseHolder,
     ) -> CoordinationResult {
-        // The generation 0 stands for a barrier at which no party waits.
+        // The round 0 stands for a barrier at which no party waits.
         if let Some(barrier_state) = self.0.get_mut(barrier)
-            && barrier_state.generation == generation
-            && generation > 0
+            && barrier_state.round == round
+            && round > 0
         {
             barrier_state.end(BarrierOutcome::Broken { by, cause: BarrierBreak::Interrupted });
             return Ok(CoordinationResponse::Free);
         }
 
-        Err(CoordinationError::GenerationEnded { barrier: barrier.clone(), generation })
+        Err(CoordinationError::RoundEnded { barrier: barrier.clone(), round })
     }
 
     pub(super) fn remove_node(&mut self, node: NodeId, before: u64) {
@@ -113,7 +113,7 @@ impl Barriers {
             .0
             .iter()
             .filter(|(_, barrier)| barrier.arrived.is_empty())
-            .min_by_key(|(_, barrier)| barrier.last_ended_generation())
+            .min_by_key(|(_, barrier)| barrier.last_ended_round())
             .map(|(name, _)| name.clone());
         let Some(name) = oldest_idle else {
             return Err(full_error);
@@ -127,9 +127,9 @@ impl Barriers {
 impl Barrier {
     /// Maximum number of parties.
     pub const MAX_PARTIES: u32 = 10_000;
-    /// Number of past generations that are retained. Few suffice, because waiting parties read the
+    /// Number of past rounds that are retained. Few suffice, because waiting parties read the
     /// outcome at once.
-    pub const MAX_PAST_GENERATIONS: usize = 16;
+    pub const MAX_PAST_ROUNDS: usize = 16;
 
     /// Adds a party; a repeated arrival counts once.
     fn arrive(
@@ -139,10 +139,10 @@ impl Barrier {
         party: LeaseHolder,
         parties: u32,
     ) -> CoordinationResult {
-        // The first arrival starts a generation and sets its size. Later arrivals must agree.
+        // The first arrival starts a round and sets its size. Later arrivals must agree.
         if self.arrived.is_empty() {
             self.parties = parties;
-            self.generation = revision;
+            self.round = revision;
         } else if self.parties != parties {
             return Err(CoordinationError::Parties {
                 barrier: barrier.clone(),
@@ -150,7 +150,7 @@ impl Barrier {
             });
         }
 
-        let generation = self.generation;
+        let round = self.round;
         self.arrived.entry(party).or_insert(revision);
 
         let arrived_count = u32::try_from(self.arrived.len()).unwrap_or(u32::MAX);
@@ -159,17 +159,17 @@ impl Barrier {
             self.end(BarrierOutcome::Opened);
         }
 
-        Ok(CoordinationResponse::Arrived { generation, missing: parties - arrived_count })
+        Ok(CoordinationResponse::Arrived { round, missing: parties - arrived_count })
     }
 
-    /// Breaks the generation if a waiting party leaves.
-    fn leave(&mut self, generation: u64, by: LeaseHolder, cause: BarrierBreak) {
-        if self.generation == generation && self.arrived.contains_key(&by) {
+    /// Breaks the round if a waiting party leaves.
+    fn leave(&mut self, round: u64, by: LeaseHolder, cause: BarrierBreak) {
+        if self.round == round && self.arrived.contains_key(&by) {
             self.end(BarrierOutcome::Broken { by, cause });
         }
     }
 
-    /// Breaks the generation if a party on the lost `node` is waiting. Parties that arrived after
+    /// Breaks the round if a party on the lost `node` is waiting. Parties that arrived after
     /// the revision `before` don't count, because the node may have come back since.
     fn remove_node(&mut self, node: NodeId, before: u64) {
         for (party, &arrived_at) in &self.arrived {
@@ -181,30 +181,30 @@ impl Barrier {
         }
     }
 
-    /// Returns the outcome of a generation, or `None` if it is current or no longer kept.
+    /// Returns the outcome of a round, or `None` if it is current or no longer kept.
     #[must_use]
-    pub fn outcome(&self, generation: u64) -> Option<&BarrierOutcome> {
+    pub fn outcome(&self, round: u64) -> Option<&BarrierOutcome> {
         self.ended
             .iter()
             .rev()
-            .find(|(past_generation, _)| *past_generation == generation)
+            .find(|(past_round, _)| *past_round == round)
             .map(|(_, outcome)| outcome)
     }
 
-    /// Returns the last generation that has ended, or 0.
-    pub(super) fn last_ended_generation(&self) -> u64 {
-        self.ended.back().map_or(0, |(generation, _)| *generation)
+    /// Returns the last round that has ended, or 0.
+    pub(super) fn last_ended_round(&self) -> u64 {
+        self.ended.back().map_or(0, |(round, _)| *round)
     }
 
-    /// Records the outcome of the current generation, and empties the barrier for the next one.
+    /// Records the outcome of the current round, and empties the barrier for the next one.
     fn end(&mut self, outcome: BarrierOutcome) {
-        if self.ended.len() == Self::MAX_PAST_GENERATIONS {
+        if self.ended.len() == Self::MAX_PAST_ROUNDS {
             self.ended.pop_front();
         }
-        self.ended.push_back((self.generation, outcome));
-        debug_assert!(self.ended.len() <= Self::MAX_PAST_GENERATIONS, "L5: too many generations");
+        self.ended.push_back((self.round, outcome));
+        debug_assert!(self.ended.len() <= Self::MAX_PAST_ROUNDS, "L5: too many rounds");
 
-        self.generation = 0;
+        self.round = 0;
         self.arrived.clear();
     }
 }

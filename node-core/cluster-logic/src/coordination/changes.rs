@@ -19,7 +19,7 @@ pub(crate) enum PreviousState {
     Nothing,
     /// Lock, with the lease that the command may end.
     Lock(LockKey, Option<EndingLease>),
-    /// Barriers, each with the id of its last completed generation (use), or 0 if there is none.
+    /// Barriers, each with the id of its last completed round (use), or 0 if there is none.
     Barriers(Vec<(Name, u64)>),
     /// Counter, with its value if it exists.
     Counter(Name, Option<i64>),
@@ -79,14 +79,14 @@ impl PreviousState {
             CoordinationCommand::Arrive { barrier, .. }
             | CoordinationCommand::Leave { barrier, .. }
             | CoordinationCommand::Break { barrier, .. } => {
-                let generation = state.barrier(barrier).map_or(0, Barrier::last_ended_generation);
-                Self::Barriers(vec![(barrier.clone(), generation)])
+                let round = state.barrier(barrier).map_or(0, Barrier::last_ended_round);
+                Self::Barriers(vec![(barrier.clone(), round)])
             }
             CoordinationCommand::Depart { node, .. } => {
                 let mut affected_barriers = Vec::new();
                 for (name, barrier) in state.barriers() {
                     if barrier.arrived.keys().any(|party| party.node == *node) {
-                        affected_barriers.push((name.clone(), barrier.last_ended_generation()));
+                        affected_barriers.push((name.clone(), barrier.last_ended_round()));
                     }
                 }
                 Self::Barriers(affected_barriers)
@@ -187,19 +187,15 @@ fn lease_events(
     events
 }
 
-/// Returns an event if the barrier has opened or broken since `previous_generation` ended.
-fn barrier_event(
-    state: &Coordination,
-    barrier: Name,
-    previous_generation: u64,
-) -> Option<EventKind> {
+/// Returns an event if the barrier has opened or broken since `previous_round` ended.
+fn barrier_event(state: &Coordination, barrier: Name, previous_round: u64) -> Option<EventKind> {
     let barrier_state = state.barrier(&barrier)?;
-    let (generation, outcome) = barrier_state.ended.back()?.clone();
-    if generation == previous_generation {
+    let (round, outcome) = barrier_state.ended.back()?.clone();
+    if round == previous_round {
         return None;
     }
 
-    Some(EventKind::BarrierEnded { barrier, generation, parties: barrier_state.parties, outcome })
+    Some(EventKind::BarrierEnded { barrier, round, parties: barrier_state.parties, outcome })
 }
 
 fn find_lease<'a>(state: &'a Coordination, lock: &LockKey, token: u64) -> Option<&'a Lease> {

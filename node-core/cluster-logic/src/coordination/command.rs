@@ -67,8 +67,8 @@ pub enum CoordinationCommand {
         /// Number of parties required to open; fixed while a party waits.
         parties: u32,
     },
-    /// Leaves a barrier before it opens, which breaks the generation.
-    Leave { barrier: Name, generation: u64, party: LeaseHolder, cause: BarrierBreak },
+    /// Leaves a barrier before it opens, which breaks the round.
+    Leave { barrier: Name, round: u64, party: LeaseHolder, cause: BarrierBreak },
     /// Adds to a counter; a new counter starts at zero.
     Add {
         counter: Name,
@@ -105,10 +105,10 @@ pub enum CoordinationCommand {
     /// Revokes a lease on behalf of an operator, who need not be the holder. The token identifies
     /// the lease, so a newer holder is unaffected.
     Revoke { lock: LockKey, token: u64 },
-    /// Breaks a generation of a barrier for all parties on behalf of an operator.
+    /// Breaks a round of a barrier for all parties on behalf of an operator.
     Break {
         barrier: Name,
-        generation: u64,
+        round: u64,
         /// Operator.
         by: LeaseHolder,
     },
@@ -135,7 +135,7 @@ pub enum CoordinationResponse {
     Free,
     /// The party has arrived at the barrier.
     Arrived {
-        generation: u64,
+        round: u64,
         /// Number of missing parties; 0: the barrier opened.
         missing: u32,
     },

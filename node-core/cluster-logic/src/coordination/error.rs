@@ -55,9 +55,9 @@ pub enum CoordinationError {
         /// Number of parties of the barrier, or the maximum.
         parties: u32,
     },
-    /// The barrier has already opened or broken for this generation of parties.
-    #[error("generation {generation} of the barrier {barrier} has ended")]
-    GenerationEnded { barrier: Name, generation: u64 },
+    /// The barrier has already opened or broken for this round of parties.
+    #[error("round {round} of the barrier {barrier} has ended")]
+    RoundEnded { barrier: Name, round: u64 },
     /// The counter would overflow, and is unchanged.
     #[error("the counter {counter} would exceed 64 bits")]
     Overflow { counter: Name },

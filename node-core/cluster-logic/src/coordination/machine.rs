@@ -80,12 +80,12 @@ impl Coordination {
             CoordinationCommand::Arrive { barrier, party, parties } => {
                 self.barriers.arrive(revision, barrier, party, parties)
             }
-            CoordinationCommand::Leave { barrier, generation, party, cause } => {
-                self.barriers.leave(&barrier, generation, party, cause);
+            CoordinationCommand::Leave { barrier, round, party, cause } => {
+                self.barriers.leave(&barrier, round, party, cause);
                 Ok(CoordinationResponse::Free)
             }
-            CoordinationCommand::Break { barrier, generation, by } => {
-                self.barriers.interrupt(&barrier, generation, by)
+            CoordinationCommand::Break { barrier, round, by } => {
+                self.barriers.interrupt(&barrier, round, by)
             }
 
             CoordinationCommand::Add { counter, by } => self.add(revision, counter, by),
@@ -136,7 +136,7 @@ impl Coordination {
         self.leases.leases()
     }
 
-    /// Returns the barriers with waiting parties or recent generations.
+    /// Returns the barriers with waiting parties or recent rounds.
     pub fn barriers(&self) -> impl Iterator<Item = (&Name, &Barrier)> {
         self.barriers.iter()
     }

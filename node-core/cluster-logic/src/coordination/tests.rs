@@ -56,18 +56,18 @@ impl Log {
         &self.state.lock_state(&lock()).unwrap().leases[0]
     }
 
-    /// Executes an arrival, and returns the generation of the barrier.
-    fn expect_generation(&mut self, command: CoordinationCommand) -> u64 {
+    /// Executes an arrival, and returns the round of the barrier.
+    fn expect_round(&mut self, command: CoordinationCommand) -> u64 {
         match self.execute(command) {
-            Ok(CoordinationResponse::Arrived { generation, .. }) => generation,
+            Ok(CoordinationResponse::Arrived { round, .. }) => round,
             other => panic!("{other:?}"),
         }
     }
 
-    fn barrier_outcome(&self, generation: u64) -> Option<&BarrierOutcome> {
+    fn barrier_outcome(&self, round: u64) -> Option<&BarrierOutcome> {
         self.state
             .barrier(&name("gate"))
-            .and_then(|barrier| barrier.outcome(generation))
+            .and_then(|barrier| barrier.outcome(round))
     }
 
     /// Executes a command that must grant a lease, and returns the fencing token.

@@ -48,11 +48,11 @@ pub struct BarrierView {
     pub name: Name,
     /// Number of parties required to open.
     pub parties: u32,
-    /// Current generation; 0 while no party waits.
-    pub generation: u64,
+    /// Current round; 0 while no party waits.
+    pub round: u64,
     /// Waiting parties.
     pub arrived: Vec<LeaseHolder>,
-    /// Outcome of the last generation, if it is kept.
+    /// Outcome of the last round, if it is kept.
     pub last: Option<BarrierOutcome>,
 }
 
@@ -163,7 +163,7 @@ impl BarrierView {
         Self {
             name: name.clone(),
             parties: barrier.parties,
-            generation: barrier.generation,
+            round: barrier.round,
             arrived: barrier.arrived.keys().cloned().collect(),
             last: barrier.ended.back().map(|(_, outcome)| outcome.clone()),
         }

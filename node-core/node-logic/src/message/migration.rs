@@ -28,7 +28,7 @@ pub enum MigrationMessage {
         /// Epoch of the instance at the source.
         epoch: Epoch,
         /// Restart counter of the agent's desired state when that instance started.
-        generation: u64,
+        serial: u64,
         /// Reason for the move; `None` if the sender runs an older version that does not send it.
         #[serde(default)]
         cause: Option<MoveCause>,

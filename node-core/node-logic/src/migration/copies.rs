@@ -4,8 +4,8 @@
 //! A *state* is the bytes that an agent exports in order to continue elsewhere; data folders are
 //! handled by `data_folders`. Each node publishes the versions of the snapshots on its disk. That
 //! tells the agent's node that its backup is complete, and tells a new instance where to fetch the
-//! newest state. An *epoch* identifies one instance of an agent, and a new *generation* begins when
-//! the agent is deliberately restarted without its state.
+//! newest state. An *epoch* identifies one instance of an agent, and a new *serial number* begins
+//! when the agent is deliberately restarted without its state.
 
 mod fetch;
 mod sweep;
@@ -156,7 +156,7 @@ impl SnapshotCopies {
             desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
 
         if status.epoch == epoch && keeps_state {
-            self.store_snapshot(name, epoch, status.generation, state, view, out);
+            self.store_snapshot(name, epoch, status.serial, state, view, out);
         }
     }
 
@@ -165,7 +165,7 @@ impl SnapshotCopies {
         &mut self,
         name: &Name,
         epoch: Epoch,
-        generation: u64,
+        serial: u64,
         state: AgentState,
         view: LocalView<'_>,
         out: &mut Outbox,
@@ -178,10 +178,10 @@ impl SnapshotCopies {
 
         // The numbering restarts with each instance.
         let seq = match self.snapshots.get(name).map(|snapshot| snapshot.version) {
-            Some(last) if last.epoch == epoch && last.generation == generation => last.seq + 1,
+            Some(last) if last.epoch == epoch && last.serial == serial => last.seq + 1,
             _ => 1,
         };
-        let version = SnapshotVersion { generation, epoch, seq };
+        let version = SnapshotVersion { serial, epoch, seq };
 
         // If there is no room, nothing needs undoing: only stored snapshots are published or sent.
         self.store(name, Snapshot { version, state }, out);
@@ -545,7 +545,7 @@ mod tests {
     fn served_snapshot_is_forgotten_once_it_is_sent() {
         let me = NodeId([0; 32]);
         let name = Name::new("counter").unwrap();
-        let version = SnapshotVersion { generation: 1, epoch: Epoch(1), seq: 1 };
+        let version = SnapshotVersion { serial: 1, epoch: Epoch(1), seq: 1 };
         let snapshot = Snapshot { version, state: AgentState(b"7".as_slice().into()) };
         let now = Now { at: Instant(0), wall: Wall(0) };
         let mut copies = SnapshotCopies::new(now, me, vec![(name.clone(), snapshot)]);

@@ -39,7 +39,7 @@ pub(super) struct HandOffOffer {
     pub(super) epoch: Epoch,
     /// Restart counter of the agent's desired state when that instance started. If the counter has
     /// grown since, the instance is outdated.
-    pub(super) generation: u64,
+    pub(super) serial: u64,
     pub(super) cause: MoveCause,
 }
 
@@ -57,7 +57,7 @@ struct IncomingHandOff {
     name: Name,
     /// Epoch of the instance on this node.
     epoch: Epoch,
-    generation: u64,
+    serial: u64,
     /// `false` for a service, which runs without a state.
     restores_state: bool,
     cause: MoveCause,
@@ -94,7 +94,7 @@ enum IncomingStage {
 pub(super) struct ReceivedState {
     pub(super) name: Name,
     pub(super) epoch: Epoch,
-    pub(super) generation: u64,
+    pub(super) serial: u64,
     pub(super) state: AgentState,
 }
 
@@ -146,7 +146,7 @@ impl IncomingHandOffs {
     fn refusal(
         &self,
         name: &Name,
-        generation: u64,
+        serial: u64,
         is_evacuating: bool,
         context: MigrationContext<'_>,
     ) -> Option<String> {
@@ -160,7 +160,7 @@ impl IncomingHandOffs {
 
         let intent = &desired.intent;
         let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
-        if !intent.run || intent.generation > generation || !is_movable {
+        if !intent.run || intent.serial > serial || !is_movable {
             return Some("a newer request replaced the move".to_owned());
         }
 
@@ -201,7 +201,7 @@ impl IncomingHandOffs {
         context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
-        let HandOffOffer { id, name, epoch, generation, cause } = offer;
+        let HandOffOffer { id, name, epoch, serial, cause } = offer;
         let now = context.view.now;
         let key = HandOffKey { from, id };
 
@@ -210,7 +210,7 @@ impl IncomingHandOffs {
             self.on_ask(now, from, id, out);
             return;
         }
-        if let Some(reason) = self.refusal(&name, generation, is_evacuating, context) {
+        if let Some(reason) = self.refusal(&name, serial, is_evacuating, context) {
             self.send_result(key, MigrationMessage::Failed { id, reason }, out);
             return;
         }
@@ -219,14 +219,14 @@ impl IncomingHandOffs {
         out.observe_epoch(now, epoch, from);
         let epoch = out.epoch(now);
         out.log(LogEntry::HandOff { name: name.clone(), from, to: self.me, cause });
-        out.internal_event(InternalEvent::Arrives(name.clone(), epoch, generation));
+        out.internal_event(InternalEvent::Arrives(name.clone(), epoch, serial));
 
         let incoming = IncomingHandOff {
             from,
             restores_state: supports_hand_off(&name, context.view),
             name,
             epoch,
-            generation,
+            serial,
             cause,
             ready_at: None,
             stage: IncomingStage::Starting,
@@ -303,12 +303,7 @@ impl IncomingHandOffs {
         }
 
         out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: Some(state.clone()) });
-        ChunkOutcome::Restoring(ReceivedState {
-            name,
-            epoch,
-            generation: incoming.generation,
-            state,
-        })
+        ChunkOutcome::Restoring(ReceivedState { name, epoch, serial: incoming.serial, state })
     }
 
     /// Tells the source that the instance has started, and now waits for its state.

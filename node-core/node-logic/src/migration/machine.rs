@@ -280,7 +280,7 @@ impl Migration {
         }
 
         let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
-        let is_current = intent.run && status.generation == intent.generation;
+        let is_current = intent.run && status.serial == intent.serial;
         if let Some(to) = intent.pin
             && to != self.me
             && is_movable
@@ -403,7 +403,7 @@ impl Migration {
         }
 
         match message {
-            MigrationMessage::Offer { id, name, epoch, generation, cause } => {
+            MigrationMessage::Offer { id, name, epoch, serial, cause } => {
                 let cause = cause.unwrap_or(MoveCause::Placement);
 
                 // The source sends a requested move only after an update has passed its trial, but
@@ -416,7 +416,7 @@ impl Migration {
                     return;
                 }
 
-                let offer = HandOffOffer { id, name, epoch, generation, cause };
+                let offer = HandOffOffer { id, name, epoch, serial, cause };
                 self.incoming.on_offer(from, offer, self.is_closed(), context, out);
             }
             MigrationMessage::Chunk { id, at, total, bytes } => {
@@ -464,8 +464,8 @@ impl Migration {
                 self.state_conflicts.on_chunk(from, id, chunk, view, out);
             }
             ChunkOutcome::Handled => {}
-            ChunkOutcome::Restoring(ReceivedState { name, epoch, generation, state }) => {
-                self.copies.store_snapshot(&name, epoch, generation, state, view, out);
+            ChunkOutcome::Restoring(ReceivedState { name, epoch, serial, state }) => {
+                self.copies.store_snapshot(&name, epoch, serial, state, view, out);
             }
         }
     }

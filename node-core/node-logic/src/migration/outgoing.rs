@@ -279,7 +279,7 @@ impl OutgoingHandOffs {
             id: outgoing.id,
             name: name.clone(),
             epoch: outgoing.epoch,
-            generation: status.generation,
+            serial: status.serial,
             cause: Some(cause.for_target()),
         };
         send(to, offer, out);
@@ -692,7 +692,7 @@ fn request_status(
             id,
             name: name.clone(),
             epoch,
-            generation: status.generation,
+            serial: status.serial,
             cause: Some(outgoing.cause.for_target()),
         }
     } else {

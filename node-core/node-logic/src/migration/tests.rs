@@ -77,13 +77,13 @@ fn only_hosts_read_and_write_the_state_of_an_agent() {
     let membership = Membership::new(NOW, ME, Incarnation(1));
     let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
     let (id, epoch) = (TransferId(1), Epoch(1));
-    let version = SnapshotVersion { generation: 1, epoch, seq: 2 };
+    let version = SnapshotVersion { serial: 1, epoch, seq: 2 };
 
     for message in [
         MigrationMessage::Fetch { id, name: name.clone() },
         MigrationMessage::StoreSnapshot { id, name: name.clone(), version },
         MigrationMessage::Merge { id, name: name.clone(), epoch },
-        MigrationMessage::Offer { id, name, epoch, generation: 1, cause: None },
+        MigrationMessage::Offer { id, name, epoch, serial: 1, cause: None },
     ] {
         let senders = [worker, observer, NodeId([9; 32])];
         let verdicts = senders.map(|sender| is_authorised(sender, ME, &message, view));
@@ -102,7 +102,7 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
     let data_set = DataSetId::default();
     let intent = Intent {
         run: true,
-        generation: 1,
+        serial: 1,
         moves: 0,
         pin: None,
         owner: ME,
@@ -116,13 +116,13 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
     let membership = Membership::new(NOW, ME, Incarnation(1));
     let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
     let (id, epoch) = (TransferId(1), Epoch(1));
-    let version = SnapshotVersion { generation: 1, epoch, seq: 2 };
+    let version = SnapshotVersion { serial: 1, epoch, seq: 2 };
 
     for message in [
         MigrationMessage::Fetch { id, name: name.clone() },
         MigrationMessage::StoreSnapshot { id, name: name.clone(), version },
         MigrationMessage::Merge { id, name: name.clone(), epoch },
-        MigrationMessage::Offer { id, name, epoch, generation: 1, cause: None },
+        MigrationMessage::Offer { id, name, epoch, serial: 1, cause: None },
     ] {
         let verdicts = PROVIDERS.map(|sender| is_authorised(sender, ME, &message, view));
         assert_eq!(verdicts, [true, false], "{message:?}");
@@ -134,7 +134,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
     let mut gossip = GossipState::new(NOW, ME, Incarnation(1), Vec::new());
     let status = AgentStatus {
         epoch: Epoch(2),
-        generation: 1,
+        serial: 1,
         phase: AgentPhase::Starting,
         since: NOW.wall,
         restarts: 0,
@@ -150,7 +150,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
     gossip.write_record(NOW, NodeRecordKey::Agent(name.clone()), Some(record), out);
     for provider in PROVIDERS {
         let key = NodeRecordKey::Snapshot(name.clone());
-        let version = SnapshotVersion { generation: 1, epoch: Epoch(1), seq: 1 };
+        let version = SnapshotVersion { serial: 1, epoch: Epoch(1), seq: 1 };
         let delta = ShardDelta {
             origin: provider,
             incarnation: Incarnation(1),

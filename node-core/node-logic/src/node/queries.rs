@@ -608,7 +608,7 @@ impl Node {
     pub fn preview_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> PlacementView {
         let previous_intent = intent_of(&self.gossip, &spec.name);
         let previous_spec = self.spec(&spec.name).map(|previous| &**previous);
-        let generation = previous_intent.map_or(0, |intent| intent.generation + 1);
+        let serial = previous_intent.map_or(0, |intent| intent.serial + 1);
 
         // Unless the user names a node, an agent that needs local files goes where they are.
         let mut pin = pin.or(spec.needed_home(previous_spec).map(|(node, _)| node));
@@ -619,7 +619,7 @@ impl Node {
 
         let intent = Intent {
             run: true,
-            generation,
+            serial,
             moves: 0,
             pin,
             owner: self.me,

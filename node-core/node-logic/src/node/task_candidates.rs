@@ -91,7 +91,7 @@ impl Node {
         let spec = stand_in_spec(job, owner);
         let intent = Intent {
             run: true,
-            generation: 0,
+            serial: 0,
             moves: 0,
             pin: None,
             owner,

@@ -27,7 +27,7 @@ impl Amendment {
     pub fn apply(&self, intent: Intent) -> Intent {
         Intent {
             run: intent.run && !self.finished,
-            generation: intent.generation.saturating_add(self.moves.into()),
+            serial: intent.serial.saturating_add(self.moves.into()),
             moves: intent.moves.saturating_add(self.moves.into()),
             pin: intent.pin.or(self.pin),
             ..intent

@@ -134,8 +134,8 @@ pub enum NodeRecord {
 /// Failure of a node to run the program of an agent; the agent is placed elsewhere meanwhile.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartFailure {
-    /// [`Intent::generation`] of the failed start; the next generation is tried again.
-    pub generation: u64,
+    /// [`Intent::serial`] of the failed start; the next serial number is tried again.
+    pub serial: u64,
     /// Time of the attempt.
     pub at: Wall,
     /// Missing requirement and remedy.
@@ -308,14 +308,14 @@ pub enum SharedKey {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentAssignment {
     pub node: NodeId,
-    /// [`Intent::generation`](covey_types::agent::Intent::generation) of the placement.
-    pub generation: u64,
+    /// [`Intent::serial`](covey_types::agent::Intent::serial) of the placement.
+    pub serial: u64,
 }
 
 /// Services that stay off at the next start of their stack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoppedServices {
-    /// Generation of the latest restart by a person. The next such restart starts all services.
+    /// Serial number of the latest restart by a person. The next such restart starts all services.
     pub restart: u64,
     pub services: BTreeSet<String>,
 }

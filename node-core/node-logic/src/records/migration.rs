@@ -17,8 +17,8 @@ use ts_rs::TS;
 /// Version of a snapshot; the greater is the newer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SnapshotVersion {
-    /// Generation of the instance that exported the state; a clean restart begins a new one.
-    pub generation: u64,
+    /// Serial number of the instance that exported the state; a clean restart begins a new one.
+    pub serial: u64,
     /// Epoch of the instance that exported the state.
     pub epoch: Epoch,
     /// Sequence number within the instance.

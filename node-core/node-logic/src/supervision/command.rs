@@ -2,11 +2,11 @@
 //!
 //! A command only validates the request and writes the desired state; each node then adjusts its
 //! own instances. The desired state is a specification and an intent. The intent says whether the
-//! agent runs and on which node (its pin), and raising its generation restarts the agent. `actor`
-//! is always the node whose user gave the command.
+//! agent runs and on which node (its pin), and raising its serial number restarts the agent.
+//! `actor` is always the node whose user gave the command.
 //!
 //! The replicas of an agent share one intent. A command for a single replica gives it a separate
-//! intent, and the replica's generation is then the sum of the two.
+//! intent, and the replica's serial number is then the sum of the two.
 
 mod image_volumes;
 mod local_files;
@@ -64,7 +64,7 @@ struct NamedTarget {
     /// Intent to modify and write back. Its pin is the one that a user chose, never the temporary
     /// pin of a planned move.
     intent: Intent,
-    /// Effective intent. For a replica, its generation includes that of the replicated agent.
+    /// Effective intent. For a replica, its serial number includes that of the replicated agent.
     effective: Intent,
     /// Replicas that have separate intents. A command for the whole replicated agent deletes these
     /// intents.
@@ -123,7 +123,7 @@ impl Supervision {
 
         let mut intent = Intent {
             run,
-            generation: 0,
+            serial: 0,
             moves: 0,
             pin,
             owner: actor,
@@ -131,7 +131,7 @@ impl Supervision {
             has_first_data,
         };
         if let Some(previous) = &previous {
-            intent.generation = previous.intent.generation + 1;
+            intent.serial = previous.intent.serial + 1;
             intent.data_set = previous.intent.data_set;
             intent.has_first_data |= previous.intent.has_first_data;
         }
@@ -209,8 +209,8 @@ impl Supervision {
 
         out.event_by(actor, EventKind::AgentRestartRequested { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
-        let generation = target.intent.generation + 1;
-        write_intent(name, Intent { run: true, generation, moves: 0, ..target.intent }, out);
+        let serial = target.intent.serial + 1;
+        write_intent(name, Intent { run: true, serial, moves: 0, ..target.intent }, out);
         Ok(())
     }
 
@@ -228,7 +228,7 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         let phase = self.host_of(&name, view).map(|(_, status)| status.phase);
         if matches!(phase, Some(AgentPhase::Finished | AgentPhase::Failed)) {
-            // A finished or failed agent only starts again if its generation is raised.
+            // A finished or failed agent only starts again if its serial number is raised.
             return self.restart_agent(actor, name, view, out);
         }
 
@@ -296,7 +296,7 @@ impl Supervision {
         };
         let mut intent = Intent { pin: to, ..target.intent };
         if needs_restart {
-            intent.generation += 1;
+            intent.serial += 1;
             intent.moves += 1;
         }
 
@@ -457,17 +457,17 @@ fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, Comm
 
     if let Some((spec, intent)) = stored_agent(gossip, name) {
         let mut replicas_with_intent = Vec::new();
-        let mut max_generation: u64 = 0;
+        let mut max_serial: u64 = 0;
         for replica in spec.instances().filter(|replica| replica != name) {
             if let Some(replica_intent) = intent_of(gossip, &replica) {
-                max_generation = max_generation.max(replica_intent.generation);
+                max_serial = max_serial.max(replica_intent.serial);
                 replicas_with_intent.push(replica);
             }
         }
 
-        // The caller is going to delete the replicas' separate intents. A replica's generation is
-        // the sum of both intents and must never decrease, so we add the highest one here.
-        let intent = Intent { generation: intent.generation + max_generation, pin, ..intent };
+        // The caller is going to delete the replicas' separate intents. A replica's serial number
+        // is the sum of both intents and must never decrease, so we add the highest one here.
+        let intent = Intent { serial: intent.serial + max_serial, pin, ..intent };
         return Ok(NamedTarget {
             spec: Arc::clone(spec),
             intent,
@@ -483,8 +483,9 @@ fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, Comm
     let effective = desired.intent;
     let intent = match intent_of(gossip, name) {
         Some(replica_intent) => Intent { pin, ..replica_intent },
-        // A separate intent counts its generation on top of the shared one, so it starts at zero.
-        None => Intent { generation: 0, ..effective },
+        // A separate intent counts its serial number on top of the shared one, so it starts at
+        // zero.
+        None => Intent { serial: 0, ..effective },
     };
 
     Ok(NamedTarget {

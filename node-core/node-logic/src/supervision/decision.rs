@@ -6,7 +6,7 @@
 //! agents of a namespace.
 //!
 //! The *intent* is the part of the desired state that says whether and where the agent should run.
-//! Its *generation* grows each time a restart is requested.
+//! Its *serial number* grows each time a restart is requested.
 
 use std::{ops::RangeInclusive, sync::Arc};
 
@@ -45,7 +45,7 @@ pub(super) enum Decision {
     /// Restarts the local instance.
     Restart(StopReason),
     /// Replaces the local instance on request of a user. `Some` holds the specification and
-    /// generation of the new instance on this node; with `None`, a different node starts it.
+    /// serial number of the new instance on this node; with `None`, a different node starts it.
     Renew(Option<(Arc<AgentSpec>, u64)>),
     /// Takes a step in the update of the agent.
     Update(UpdateStep),
@@ -54,9 +54,10 @@ pub(super) enum Decision {
     /// Starts the agent on this node.
     Start {
         spec: Arc<AgentSpec>,
-        /// Generations since a user last restarted the agent; each move in between has added one.
-        /// The new instance gets the last, and exits in any of them count toward the restart limit.
-        generations: RangeInclusive<u64>,
+        /// Serial numbers since a user last restarted the agent; each move in between has added
+        /// one. The new instance gets the last, and exits in any of them count toward the restart
+        /// limit.
+        serials: RangeInclusive<u64>,
         rule: PlacementRule,
         /// Offline node with which the agent went down, if this is a takeover.
         lost: Option<NodeId>,
@@ -66,7 +67,7 @@ pub(super) enum Decision {
     /// Assigns the agent to a random node, as steward.
     Assign {
         nodes: Vec<NodeId>,
-        generation: u64,
+        serial: u64,
     },
     /// Deletes the assignment of a removed agent, as steward.
     Unassign,
@@ -134,10 +135,10 @@ impl DecisionInputs<'_> {
             return Decision::Hold(hold);
         }
 
-        let generation = desired.intent.generation;
+        let serial = desired.intent.serial;
         let target = match self.choose_or_retry(desired) {
             TargetChoice::Node(node) => node,
-            TargetChoice::Assign(nodes) => return Decision::Assign { nodes, generation },
+            TargetChoice::Assign(nodes) => return Decision::Assign { nodes, serial },
             TargetChoice::Nowhere(hold) => return Decision::Hold(hold),
         };
 
@@ -154,15 +155,15 @@ impl DecisionInputs<'_> {
             return Decision::Claim(desired.instance_spec());
         }
 
-        let generations = generation.saturating_sub(desired.intent.moves)..=generation;
+        let serials = serial.saturating_sub(desired.intent.moves)..=serial;
         let rule = self.own_placement_rule(desired);
         let lost = self.lost_host(desired);
-        Decision::Start { spec: desired.instance_spec(), generations, rule, lost }
+        Decision::Start { spec: desired.instance_spec(), serials, rule, lost }
     }
 
     /// Decides about the local instance of an agent that should run.
     fn decide_hosted(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> Decision {
-        let is_outdated = hosted.status.generation < desired.intent.generation;
+        let is_outdated = hosted.status.serial < desired.intent.serial;
         if hosted.migration == MigrationStage::Arriving {
             return if is_outdated {
                 Decision::Stop(StopReason::Outdated)
@@ -219,7 +220,7 @@ impl DecisionInputs<'_> {
             return Decision::Renew(None);
         }
 
-        Decision::Renew(Some((desired.instance_spec(), desired.intent.generation)))
+        Decision::Renew(Some((desired.instance_spec(), desired.intent.serial)))
     }
 
     /// Returns `true` if this node may not replace its instance of an agent by a new one.
@@ -276,7 +277,7 @@ impl DecisionInputs<'_> {
             .reporters
             .all(&desired.name, self.view.gossip)
             .filter(|(_, status)| {
-                status.generation == desired.intent.generation
+                status.serial == desired.intent.serial
                     && matches!(
                         status.phase,
                         AgentPhase::Starting

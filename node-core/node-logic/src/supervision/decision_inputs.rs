@@ -121,7 +121,7 @@ impl<'a> DecisionInputs<'a> {
         let key = SharedKey::Assignment(desired.name.clone());
         let value = self.view.gossip.shared().get(&key)?;
         if let SharedValue::Assignment(assignment) = value
-            && assignment.generation == desired.intent.generation
+            && assignment.serial == desired.intent.serial
         {
             Some(assignment.node)
         } else {

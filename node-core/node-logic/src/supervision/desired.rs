@@ -76,8 +76,8 @@ pub fn stored_agent<'a>(
 /// Returns the desired state under `name`.
 ///
 /// A specification with replicas has no desired state under its own name; each replica has one. A
-/// replica follows the common intent, unless a user gave it a separate intent. Its generation is
-/// then the sum of both generations, so that a restart through either intent takes effect.
+/// replica follows the common intent, unless a user gave it a separate intent. Its serial number is
+/// then the sum of both serial numbers, so that a restart through either intent takes effect.
 #[must_use]
 pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
     let Some((written, spec)) = stamped_spec(gossip, name) else {
@@ -102,7 +102,7 @@ fn replica_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredStat
 
     let mut intent = match intent_of(gossip, name) {
         Some(replica_intent) => Intent {
-            generation: common_intent.generation + replica_intent.generation,
+            serial: common_intent.serial + replica_intent.serial,
             data_set: common_intent.data_set,
             ..replica_intent
         },
@@ -258,8 +258,8 @@ fn amendment_of(gossip: &GossipState, name: &Name) -> Option<Amendment> {
 
 /// Returns the intent that a user wrote for `name`, with its stamp and without any amendment.
 ///
-/// A replica without an intent of its own gets a copy of the common one. The copy's generation is
-/// zero, because `replica_state` adds the common generation to it.
+/// A replica without an intent of its own gets a copy of the common one. The copy's serial number
+/// is zero, because `replica_state` adds the common serial number to it.
 fn requested_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
     if let Some(own_intent) = stored_intent(gossip, name) {
         return Some(own_intent);
@@ -272,7 +272,7 @@ fn requested_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)
     }
 
     let (stamp, common_intent) = stored_intent(gossip, &base)?;
-    Some((stamp, Intent { generation: 0, ..common_intent }))
+    Some((stamp, Intent { serial: 0, ..common_intent }))
 }
 
 fn stored_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
@@ -302,7 +302,7 @@ mod tests {
         let name = |text: &str| Name::new(text).unwrap();
         let intent = Intent {
             run: true,
-            generation: 0,
+            serial: 0,
             moves: 0,
             pin: None,
             owner: me,

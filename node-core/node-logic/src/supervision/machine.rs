@@ -362,8 +362,8 @@ impl Supervision {
             InternalEvent::HandOff(name, epoch, step) => {
                 self.on_hand_off(now, name, *epoch, *step, out);
             }
-            InternalEvent::Arrives(name, epoch, generation) => {
-                self.on_incoming_agent(now, name, *epoch, *generation, view, out);
+            InternalEvent::Arrives(name, epoch, serial) => {
+                self.on_incoming_agent(now, name, *epoch, *serial, view, out);
             }
             InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
             InternalEvent::AgentReleased(name, reason) => {
@@ -535,19 +535,17 @@ impl Supervision {
                 let grace = hosted.spec.stop_grace();
                 self.end_instance(now, name, reason, Some(PlacementReason::Relation), grace, out);
             }
-            Decision::Renew(Some((spec, generation))) => {
-                self.renew(now, name, spec, generation, out)
-            }
+            Decision::Renew(Some((spec, serial))) => self.renew(now, name, spec, serial, out),
             Decision::Renew(None) => self.stop(now, name, StopReason::Outdated, out),
             Decision::Update(step) => self.execute_update(now, name, step, out),
             Decision::Finish => amend(gossip, name, |amendment| amendment.finished = true, out),
-            Decision::Start { spec, generations, rule, lost } => {
+            Decision::Start { spec, serials, rule, lost } => {
                 out.log(LogEntry::Placed { name: name.clone(), rule, lost });
                 let reason = match lost {
                     Some(_) => PlacementReason::NodeDown,
                     None => PlacementReason::Unplaced,
                 };
-                self.start(now, spec, generations, reason, out);
+                self.start(now, spec, serials, reason, out);
             }
             Decision::Claim(spec) => {
                 // Request the lease of an exclusive agent, unless we have done so already. A fresh
@@ -561,12 +559,12 @@ impl Supervision {
                     out.effect(Effect::Claim { lock, claim, lease });
                 }
             }
-            Decision::Assign { nodes, generation } => {
+            Decision::Assign { nodes, serial } => {
                 let index = usize::try_from(out.random_below(nodes.len() as u64)).unwrap_or(0);
                 let Some(node) = nodes.get(index).copied() else { return };
 
                 self.assignments.assign(name, node);
-                let value = SharedValue::Assignment(Arc::new(AgentAssignment { node, generation }));
+                let value = SharedValue::Assignment(Arc::new(AgentAssignment { node, serial }));
                 out.write_shared(SharedKey::Assignment(name.clone()), value);
                 self.waiting.insert(name.clone());
             }

@@ -38,7 +38,7 @@ pub(super) struct MoveTracker {
 struct LastRun {
     node: NodeId,
     epoch: Epoch,
-    generation: u64,
+    serial: u64,
     since: Wall,
     /// Time at which this node saw the instance stop; `None` while it runs, and after a crash.
     ended_at: Option<Instant>,
@@ -104,8 +104,8 @@ impl MoveTracker {
             is_running && (view.membership.is_present(*node) || is_news)
         });
         if let Some((node, status)) = running.max_by_key(|(_, status)| status.epoch) {
-            let AgentStatus { epoch, generation, since, .. } = *status;
-            let run = LastRun { node, epoch, generation, since, ended_at: None, is_stopped: false };
+            let AgentStatus { epoch, serial, since, .. } = *status;
+            let run = LastRun { node, epoch, serial, since, ended_at: None, is_stopped: false };
             self.last_runs.insert(name.clone(), run);
         }
 
@@ -132,7 +132,7 @@ impl MoveTracker {
         let desired = desired_state(view.gossip, name)?;
         let loss = view.membership.loss(view.now, last.node);
 
-        let (from, cause) = if desired.intent.generation == last.generation {
+        let (from, cause) = if desired.intent.serial == last.serial {
             // Nobody has asked for a new instance, so the cause usually lies with the last node.
             let is_preferred = desired.intent.pin == Some(me);
             let fallback = if is_preferred {

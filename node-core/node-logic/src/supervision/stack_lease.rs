@@ -48,7 +48,7 @@ pub(crate) fn lease_hold(
 
     // A computer that refuses connections is still on, so without a limit on the lease its
     // containers still run. A person overrules this by restarting the stack.
-    let was_restarted = status.generation < desired.intent.generation;
+    let was_restarted = status.serial < desired.intent.serial;
     if status.lease == StackLease::Unlimited
         && !was_restarted
         && view.membership.is_refusing(view.now, node)

@@ -33,8 +33,8 @@ pub(super) fn start_failure<'a>(
         return None;
     };
 
-    // A restart begins a new generation, which gives every node another chance.
-    if failure.generation == desired.intent.generation {
+    // A restart begins a new serial number, which gives every node another chance.
+    if failure.serial == desired.intent.serial {
         Some(failure)
     } else {
         None

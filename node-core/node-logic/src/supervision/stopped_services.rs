@@ -47,7 +47,7 @@ pub(super) fn record(
     let restart = last_restart(desired.intent);
     let is_restarting =
         hosted.status.phase == AgentPhase::Stopping && hosted.restart_reason.is_some();
-    if hosted.status.generation < restart || is_restarting {
+    if hosted.status.serial < restart || is_restarting {
         return;
     }
 
@@ -65,8 +65,8 @@ pub(crate) fn record_first_stopped(name: Name, services: BTreeSet<String>, out: 
     }
 }
 
-/// Identifies the latest restart by a user. The generation grows with both restarts and moves, so
-/// we subtract the moves since that restart.
+/// Identifies the latest restart by a user. The serial number grows with both restarts and moves,
+/// so we subtract the moves since that restart.
 fn last_restart(intent: Intent) -> u64 {
-    intent.generation.saturating_sub(intent.moves)
+    intent.serial.saturating_sub(intent.moves)
 }

@@ -39,7 +39,7 @@ impl DecisionInputs<'_> {
             .filter(|(_, status)| status.phase != AgentPhase::Arriving)
             .max_by_key(|(node, status)| (status.epoch, *node))?;
 
-        let is_current = status.generation >= desired.intent.generation;
+        let is_current = status.serial >= desired.intent.serial;
         if is_current && !self.view.membership.is_present(node) {
             Some(node)
         } else {

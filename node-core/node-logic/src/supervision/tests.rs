@@ -378,7 +378,7 @@ fn spec(name: &str) -> AgentSpec {
 fn intent() -> Intent {
     Intent {
         run: true,
-        generation: 0,
+        serial: 0,
         moves: 0,
         pin: None,
         owner: NodeId([1; 32]),

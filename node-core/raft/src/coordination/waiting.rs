@@ -5,7 +5,7 @@
 //! withdrawn by another proposal, because other clients would otherwise keep waiting behind it.
 //!
 //! The state's *revision* is the number of proposals applied so far. Fencing tokens, versions of
-//! variables and generations (rounds) of barriers are all revisions.
+//! variables and rounds of barriers are all revisions.
 
 use std::time::Duration;
 
@@ -144,13 +144,13 @@ impl Primitives {
         }
     }
 
-    /// Waits until a barrier opens or breaks; returns the generation and the outcome.
+    /// Waits until a barrier opens or breaks; returns the round and the outcome.
     ///
     /// Dropping the future or a timeout breaks the barrier for all parties.
     ///
     /// # Errors
     ///
-    /// See [`ProposeError`]; [`ProposeError::Unknown`] if the outcome of the generation is no
+    /// See [`ProposeError`]; [`ProposeError::Unknown`] if the outcome of the round is no
     /// longer retained.
     pub async fn arrive(&self, request: Arrive) -> Result<(u64, BarrierOutcome), ProposeError> {
         let Arrive { barrier, session, parties, wait, key } = request;
@@ -160,24 +160,24 @@ impl Primitives {
         let command =
             CoordinationCommand::Arrive { barrier: barrier.clone(), party: party.clone(), parties };
         let response = self.propose_with_timeout(command, key, wait).await?;
-        let CoordinationResponse::Arrived { generation, .. } = response else {
+        let CoordinationResponse::Arrived { round, .. } = response else {
             return Err(ProposeError::Unknown);
         };
 
         let leave = |cause| CoordinationCommand::Leave {
             barrier: barrier.clone(),
-            generation,
+            round,
             party: party.clone(),
             cause,
         };
         let guard = WithdrawOnDrop::new(self, leave(BarrierBreak::Left));
 
         let ending = self
-            .wait_until(deadline, generation, |state| final_outcome(state, &barrier, generation))
+            .wait_until(deadline, round, |state| final_outcome(state, &barrier, round))
             .await?;
         if let Some((outcome, _)) = ending {
             guard.disarm();
-            return Ok((generation, outcome?));
+            return Ok((round, outcome?));
         }
 
         self.propose(leave(BarrierBreak::TimedOut), None).await?;
@@ -185,10 +185,10 @@ impl Primitives {
 
         // Either our timeout broke the barrier, or it opened just before. Read which it was.
         let (outcome, _) = self
-            .read(Freshness::Linearizable, |state| final_outcome(state, &barrier, generation))
+            .read(Freshness::Linearizable, |state| final_outcome(state, &barrier, round))
             .await?;
         match outcome {
-            Some(outcome) => Ok((generation, outcome?)),
+            Some(outcome) => Ok((round, outcome?)),
             None => Err(ProposeError::Unknown),
         }
     }
@@ -341,19 +341,19 @@ impl Drop for WithdrawOnDrop<'_> {
     }
 }
 
-/// Returns the outcome of a generation of a barrier; `None` while the generation lasts, or if the
+/// Returns the outcome of a round of a barrier; `None` while the round lasts, or if the
 /// barrier is unknown. The result is an error if the outcome is no longer retained.
 fn final_outcome(
     state: &Coordination,
     name: &Name,
-    generation: u64,
+    round: u64,
 ) -> Option<Result<BarrierOutcome, ProposeError>> {
     let barrier = state.barrier(name)?;
-    if barrier.generation == generation {
+    if barrier.round == round {
         return None;
     }
 
-    Some(barrier.outcome(generation).cloned().ok_or(ProposeError::Unknown))
+    Some(barrier.outcome(round).cloned().ok_or(ProposeError::Unknown))
 }
 
 /// Returns the fencing token of `holder`, if any.

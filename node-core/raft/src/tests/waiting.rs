@@ -21,17 +21,17 @@ async fn barrier_breaks_when_the_node_of_a_party_dies() {
     let leader = site.leader().unwrap();
     let dead_node = (leader + 1) % 3;
     let survivor = (leader + 2) % 3;
-    let generation = arrive(&site, dead_node).await;
-    assert_eq!(arrive(&site, survivor).await, generation);
+    let round = arrive(&site, dead_node).await;
+    assert_eq!(arrive(&site, survivor).await, round);
 
     site.stop(dead_node).await;
 
     site.wait_until("the barrier has broken", |site| {
-        barrier_outcome(site, survivor, generation).is_some()
+        barrier_outcome(site, survivor, round).is_some()
     })
     .await;
     let outcome = BarrierOutcome::Broken { by: holder(dead_node), cause: BarrierBreak::NodeLost };
-    assert_eq!(barrier_outcome(&site, survivor, generation), Some(outcome));
+    assert_eq!(barrier_outcome(&site, survivor, round), Some(outcome));
 }
 
 /// A new process inherits no waits from its predecessor.
@@ -39,7 +39,7 @@ async fn barrier_breaks_when_the_node_of_a_party_dies() {
 async fn restart_cancels_the_waits_of_a_node() {
     let mut site = Site::new();
     site.start(0, 1).await;
-    let generation = arrive(&site, 0).await;
+    let round = arrive(&site, 0).await;
     let acquire = |session: &str| CoordinationCommand::Acquire {
         lock: door_lock(),
         holder: LeaseHolder::session(id(0), name(session)),
@@ -56,7 +56,7 @@ async fn restart_cancels_the_waits_of_a_node() {
     site.stop(0).await;
     site.start(0, 1).await;
 
-    site.wait_until("the barrier is broken", |site| barrier_outcome(site, 0, generation).is_some())
+    site.wait_until("the barrier is broken", |site| barrier_outcome(site, 0, round).is_some())
         .await;
     let waiter_count = |state: &ClusterState| state.coordination().waiting().count();
     site.wait_until("nobody waits", |site| site.group(0).read_local(waiter_count).0 == 0)
@@ -85,17 +85,17 @@ async fn arrive(site: &Site, node: usize) -> u64 {
     let command =
         CoordinationCommand::Arrive { barrier: name("gate"), party: holder(node), parties: 3 };
     match site.execute(node, command).await {
-        Ok(CoordinationResponse::Arrived { generation, .. }) => generation,
+        Ok(CoordinationResponse::Arrived { round, .. }) => round,
         other => panic!("{other:?}"),
     }
 }
 
-fn barrier_outcome(site: &Site, node: usize, generation: u64) -> Option<BarrierOutcome> {
+fn barrier_outcome(site: &Site, node: usize, round: u64) -> Option<BarrierOutcome> {
     let reader = |state: &ClusterState| {
         state
             .coordination()
             .barrier(&name("gate"))
-            .and_then(|barrier| barrier.outcome(generation).cloned())
+            .and_then(|barrier| barrier.outcome(round).cloned())
     };
     site.group(node).read_local(reader).0
 }

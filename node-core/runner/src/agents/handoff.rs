@@ -222,8 +222,8 @@ async fn hold_and_export(
     agent: &RunningAgent,
     handoff: &HandOffState,
 ) -> Option<Result<AgentState, String>> {
-    // The generation identifies this suspension, so that its export is not taken for a later one's.
-    let Some(generation) = handoff.hold() else {
+    // The number identifies this suspension, so that its export is not taken for a later one's.
+    let Some(suspension) = handoff.hold() else {
         return Some(Err("the agent accepts no calls".to_owned()));
     };
 
@@ -243,7 +243,7 @@ async fn hold_and_export(
     };
 
     tokio::select! {
-        state = export_when_idle => if handoff.is_current(generation) { Some(state) } else { None },
+        state = export_when_idle => if handoff.is_current(suspension) { Some(state) } else { None },
         () = agent.instance.ended() => None,
     }
 }

@@ -52,7 +52,7 @@ pub(crate) struct HandOffState {
     max_held: u32,
     /// Incremented by each suspension and each resumption, so that a slow suspension can notice
     /// that it has been cancelled meanwhile.
-    generation: AtomicU64,
+    suspension: AtomicU64,
     /// Notified at the end of the last call in progress.
     pub(crate) idle: Notify,
     /// Number of messages that were delivered to the agent's mailbox.
@@ -75,7 +75,7 @@ impl HandOffState {
             is_ready: watch::Sender::new(false),
             held: AtomicU32::new(0),
             max_held: spec.limits.mailbox,
-            generation: AtomicU64::new(0),
+            suspension: AtomicU64::new(0),
             idle: Notify::new(),
             delivered: AtomicU64::new(0),
             checkpoint_interval: Duration::from_millis(spec.handoff.checkpoint_ms),
@@ -125,7 +125,7 @@ impl HandOffState {
 
     /// Resumes a suspended agent.
     pub(crate) fn resume(&self) {
-        self.generation.fetch_add(1, Ordering::AcqRel);
+        self.suspension.fetch_add(1, Ordering::AcqRel);
         self.switch_intake(CallIntake::Held, CallIntake::Open);
     }
 
@@ -196,23 +196,23 @@ impl HandOffState {
             .saturating_sub(pending().into())
     }
 
-    /// Holds back new calls, and returns the generation of this suspension. Returns `None` if the
+    /// Holds back new calls, and returns the number of this suspension. Returns `None` if the
     /// instance was not admitting calls.
     pub(crate) fn hold(&self) -> Option<u64> {
-        let generation = self.generation.fetch_add(1, Ordering::AcqRel) + 1;
+        let suspension = self.suspension.fetch_add(1, Ordering::AcqRel) + 1;
         if !self.switch_intake(CallIntake::Open, CallIntake::Held) {
             return None;
         }
 
         // Waits for the deliveries that began before the intake was switched.
         drop(self.delivery.write());
-        Some(generation)
+        Some(suspension)
     }
 
-    /// Returns `true` if the suspension that [`Self::hold`] numbered `generation` is still in
+    /// Returns `true` if the suspension that [`Self::hold`] numbered `suspension` is still in
     /// effect.
-    pub(crate) fn is_current(&self, generation: u64) -> bool {
-        self.generation.load(Ordering::Acquire) == generation
+    pub(crate) fn is_current(&self, suspension: u64) -> bool {
+        self.suspension.load(Ordering::Acquire) == suspension
     }
 }
 

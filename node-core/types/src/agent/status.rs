@@ -15,8 +15,8 @@ use crate::{DurationExt as _, agent::StackLease, ansi, excerpt::Excerpt, ids::Ep
 pub struct AgentStatus {
     /// Number of the instance; a later instance has a higher epoch.
     pub epoch: Epoch,
-    /// Value of [`Intent::generation`](crate::agent::Intent::generation) at the start.
-    pub generation: u64,
+    /// Value of [`Intent::serial`](crate::agent::Intent::serial) at the start.
+    pub serial: u64,
     pub phase: AgentPhase,
     /// Start of the phase.
     pub since: Wall,

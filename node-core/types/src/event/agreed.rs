@@ -85,7 +85,7 @@ impl EventKind {
     }
 }
 
-/// Outcome of one *generation* of a barrier, that is, one round of parties waiting for each other.
+/// Outcome of one *round* of a barrier, in which its parties wait for each other.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum BarrierOutcome {
@@ -99,7 +99,7 @@ pub enum BarrierOutcome {
     },
 }
 
-/// Reason why a generation was broken.
+/// Reason why a round was broken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum BarrierBreak {

@@ -321,8 +321,8 @@ export const setHome = (home: boolean): Promise<boolean> =>
 
 export const revokeLease = (lock: LockKey, token: number, holderName: string) =>
   runCommand(`${lock.name} revoked from ${holderName}`, "lease.revoke", { lock, token });
-export const breakBarrier = (barrier: string, generation: number) =>
-  runCommand(`Barrier ${barrier} broken`, "barrier.break", { barrier, generation });
+export const breakBarrier = (barrier: string, round: number) =>
+  runCommand(`Barrier ${barrier} broken`, "barrier.break", { barrier, round });
 export const addToCounter = (counter: string, scope: ReplicationScope, by: number) =>
   tryCommand("counter.add", { counter, scope, by });
 export const removeCounter = (counter: string) =>

@@ -122,9 +122,9 @@ fn counters_questions_and_barriers_report_their_start_and_end() {
     log.execute(CoordinationCommand::Depart { node: ONE, before: 9 })
         .unwrap();
 
-    let ended_event = |generation, outcome| {
+    let ended_event = |round, outcome| {
         let barrier = name("gate");
-        EventKind::BarrierEnded { barrier, generation, parties: 2, outcome }
+        EventKind::BarrierEnded { barrier, round, parties: 2, outcome }
     };
     let node_lost = BarrierOutcome::Broken { by: holder("a"), cause: BarrierBreak::NodeLost };
     let expected = [

@@ -48,11 +48,11 @@ impl SnapshotCopies {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        // A deliberate restart begins a new generation, which must not get the old state back.
-        let generation = status_of(view.gossip, self.me, name).map(|status| status.generation);
+        // A deliberate restart begins a new serial number, which must not get the old state back.
+        let serial = status_of(view.gossip, self.me, name).map(|status| status.serial);
         let mut remote_copies = published_copies(name, view);
         remote_copies.retain(|copy| {
-            Some(copy.version.generation) == generation
+            Some(copy.version.serial) == serial
                 && copy.node != self.me
                 && !failed.contains(&copy.node)
         });
@@ -62,7 +62,7 @@ impl SnapshotCopies {
             .max();
 
         if let Some(local) = self.snapshots.get(name)
-            && Some(local.version.generation) == generation
+            && Some(local.version.serial) == serial
             && newest_live.is_none_or(|remote| remote.version <= local.version)
         {
             restore(name, epoch, self.me, local.state.clone(), out);

@@ -28,9 +28,9 @@ impl SnapshotCopies {
 
         for (name, version) in versions {
             // A snapshot is obsolete if its agent was removed, no longer keeps a state, or has been
-            // restarted from scratch in a later generation.
+            // restarted from scratch in a later serial number.
             let is_current = desired_state(view.gossip, &name).is_some_and(|desired| {
-                desired.spec.handoff.state && version.generation >= desired.intent.generation
+                desired.spec.handoff.state && version.serial >= desired.intent.serial
             });
             let runs_here = status_of(view.gossip, self.me, &name)
                 .is_some_and(|status| status.epoch == version.epoch);

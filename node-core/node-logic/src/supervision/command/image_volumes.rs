@@ -63,8 +63,8 @@ impl Supervision {
             versions::rewrite_latest(spec, gossip, out);
         }
 
-        // A higher generation restarts all instances.
-        let intent = Intent { generation: target.intent.generation + 1, ..target.intent };
+        // A higher serial number restarts all instances.
+        let intent = Intent { serial: target.intent.serial + 1, ..target.intent };
         delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(agent, intent, out);
     }

@@ -343,12 +343,12 @@ impl Supervision {
         &mut self,
         now: Now,
         spec: Arc<AgentSpec>,
-        generations: RangeInclusive<u64>,
+        serials: RangeInclusive<u64>,
         reason: PlacementReason,
         out: &mut Outbox,
     ) {
         if self.spares.contains(&spec.name) {
-            self.take_over_by_spare(now, &spec, &generations, reason, out);
+            self.take_over_by_spare(now, &spec, &serials, reason, out);
             return;
         }
 
@@ -362,7 +362,7 @@ impl Supervision {
         let name = spec.name.clone();
         let status = AgentStatus {
             crash_epoch,
-            ..self.initial_status(now, &name, &generations, AgentPhase::Starting)
+            ..self.initial_status(now, &name, &serials, AgentPhase::Starting)
         };
 
         self.hosted
@@ -372,19 +372,19 @@ impl Supervision {
 
     /// Returns the initial status of an agent, whose epoch the caller still has to set.
     ///
-    /// The generation counts requested restarts and moves, and `generations` spans those since a
+    /// The serial number counts requested restarts and moves, and `serials` spans those since a
     /// user last restarted the agent. Crashes on other nodes within that span are carried over, so
     /// that moving an agent does not reset its restart limit.
     pub(super) fn initial_status(
         &self,
         now: Now,
         name: &Name,
-        generations: &RangeInclusive<u64>,
+        serials: &RangeInclusive<u64>,
         phase: AgentPhase,
     ) -> AgentStatus {
         let mut status = AgentStatus {
             epoch: Epoch(0),
-            generation: *generations.end(),
+            serial: *serials.end(),
             phase,
             since: now.wall,
             restarts: 0,
@@ -398,7 +398,7 @@ impl Supervision {
         };
 
         if let Some(ended) = self.ended_agents.get(name)
-            && generations.contains(&ended.generation)
+            && serials.contains(&ended.serial)
         {
             status.restarts = ended.restarts;
             status.exit_times.clone_from(&ended.exit_times);
@@ -466,7 +466,7 @@ impl Supervision {
         now: Now,
         name: &Name,
         spec: Arc<AgentSpec>,
-        generation: u64,
+        serial: u64,
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else {
@@ -476,7 +476,7 @@ impl Supervision {
         // The old instance stops by its own specification.
         let grace = hosted.spec.stop_grace();
         hosted.spec = spec;
-        hosted.status.generation = generation;
+        hosted.status.serial = serial;
 
         // A restart by a user forgives all earlier crashes.
         hosted.status.restarts = 0;
@@ -648,7 +648,7 @@ impl Supervision {
         now: Now,
         name: &Name,
         epoch: Epoch,
-        generation: u64,
+        serial: u64,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
@@ -662,12 +662,10 @@ impl Supervision {
             }
         };
 
-        // A hand-off keeps the generation, so only the crashes of that generation carry over.
-        let generations = generation..=generation;
-        let status = AgentStatus {
-            epoch,
-            ..self.initial_status(now, name, &generations, AgentPhase::Arriving)
-        };
+        // A hand-off keeps the serial number, so only the crashes of that serial number carry over.
+        let serials = serial..=serial;
+        let status =
+            AgentStatus { epoch, ..self.initial_status(now, name, &serials, AgentPhase::Arriving) };
 
         self.tcp_ports.close(&spec, out);
         out.effect(Effect::StartAgent {

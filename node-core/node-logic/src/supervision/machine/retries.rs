@@ -150,8 +150,8 @@ impl Supervision {
             0
         };
 
-        let generation = hosted.status.generation;
-        let record = StartFailure { generation, at: now.wall, error, is_due: false };
+        let serial = hosted.status.serial;
+        let record = StartFailure { serial, at: now.wall, error, is_due: false };
         let failure =
             FailedStart { record, at: now.at, refusals, has_crashed: false, is_announced: false };
         failure.publish(name, out);

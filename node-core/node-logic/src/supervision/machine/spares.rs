@@ -55,8 +55,8 @@ pub(super) struct Spares {
 struct Spare {
     spec: Arc<AgentSpec>,
     epoch: Epoch,
-    /// The agent's generation when the spare started. It changes if a user restarts the agent.
-    generation: u64,
+    /// The agent's serial number when the spare started. It changes if a user restarts the agent.
+    serial: u64,
     /// Node of the original, the instance for which the spare stands in.
     suspect: NodeId,
     original_epoch: Epoch,
@@ -163,7 +163,7 @@ impl Supervision {
         let spare = Spare {
             spec,
             epoch,
-            generation: original.generation,
+            serial: original.serial,
             suspect,
             original_epoch: original.epoch,
             stage: SpareStage::Starting,
@@ -181,8 +181,7 @@ impl Supervision {
         let Some(desired) = desired_state(view.gossip, name) else {
             return false;
         };
-        let is_up_to_date =
-            desired.intent.generation == spare.generation && *desired.spec == spare.spec;
+        let is_up_to_date = desired.intent.serial == spare.serial && *desired.spec == spare.spec;
         if !desired.intent.run || !is_up_to_date {
             return false;
         }
@@ -243,7 +242,7 @@ impl Supervision {
         &mut self,
         now: Now,
         spec: &Arc<AgentSpec>,
-        generations: &RangeInclusive<u64>,
+        serials: &RangeInclusive<u64>,
         reason: PlacementReason,
         out: &mut Outbox,
     ) {
@@ -251,7 +250,7 @@ impl Supervision {
         let Some(spare) = self.spares.local.get_mut(name) else {
             return;
         };
-        let is_outdated = spare.generation != *generations.end() || spare.spec != *spec;
+        let is_outdated = spare.serial != *serials.end() || spare.spec != *spec;
         if !spare.is_active() || is_outdated {
             spare.stop(out);
             return;
@@ -261,10 +260,8 @@ impl Supervision {
         let is_serving = spare.stage == SpareStage::Serving;
         self.spares.local.remove(name);
 
-        let status = AgentStatus {
-            epoch,
-            ..self.initial_status(now, name, generations, AgentPhase::Starting)
-        };
+        let status =
+            AgentStatus { epoch, ..self.initial_status(now, name, serials, AgentPhase::Starting) };
 
         let mut hosted = HostedAgent::new(Arc::clone(spec), status, MigrationStage::None);
         out.event(EventKind::AgentPlaced { name: name.clone(), reason });
@@ -305,7 +302,7 @@ impl DecisionInputs<'_> {
         // A spare stands in only for an instance that runs, and is not being updated or restarted.
         let is_steady = self.trial_of(desired).is_none()
             && status.phase == AgentPhase::Running
-            && status.generation == desired.intent.generation;
+            && status.serial == desired.intent.serial;
         let runs_on_suspect = self.host_of(&desired.name).is_some_and(|(node, _)| node == suspect);
         if !is_steady || !runs_on_suspect {
             return false;

@@ -66,10 +66,10 @@ impl Supervision {
             }
 
             // The range says which earlier crashes count toward the restart limit. The stack has
-            // not moved, so it contains only the current generation.
-            let generations = desired.intent.generation..=desired.intent.generation;
+            // not moved, so it contains only the current serial number.
+            let serials = desired.intent.serial..=desired.intent.serial;
             let spec = desired.instance_spec();
-            self.start(view.now, spec, generations, PlacementReason::Attached, out);
+            self.start(view.now, spec, serials, PlacementReason::Attached, out);
 
             // Assume that another computer could take over, until `update_leases` knows better.
             self.set_lease(name, StackLease::Limited, out);

@@ -1,7 +1,7 @@
 //! Commands about barriers.
 //!
 //! A barrier holds back its parties until all of them have arrived. It can be used repeatedly, and
-//! each round is called a *generation*.
+//! each use is called a *round*.
 
 use covey_cluster_logic::coordination::CoordinationCommand;
 use covey_raft::Arrive;
@@ -32,19 +32,19 @@ pub struct WaitAtBarrier {
 /// Outcome of a wait at a barrier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct BarrierPassed {
-    /// Generation of the barrier; generations increase.
-    pub generation: u64,
+    /// Round of the barrier; rounds increase.
+    pub round: u64,
     /// `opened`, or the reason of the break.
     pub outcome: BarrierOutcome,
 }
 
-/// Breaks a generation of a barrier for all waiting parties.
+/// Breaks a round of a barrier for all waiting parties.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct BreakBarrier {
     pub barrier: Name,
-    /// Generation to break; later generations are unaffected.
-    pub generation: u64,
+    /// Round to break; later rounds are unaffected.
+    pub round: u64,
 }
 
 pub(crate) async fn wait_at_barrier(
@@ -57,19 +57,19 @@ pub(crate) async fn wait_at_barrier(
     let key = key(request.key)?;
 
     let arrive = Arrive { barrier, session, parties, wait, key };
-    let (generation, outcome) = caller.primitives.consensus.arrive(arrive).await?;
-    Ok(BarrierPassed { generation, outcome })
+    let (round, outcome) = caller.primitives.consensus.arrive(arrive).await?;
+    Ok(BarrierPassed { round, outcome })
 }
 
 pub(crate) async fn break_barrier(control: &Control, request: BreakBarrier) -> ApiResult<()> {
-    let BreakBarrier { barrier, generation } = request;
+    let BreakBarrier { barrier, round } = request;
 
     // The command must say who broke the barrier. The user has no session, so use a fixed name.
     let operator = Name::new("operator")
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     let by = LeaseHolder::session(control.node.id(), operator);
 
-    let command = CoordinationCommand::Break { barrier, generation, by };
+    let command = CoordinationCommand::Break { barrier, round, by };
     propose(&control.caller, command, NO_IDEMPOTENCY_KEY).await?;
     Ok(())
 }

@@ -18,9 +18,9 @@ pub(super) async fn coordination(person: &Person<'_>) {
     let break_barrier = async {
         let has_waiter = |view: &Value| view["barriers"][0]["arrived"][0].is_object();
         let view = person.await_reply(("coordination.get", json!({})), has_waiter).await;
-        let generation = &view["barriers"][0]["generation"];
+        let round = &view["barriers"][0]["round"];
         person
-            .run("barrier.break", json!({ "barrier": "gate", "generation": generation }))
+            .run("barrier.break", json!({ "barrier": "gate", "round": round }))
             .await;
     };
     let (wait_reply, ()) = join(person.run("barrier.wait", gate(2)), break_barrier).await;
