@@ -51,7 +51,7 @@ impl FingerprintFile {
         let bytes = fs::read(&self.path).ok()?;
         let (checksum, body) = bytes.split_first_chunk::<32>()?;
         if blake3::hash(body) != *checksum {
-            tracing::debug!(path = %self.path.display(), "saved fingerprints are damaged, and ignored");
+            tracing::debug!(path = %self.path.display(), "ignoring damaged fingerprints");
             return None;
         }
 

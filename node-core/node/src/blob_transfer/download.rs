@@ -227,8 +227,9 @@ impl Content {
 
                     // This provider may have left objects unsent. Restart the providers that had
                     // run out of work, so that they can try those.
-                    let idle_providers = providers
-                        .extract_if(.., |_, provider| provider.is_idle && missing.has_work_for(provider));
+                    let idle_providers = providers.extract_if(.., |_, provider| {
+                        provider.is_idle && missing.has_work_for(provider)
+                    });
                     for (node, provider) in idle_providers {
                         transfers.push(self.fetch_from(node, provider, missing));
                     }
@@ -239,7 +240,8 @@ impl Content {
 
                     // Ask the finished providers again, because they may have received more of the
                     // tree meanwhile.
-                    for (node, provider) in providers.extract_if(.., |_, provider| !provider.is_faulty) {
+                    let usable = providers.extract_if(.., |_, provider| !provider.is_faulty);
+                    for (node, provider) in usable {
                         let provider = ContentProvider { lacking: BTreeSet::new(), ..provider };
                         transfers.push(self.fetch_from(node, provider, missing));
                     }
