@@ -25,7 +25,7 @@ use covey_node::{
 pub use self::commands::*;
 
 /// Commands and background tasks for compose files.
-pub const EXTENSION: Extension = Extension { commands: COMMANDS, start };
+pub const EXTENSION: Extension = Extension { commands: COMMANDS, start, routes: None };
 
 fn start(base: &Base, node: &NodeHandle) -> ExtensionState {
     let stacks = stacks::start(base, node.rpc(), node.data_dir().join("hand-overs"));

@@ -42,7 +42,7 @@ use self::{
 };
 
 /// The backup, as an extension of the node.
-pub const EXTENSION: Extension = Extension { commands: COMMANDS, start };
+pub const EXTENSION: Extension = Extension { commands: COMMANDS, start, routes: None };
 
 fn start(base: &Base, node: &NodeHandle) -> ExtensionState {
     node.set_restore_pending(restore::journal::is_pending(node.data_dir()));

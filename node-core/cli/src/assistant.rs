@@ -4,13 +4,14 @@
 //! it needs a key, whose *scope* lists the servers and tools that it may use. Its calls are
 //! recorded as events.
 
-use covey_node::{
-    control::{
-        AddAssistantKey, EventQuery, EventView, ListAgents, ListAssistantKeys, NewAssistantKey,
-        ReplaceAssistantKey, RevokeAssistantKey,
+use covey_models::{
+    commands::{
+        AddAssistantKey, ListAssistantKeys, NewAssistantKey, ReplaceAssistantKey,
+        RevokeAssistantKey,
     },
     mcp::{McpAccess, McpAdviser, McpScope},
 };
+use covey_node::control::{EventQuery, EventView, ListAgents};
 use covey_types::{Name, event::EventKind};
 
 use super::{

@@ -6,9 +6,9 @@
 
 use std::{io, pin::pin, thread, time::Duration};
 
-use covey_node::{
-    control::{ListTools, ToolView},
-    endpoints::mcp::{McpMessage, answer},
+use covey_models::{
+    assistants::{McpMessage, answer},
+    commands::{ListTools, ToolView},
     mcp::McpError,
 };
 use covey_types::Name;

@@ -8,9 +8,9 @@ mod key;
 use covey_cluster_logic::market::reservation::{
     ReservationPhase, ReservationTarget, ReservationView,
 };
-use covey_node::{
-    control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow},
-    models::{NameConflict, ServerPriority},
+use covey_models::{
+    commands::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow},
+    registry::{NameConflict, ServerPriority},
 };
 
 use super::{

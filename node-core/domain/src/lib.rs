@@ -30,7 +30,7 @@ pub use self::{
 use self::{record::RecordMonitor, renewal::DomainRenewal};
 
 /// Commands and background tasks of the domain.
-pub const EXTENSION: Extension = Extension { commands: COMMANDS, start };
+pub const EXTENSION: Extension = Extension { commands: COMMANDS, start, routes: None };
 
 /// Handles of the two background tasks.
 #[derive(Debug)]

@@ -13,8 +13,12 @@ use covey_node::{
 };
 
 /// Every extension, in the order in which they start.
-pub const ALL: &[Extension] =
-    &[covey_adoption::EXTENSION, covey_domain::EXTENSION, covey_backup::EXTENSION];
+pub const ALL: &[Extension] = &[
+    covey_adoption::EXTENSION,
+    covey_domain::EXTENSION,
+    covey_backup::EXTENSION,
+    covey_models::EXTENSION,
+];
 
 /// Starts a node with every extension, on the current runtime.
 ///

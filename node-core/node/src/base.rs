@@ -10,7 +10,7 @@ pub(crate) mod json;
 pub mod options;
 pub mod requests;
 pub(crate) mod stewardship;
-pub(crate) mod supervisor;
+pub mod supervisor;
 pub mod threads;
 pub mod ticks;
 pub mod tunnel;
@@ -45,7 +45,7 @@ pub struct Base {
     /// Byte streams to and from other members.
     pub tunnels: Tunnels,
     /// Owner of the long-lived tasks.
-    pub(crate) supervisor: Supervisor,
+    pub supervisor: Supervisor,
     /// Owner of the short-lived tasks of requests and connections, which end last at shutdown.
     pub tasks: TaskSet,
 }

@@ -21,14 +21,14 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::sync::watch;
 
 /// Rights that a key gives.
-pub(crate) trait KeyScope: Clone + PartialEq + Serialize + DeserializeOwned {
+pub trait KeyScope: Clone + PartialEq + Serialize + DeserializeOwned {
     /// Kind of client that holds such a key, as a noun for messages.
     const OWNER: &'static str;
 }
 
 /// Keys of this node; cheap to clone. The methods that return a result block on the disk.
 #[derive(Clone, Debug)]
-pub(crate) struct KeyFile<S> {
+pub struct KeyFile<S> {
     /// Path of the file. The lock is held during each update, so that updates cannot interleave.
     file: Arc<Mutex<PathBuf>>,
     /// Keys as of the last read or write of the file, so that a lookup needs no disk access.
@@ -37,18 +37,18 @@ pub(crate) struct KeyFile<S> {
 
 /// Stored form of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ClientKey<S> {
+pub struct ClientKey<S> {
     /// Name of the client.
-    pub(crate) name: Name,
-    pub(crate) scope: S,
-    pub(crate) created: Wall,
+    pub name: Name,
+    pub scope: S,
+    pub created: Wall,
     /// BLAKE3 hash of the key, in hexadecimal.
     digest: String,
 }
 
 /// Reason why the keys were not read or changed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum KeyFileError {
+pub enum KeyFileError {
     /// The name is in use: replace that key, or choose a different name.
     #[error("the {0} {1} has a key already")]
     Exists(&'static str, Name),
@@ -68,7 +68,7 @@ pub(crate) enum KeyFileError {
 
 impl<S: KeyScope> KeyFile<S> {
     /// Loads the keys in the file at `path`, which need not exist.
-    pub(crate) fn open(path: PathBuf) -> Self {
+    pub fn open(path: PathBuf) -> Self {
         let valid = Arc::new(watch::Sender::new(Vec::new()));
         let keys = Self { file: Arc::new(Mutex::new(path)), valid };
 
@@ -81,7 +81,7 @@ impl<S: KeyScope> KeyFile<S> {
     }
 
     /// Returns the entry of a key that a client presents, if the key is valid.
-    pub(crate) fn find(&self, secret: &str) -> Option<ClientKey<S>> {
+    pub fn find(&self, secret: &str) -> Option<ClientKey<S>> {
         // The comparison need not take constant time, because its timing reveals only a digest.
         let digest = digest_of(secret);
         self.valid.borrow().iter().find(|key| key.digest == digest).cloned()
@@ -93,19 +93,27 @@ impl<S: KeyScope> KeyFile<S> {
     }
 
     /// Waits until `key` is replaced or revoked.
-    pub(crate) async fn wait_for_revocation(self, key: ClientKey<S>) {
+    pub async fn wait_for_revocation(self, key: ClientKey<S>) {
         let mut valid = self.valid.subscribe();
         // The error cannot occur, because `self` owns the sender.
         let _ = valid.wait_for(|keys| !keys.contains(&key)).await;
     }
 
     /// Reads the keys from the file, sorted by name.
-    pub(crate) fn list(&self) -> Result<Vec<ClientKey<S>>, KeyFileError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`KeyFileError`].
+    pub fn list(&self) -> Result<Vec<ClientKey<S>>, KeyFileError> {
         self.update(|keys| Ok(keys.clone()))
     }
 
     /// Creates a key, and returns its secret.
-    pub(crate) fn add(&self, name: Name, scope: S) -> Result<String, KeyFileError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`KeyFileError`].
+    pub fn add(&self, name: Name, scope: S) -> Result<String, KeyFileError> {
         let secret = new_secret()?;
 
         self.update(|keys| {
@@ -120,7 +128,11 @@ impl<S: KeyScope> KeyFile<S> {
     }
 
     /// Replaces a key by a new key with the same scope, and returns the new secret.
-    pub(crate) fn replace(&self, name: &Name) -> Result<String, KeyFileError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`KeyFileError`].
+    pub fn replace(&self, name: &Name) -> Result<String, KeyFileError> {
         let secret = new_secret()?;
 
         self.update(|keys| {
@@ -135,7 +147,11 @@ impl<S: KeyScope> KeyFile<S> {
     }
 
     /// Deletes a key.
-    pub(crate) fn revoke(&self, name: &Name) -> Result<(), KeyFileError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`KeyFileError`].
+    pub fn revoke(&self, name: &Name) -> Result<(), KeyFileError> {
         self.update(|keys| {
             let Some(index) = keys.iter().position(|key| key.name == *name) else {
                 return Err(KeyFileError::Unknown(S::OWNER, name.clone()));

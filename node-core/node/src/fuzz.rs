@@ -24,8 +24,6 @@ use crate::{
     images::{ImageCopyRequest, ImageQuery},
     jobs::output::JobOutputRequest,
     maps::MapCommand,
-    mcp,
-    models::{ModelQuery, ModelReport, replace_model},
     observe::{
         inspect::{
             LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery, StateQuery,
@@ -55,7 +53,6 @@ pub const PARSERS: &[Parser] = &[
     Parser::wire::<ExecOutput>("exec-output"),
     Parser::wire::<JobOutputRequest>("output-request"),
     Parser::wire::<SnapshotCopy>("snapshot-copy"),
-    Parser::wire::<ModelReport>("model-report"),
     Parser::wire::<StoredSettings>("stored-settings"),
     query::<ImageQuery>(),
     query::<LinksQuery>(),
@@ -80,15 +77,10 @@ pub const PARSERS: &[Parser] = &[
         seeds_of(&["30 2 * * *", "*/5 0 1-5 L jan,may *", "0 0 * * mon#2", "@daily"])
     }),
     Parser::new("map", check_map, || seeds_of(&["gzip {1/.} {2} {#} ::: a.txt b ::: c"])),
-    Parser::new("json-body", check_body, || seeds_of(BODIES)),
     Parser::new("configuration", check_configuration, || seeds_of(&[CONFIGURATION])),
     Parser::new("workflow", check_workflow, || seeds_of(&[WORKFLOW])),
 ];
 
-const BODIES: &[&str] = &[
-    r#"{"model":"a","messages":[{"role":"system"},{"role":"user","content":"b"}]}"#,
-    r#"{"jsonrpc":"2.0","id":1,"error":{"code":-1,"message":"a"}}"#,
-];
 const CONFIGURATION: &str = r#"lobby_port = 4700
 listen = ["0.0.0.0", "::"]
 mdns = true
@@ -123,12 +115,6 @@ fn check_map(bytes: &[u8]) {
     {
         consume(command.job(0));
     }
-}
-
-fn check_body(bytes: &[u8]) {
-    consume(replace_model(bytes, "model"));
-    consume(ModelQuery::read(bytes));
-    consume(mcp::parse_response(&String::from_utf8_lossy(bytes)));
 }
 
 fn check_configuration(bytes: &[u8]) {

@@ -2,29 +2,27 @@
 //!
 //! `http://NAME.localhost:PORT`, at the port of the panel, reaches the first HTTP port of the agent
 //! `NAME` wherever the agent runs. An agent's TCP port is reached at its own number, where
-//! [`TcpListeners`] relay it. They listen on the container networks of every node, and on loopback
+//! `TcpListeners` relay it. They listen on the container networks of every node, and on loopback
 //! of every node except the agent's, where the agent itself listens.
 //!
-//! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
-//! - [`exchange`] retries requests, and [`keep_alive`] lets a `POST` reuse a connection.
-//! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
+//! - `server` accepts requests, and `http` or `grpc` forwards them.
+//! - `exchange` retries requests, and `keep_alive` lets a `POST` reuse a connection.
+//! - `connect` opens a connection to the agent's port, through a tunnel of the
 //!   fabric (the network of the members) if the agent runs on another node.
-//! - [`spare_routing`] leads requests around members that have fallen silent.
-//! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
-//! - [`tls`] does the same with HTTPS.
-//! - [`domain`] serves the names under a domain, and [`visitors`] tells home from the internet.
-//! - [`outside_access`] disconnects outsiders from a site that is closed to them.
-//! - [`stack_ports`] gives up a port when a local container needs it.
-//! - [`names`] selects the agent by the host name, and the replica by the client.
-//! - [`upload`] lets an agent refuse a body early.
-//! - [`models`] selects the agent by the model that a request names.
-//! - [`chat`] sends the node's own requests to models.
-//! - [`model_access`] admits clients to the models, and [`ollama`] answers as one Ollama.
-//! - [`model_filter`] refuses requests that would manage a model server.
-//! - [`output_commit`] holds responses for synchronous replication, also at [`relayed_ports`].
-//! - [`reserved`] keeps requests from the servers that are reserved for others.
-//! - [`mcp`] sends requests to MCP servers.
-//! - [`reports`] sends the counts of requests and connections to the members.
+//! - `spare_routing` leads requests around members that have fallen silent.
+//! - `lan` serves agents to devices without Covey, and `entrance` decides who gets in.
+//! - `tls` does the same with HTTPS.
+//! - `domain` serves the names under a domain, and `visitors` tells home from the internet.
+//! - `outside_access` disconnects outsiders from a site that is closed to them.
+//! - `stack_ports` gives up a port when a local container needs it.
+//! - `names` selects the agent by the host name, and the replica by the client.
+//! - `upload` lets an agent refuse a body early.
+//! - [`model_requests`] recognises requests to language models, and passes them to a [`ModelHook`].
+//! - `model_filter` refuses requests that would manage a model server.
+//! - `output_commit` holds responses for synchronous replication, also at `relayed_ports`.
+//! - `reserved` keeps requests from the servers that are reserved for others.
+//! - `mcp` sends requests to MCP servers.
+//! - `reports` sends the counts of requests and connections to the members.
 //!
 //! # Invariants
 //!
@@ -45,19 +43,17 @@
 
 mod audience;
 mod browser;
-mod chat;
 mod clients;
 mod coalesce;
 mod connections;
 mod containers;
-mod cors;
 mod domain;
 mod entrance;
 mod exchange;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 mod grpc;
-mod headers;
+pub mod headers;
 mod http;
 mod keep_alive;
 mod lan;
@@ -65,19 +61,18 @@ mod lan_listener;
 mod listeners;
 mod loopback;
 mod mcp;
-mod model_access;
 mod model_filter;
-mod models;
+mod model_hook;
+pub mod model_requests;
 mod names;
-mod ollama;
 mod output_commit;
 mod outside_access;
 mod relayed_ports;
 mod reports;
 mod reserved;
-mod served_by;
 mod server;
 mod spare_routing;
+mod spread;
 mod stack_ports;
 mod tls;
 mod trace;
@@ -100,7 +95,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use self::{
-    connections::{Connections, InFlight, Instance},
+    connections::{Connections, InFlight},
     entrance::EntranceTable,
     listeners::BlockedPorts,
     spare_routing::wait_for_detour,
@@ -109,7 +104,6 @@ use self::{
 use crate::{
     address::Addresses,
     base::{Base, requests::RequestQueue, supervisor::Supervisor},
-    models::Models,
     observe::{
         traces::Traces,
         traffic::{TrafficMeters, TrafficTable},
@@ -119,24 +113,29 @@ use crate::{
     wake_on_lan::WakeOnLan,
 };
 
-pub(crate) use chat::{ChatError, ChatReply};
+pub use audience::host_of;
 pub(crate) use clients::ClientLimits;
+pub use connections::Instance;
 pub(crate) use headers::agent_of;
 pub use headers::is_loopback;
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
 pub use loopback::LoopbackListener;
-pub(crate) use mcp::McpConnection;
-pub(crate) use model_access::{ClientSource, is_local_model_request};
+pub use mcp::McpConnection;
+pub use model_filter::NotShared;
+pub use model_hook::{ModelHook, ModelSlot, ModelTraffic, ModelTurn, OwnModel};
+pub use model_requests::ClientSource;
+pub(crate) use model_requests::is_local_model_request;
 pub(crate) use relayed_ports::CommitFilters;
-pub(crate) use served_by::ServedBy;
-pub(crate) use server::{Downstream, serve};
+pub use server::Downstream;
+pub(crate) use server::serve;
+pub use spread::Spread;
 pub(crate) use stack_ports::PortClaim;
 pub(crate) use tls::TlsSite;
 
 /// Connections to the ports of agents; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Gateway {
+pub struct Gateway {
     net: Net,
     host: Host,
     rpc: NodeRpc,
@@ -151,7 +150,7 @@ pub(crate) struct Gateway {
     endpoint_port: Arc<OnceLock<u16>>,
     meters: TrafficMeters,
     traces: Traces,
-    models: Models,
+    models: ModelSlot,
     wake: WakeOnLan,
     supervisor: Supervisor,
     /// Tasks of single connections.
@@ -199,7 +198,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Reason why no connection to an agent was opened.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ConnectError {
+pub enum ConnectError {
     /// The agent cannot be reached.
     #[error(transparent)]
     Agent(#[from] AgentCallError),
@@ -223,12 +222,10 @@ enum ConnectFailure {
 }
 
 /// Creates the gateway, and accepts the tunnels of other members to the agents of this node.
-#[expect(clippy::too_many_arguments, reason = "each is a feature that the gateway uses")]
 pub(crate) fn start(
     base: &Base,
     rpc: NodeRpc,
     traces: Traces,
-    models: Models,
     wake: WakeOnLan,
     settings: NodeSettings,
     traffic: TrafficTable,
@@ -256,7 +253,7 @@ pub(crate) fn start(
         endpoint_port: Arc::default(),
         meters,
         traces,
-        models,
+        models: ModelSlot::default(),
         wake,
         supervisor,
         tasks,
@@ -271,8 +268,23 @@ pub(crate) fn start(
 }
 
 impl Gateway {
+    /// Returns the place where the extension for language models installs its hook.
+    pub fn models(&self) -> &ModelSlot {
+        &self.models
+    }
+
+    /// Returns the calls to agents, which know their routes.
+    pub fn rpc(&self) -> &NodeRpc {
+        &self.rpc
+    }
+
+    /// Returns the sender of wake-up packets.
+    pub fn wake(&self) -> &WakeOnLan {
+        &self.wake
+    }
+
     /// Returns the meters of the requests that enter the cluster by this node.
-    pub(crate) fn meters(&self) -> &TrafficMeters {
+    pub fn meters(&self) -> &TrafficMeters {
         &self.meters
     }
 
@@ -296,7 +308,7 @@ impl Gateway {
     }
 
     /// Returns a copy of this gateway with a separate connection pool and separate load counts.
-    pub(crate) fn with_own_connections(&self) -> Self {
+    pub fn with_own_connections(&self) -> Self {
         Self { connections: Connections::new(self.supervisor.clone()), ..self.clone() }
     }
 

@@ -20,7 +20,7 @@ pub mod auctions;
 pub mod base;
 pub mod blob_transfer;
 mod call_limits;
-mod client_keys;
+pub mod client_keys;
 mod clock_sync;
 pub mod control;
 #[cfg(test)]
@@ -35,15 +35,13 @@ mod exec;
 pub mod former_cluster;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
-mod gateway;
+pub mod gateway;
 pub mod handle;
 pub mod https;
 pub mod images;
 mod jobs;
 pub mod maps;
-pub mod mcp;
 pub mod messages;
-pub mod models;
 mod notifications;
 pub mod observe;
 pub mod operations;

@@ -8,4 +8,4 @@ pub mod inspect;
 pub(crate) mod log_copies;
 pub mod metrics;
 pub mod traces;
-pub(crate) mod traffic;
+pub mod traffic;

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     Views,
     base::Base,
-    models::{Models, prometheus_text},
+    gateway::ModelSlot,
     observe::metrics::{
         Monitor,
         prometheus::{PrometheusText, float},
@@ -75,11 +75,11 @@ const SERVICE_GAUGES: [ServiceGauge; 5] = [
 ];
 
 /// Sends this node's metrics to any member that asks for them during a scrape.
-pub(crate) fn start(base: &Base, rpc: &NodeRpc, monitor: Monitor, models: Models) {
+pub(crate) fn start(base: &Base, rpc: &NodeRpc, monitor: Monitor, models: ModelSlot) {
     let consensus = base.consensus.clone();
     rpc.register(move |_, ScrapeQuery| {
         let mut text =
-            PrometheusText(monitor.prometheus() + &prometheus_text(&models.report().uses));
+            PrometheusText(monitor.prometheus() + &models.read(|hook| hook.prometheus()));
         if let Some(group) = consensus.group() {
             write_raft(&mut text, &group.view());
         }

@@ -9,8 +9,6 @@
 //! by the steward: they get a question, which they answer with a command.
 
 mod launcher;
-mod model;
-mod prompt;
 mod steward;
 pub(crate) mod subject;
 

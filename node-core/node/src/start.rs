@@ -35,9 +35,9 @@ use crate::{
     },
     exec,
     former_cluster::Archives,
-    gateway, https, images, jobs, maps, mcp,
+    gateway, https, images, jobs, maps,
     messages::Messages,
-    models, notifications,
+    notifications,
     observe::{
         availability, change_events, doctor::DoctorConfig, inspect, log_copies, metrics, traces,
     },
@@ -236,24 +236,22 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     inspect::start(&base, &rpc);
     log_copies::start(&base, rpc.clone());
     let monitor = metrics::start(&base, &rpc, &settings, options.data_dir.clone(), sampler, cpus);
-    let availability = availability::start(&base, &rpc, options.path("uptime"), names.clone());
+    let availability = availability::start(&base, &rpc, options.path("uptime"), names);
     let traces = traces::start(&base, &rpc, settings.clone());
 
     // Features that serve people and their programs.
-    let models = models::start(&base, rpc.clone(), settings.clone(), options.path("models.json"));
-    scrape::start(&base, &rpc, monitor.clone(), models.clone());
     let wake = WakeOnLan::new(base.requests.clone());
     let addresses = address::start(&base, &options.data_dir);
     let gateway = gateway::start(
         &base,
         rpc.clone(),
         traces.clone(),
-        models.clone(),
         wake.clone(),
         settings.clone(),
         monitor.traffic().clone(),
         &addresses,
     );
+    scrape::start(&base, &rpc, monitor.clone(), gateway.models().clone());
     let https =
         https::start(&base, rpc.clone(), options.path("https"), options.path("devices.json"));
     // A local node listens only on loopback, so it does not serve other devices.
@@ -261,7 +259,6 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         https.listen(&base, gateway.with_own_connections(), &addresses);
     }
     notifications::start(&base, &rpc, &settings, https.devices().clone());
-    let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
     // Features that distribute work and data.
     let messages = Messages::new(&base, rpc.clone(), traces);
@@ -289,7 +286,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     auctions::reservations::start(&base, gateway.clone());
     questions::start(&base);
     clock_sync::start(&base);
-    sessions::start(&base, rpc.clone(), gateway.clone(), models.clone(), content.clone());
+    sessions::start(&base, rpc.clone(), gateway.clone(), content.clone());
 
     let Base { net, host, consensus, supervisor, tasks, .. } = base;
     Ok(NodeParts {
@@ -318,10 +315,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         gateway,
         https,
         domain: Arc::default(),
-        mcp,
-        mcp_keys: mcp::McpKeys::open(options.path("assistants.json")),
         messages,
-        models,
         listen: options.listen.as_slice().into(),
         is_isolated: options.is_isolated,
         wake,

@@ -51,7 +51,7 @@ struct LanInterface {
 
 /// Sender of magic packets; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct WakeOnLan {
+pub struct WakeOnLan {
     requests: RequestQueue,
     /// Last attempt for each member.
     attempts: Arc<Mutex<BTreeMap<NodeId, WakeAttempt>>>,
@@ -118,7 +118,7 @@ impl WakeOnLan {
     /// the candidates: each member with the agent that last ran there.
     ///
     /// Returns `true` if a member is waking, so that it is worthwhile for the request to wait.
-    pub(crate) async fn wake_any(&self, servers: Vec<(NodeId, Name)>) -> bool {
+    pub async fn wake_any(&self, servers: Vec<(NodeId, Name)>) -> bool {
         if servers.is_empty() {
             return false;
         }

@@ -35,6 +35,7 @@ fn parsers_of(target: &str) -> Option<Vec<Parser>> {
         #[cfg(feature = "shell")]
         "shell" => [
             covey_runner::fuzz::PARSERS,
+            covey_models::fuzz::PARSERS,
             covey_net::fuzz::PARSERS,
             covey_node::fuzz::PARSERS,
             covey_backup::fuzz::PARSERS,

@@ -4,7 +4,12 @@ use std::fs;
 
 use covey_harness::{Site, eventually, join, set_domain, wait_for_quorum};
 use covey_node::{control::Control, operations::contents::schedules};
-use covey_node_logic::{Command, Node, records::ServiceAccess};
+use covey_node_logic::{
+    Command, Node,
+    node::ModelKeyCommand,
+    records::{ServiceAccess, UsageDate},
+};
+use covey_types::{account::Account, model_key::ModelKey};
 use serde_json::{Value, json};
 
 use crate::{
@@ -29,7 +34,7 @@ async fn setup_comes_back_only_with_the_confirmation_and_overwrites_nothing() {
     run(&new, "backup.restore", json!({ "plan": plan["id"] })).await;
     await_value(&new, "backup.restore_status", "/transfer/is_finished", json!(true)).await;
     assert_eq!(get(&new, "schedule.list").await, json!([]));
-    assert_eq!(get(&new, "model.keys").await, json!([]));
+    assert_eq!(model_key_accounts(&new).await, []);
     assert!(!get(&new, "setting.list").await.to_string().contains("127.0.0.1:9"));
 
     get(&new, "backup.confirm").await;
@@ -37,7 +42,7 @@ async fn setup_comes_back_only_with_the_confirmation_and_overwrites_nothing() {
     assert_eq!([secret(&new, "TOKEN").await, secret(&new, "MINE").await], ["old", "newer"]);
     let settings = get(&new, "setting.list").await.to_string();
     assert!(settings.contains("127.0.0.1:9") && settings.contains("10.77.0.0"), "{settings}");
-    assert_eq!(get(&new, "model.keys").await[0]["account"], format!("owner/{}", new.node().id()));
+    assert_eq!(model_key_accounts(&new).await, [Account::Owner(new.node().id())]);
     await_value(&new, "balancer.get", "/strategy", json!("round_robin")).await;
     let mode = run(&new, "variable.get", json!({ "variable": "mode" })).await;
     assert_eq!(mode["found"]["value"], "fast");
@@ -153,7 +158,7 @@ async fn set_up(site: &Site, control: &Control) {
     ]);
     run(control, "setting.change", json!({ "changes": changes })).await;
     run(control, "variable.set", json!({ "variable": "mode", "value": "fast" })).await;
-    run(control, "model.add_key", json!({ "name": "phone" })).await;
+    add_model_key(control).await;
     run(control, "balancer.set", json!({ "strategy": "round_robin" })).await;
 
     let folder = site.0.path().join("sent");
@@ -193,4 +198,23 @@ async fn get(control: &Control, command: &str) -> Value {
 async fn run(control: &Control, command: &str, arguments: Value) -> Value {
     let reply = control.call(command, arguments).await;
     reply.unwrap_or_else(|error| panic!("{command}: {error:?}"))
+}
+
+/// Adds a key for the language models. The commands for that belong to another extension.
+async fn add_model_key(control: &Control) {
+    let account = Account::Owner(control.node().id());
+    let key = ModelKey { name: "phone".parse().unwrap(), hash: [7; 32], account, budget: None };
+    control
+        .execute(Command::ModelKey(ModelKeyCommand::Add(Box::new(key))))
+        .await
+        .unwrap();
+}
+
+async fn model_key_accounts(control: &Control) -> Vec<Account> {
+    let keys = control.node().read(|node| node.model_keys(UsageDate::default()));
+    keys.await
+        .unwrap()
+        .into_iter()
+        .map(|state| state.key.account)
+        .collect()
 }

@@ -1,7 +1,7 @@
 //! Arguments of `covey mcp` and `covey assistant`.
 
 use clap::{Args, Subcommand};
-use covey_node::mcp::{McpAccess, McpAdviser, McpGrant};
+use covey_models::mcp::{McpAccess, McpAdviser, McpGrant};
 use covey_types::Name;
 
 use super::choices::{MCP_ACCESS, MCP_ADVISERS, choice};

@@ -2,7 +2,7 @@
 //! computer with the cluster.
 
 use covey_import::{ImportNotes, ImportPlan, ImportedAgent};
-use covey_node::control::ListModels;
+use covey_models::commands::ListModels;
 
 use crate::{CliError, CliResult, client::Client};
 

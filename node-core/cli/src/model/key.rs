@@ -3,7 +3,7 @@
 //! A model key is an API key with which a device or a program uses the models of the cluster. It
 //! belongs to an account, and can have a daily or monthly budget of tokens.
 
-use covey_node::control::{
+use covey_models::commands::{
     AddModelKey, ListModelKeys, ModelKeyStatus, ModelKeyView, RevokeModelKey, SetModelBudget,
 };
 use covey_types::model_key::{BudgetPeriod, TokenBudget};

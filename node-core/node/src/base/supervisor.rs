@@ -31,7 +31,7 @@ const PROBLEM_TTL: Duration = Duration::from_hours(1);
 
 /// Owner of the long-lived tasks of a node; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Supervisor {
+pub struct Supervisor {
     tasks: TaskSet,
     panics: Arc<Mutex<Panics>>,
     #[cfg(test)]
@@ -64,7 +64,7 @@ impl Supervisor {
     ///
     /// After a panic, `create` makes a new task, which must be able to rebuild its state. Too many
     /// consecutive panics stop the node.
-    pub(crate) fn supervise<C, F>(
+    pub fn supervise<C, F>(
         &self,
         name: &'static str,
         mut create: C,

@@ -30,7 +30,7 @@ pub fn runtime() -> io::Result<Runtime> {
 }
 
 /// Runs a long computation on another thread, so that the heartbeats of the node continue.
-pub(crate) async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+pub async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match spawn_blocking(work).await {
         Ok(value) => value,
         Err(error) if error.is_panic() => resume_unwind(error.into_panic()),

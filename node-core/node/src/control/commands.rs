@@ -134,9 +134,6 @@ crate::commands! {
     "stack.service" stack_service::act: ActOnService => (),
         Operator T1 "Restart one service" "Start, stop or restart one service of a stack, while the \
         others keep running." ["compose", "container"];
-    "agent.tools" tool::list: ListTools => Vec<ToolView>,
-        Observer Read "List the tools of MCP servers" "List or search the tools of MCP servers, with \
-        their arguments." ["mcp", "assistant", "schema", "methods"] => Programs;
     "agent.state" agent::state: GetAgentState => AgentStateText,
         Operator Read "Show an agent's state" "Show the state that an agent exports, without secrets."
         ["inspect", "memory", "snapshot"];
@@ -788,36 +785,6 @@ crate::commands! {
     "person.questions" person::questions: ListQuestions => Vec<QuestionView>,
         Observer Read "List questions to people" "List open and recent questions with their answers."
         ["approval", "waiting", "human"];
-    "model.list" model::list: ListModels => ModelCatalog,
-        Observer Read "List models" "List the models of the cluster, and the model servers that this \
-        computer could share." ["ai", "llm", "chat", "ollama", "openai"] => Programs;
-    "model.chat" model::chat: ChatWithModel => ModelAnswer,
-        Worker T0 "Chat with a model" "Send a chat to a model, and wait for the answer."
-        ["ai", "llm", "ask", "ollama", "openai"] => Programs;
-    "assistant.keys" assistant::keys: ListAssistantKeys => Vec<AssistantKeyView>,
-        Observer Read "List the keys of assistants" "List the assistants that have a key for this \
-        computer, with their tools." ["mcp", "token", "access"];
-    "assistant.add_key" assistant::add_key: AddAssistantKey => NewAssistantKey,
-        Operator T0 "Create a key for an assistant" "Create a key that opens chosen servers and \
-        tools on this computer." ["mcp", "token", "connect", "http"];
-    "assistant.replace_key" assistant::replace_key: ReplaceAssistantKey => NewAssistantKey,
-        Operator T1 "Replace the key of an assistant" "Replace a key by a new one for the same \
-        tools." ["mcp", "token", "rotate", "leaked"];
-    "assistant.revoke_key" assistant::revoke_key: RevokeAssistantKey => (),
-        Observer T1 "Revoke the key of an assistant" "Revoke a key, and end its open calls."
-        ["mcp", "token", "delete", "disconnect"];
-    "model.keys" model_key::list: ListModelKeys => Vec<ModelKeyView>,
-        Observer Read "List the keys for models" "List the people and programs that have a key for \
-        the models, with their usage." ["api key", "budget", "tokens", "llm"];
-    "model.add_key" model_key::add: AddModelKey => NewModelKey,
-        Operator T0 "Create a key for models" "Create a key with which a phone or a program without \
-        Covey uses the models." ["api key", "phone", "lan", "openai", "llm"];
-    "model.set_budget" model_key::set_budget: SetModelBudget => (),
-        Operator T0 "Change the budget of a key" "Limit the tokens that a key uses in a day or a \
-        month." ["api key", "quota", "limit", "llm"];
-    "model.revoke_key" model_key::revoke: RevokeModelKey => (),
-        Operator T1 "Revoke a key for models" "End the access of a key on all computers."
-        ["api key", "delete", "lost", "llm"];
     "address.status" address::status: GetAddressStatus => AddressStatus,
         Observer Read "Show the addresses" "Show which computer holds each virtual IP address, \
         and the address of each service." ["vip", "floating", "ip", "domain"];

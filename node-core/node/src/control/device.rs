@@ -32,7 +32,9 @@ use tokio::{
 };
 use ts_rs::TS;
 
-use super::{ApiResult, CommandEntry, ConfirmationLevel, Control, ErrorCode, ListDevices};
+use super::{
+    ApiError, ApiResult, CommandEntry, ConfirmationLevel, Control, ErrorCode, ListDevices,
+};
 use crate::{
     client_keys::{KeyFileError, KeyScope as _},
     https::{DeviceRole, Devices, panel_host},
@@ -397,6 +399,20 @@ pub fn check_device_command(role: DeviceRole, entry: &CommandEntry) -> ApiResult
         Ok(())
     } else {
         Err(ErrorCode::ForbiddenToDevice { title: entry.title.to_owned() }.into())
+    }
+}
+
+impl From<KeyFileError> for ApiError {
+    fn from(error: KeyFileError) -> Self {
+        let reason = error.to_string();
+        match error {
+            KeyFileError::Exists(..) | KeyFileError::Unknown(..) => {
+                ErrorCode::BadArguments { reason }.into()
+            }
+            KeyFileError::Unreadable { .. } | KeyFileError::Write(_) | KeyFileError::Entropy(_) => {
+                ErrorCode::Unavailable { reason }.into()
+            }
+        }
     }
 }
 

@@ -32,7 +32,7 @@ pub struct Control {
     pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
     /// Becomes `true` when a person asks this node to stop.
     stop: Arc<watch::Sender<bool>>,
-    extensions: &'static [Extension],
+    pub(crate) extensions: &'static [Extension],
     states: Arc<[ExtensionState]>,
 }
 
@@ -72,6 +72,12 @@ impl Control {
     #[must_use]
     pub fn data_operations(&self) -> &DataOperations {
         &self.data
+    }
+
+    /// Returns the person or program on whose behalf commands run.
+    #[must_use]
+    pub fn caller(&self) -> &Caller {
+        &self.caller
     }
 
     /// Returns the state of type `T` with which an extension has started.
@@ -160,12 +166,21 @@ impl Control {
         self.stop.send_replace(true);
     }
 
-    pub(crate) async fn view_now(&self) -> ApiResult<Arc<Views>> {
+    /// Returns the current views of the node.
+    ///
+    /// # Errors
+    ///
+    /// See [`ErrorCode`].
+    pub async fn view_now(&self) -> ApiResult<Arc<Views>> {
         Ok(self.node.view_now().await?)
     }
 
     /// Returns [`ErrorCode::Forbidden`] early if the node lacks the role.
-    pub(crate) async fn authorise(&self, required_role: Role) -> ApiResult<()> {
+    ///
+    /// # Errors
+    ///
+    /// See [`ErrorCode`].
+    pub async fn authorise(&self, required_role: Role) -> ApiResult<()> {
         // Every node is at least an observer, so that role needs no look at the node.
         if required_role == Role::Observer {
             return Ok(());

@@ -4,6 +4,8 @@
 
 use std::any::Any;
 
+use axum::Router;
+
 use super::{COMMANDS, CommandEntry};
 use crate::{NodeHandle, base::Base};
 
@@ -18,6 +20,9 @@ pub struct Extension {
     /// reach the node. A clone of the handle keeps the node running, so a task must keep only the
     /// parts that it needs, or a weak handle.
     pub start: fn(&Base, &NodeHandle) -> ExtensionState,
+    /// Returns further routes of the HTTP endpoint on loopback. The endpoint checks the host name
+    /// and the origin, but each handler has to authenticate its client.
+    pub routes: Option<fn() -> Router>,
 }
 
 /// Value that the handlers of an extension get from [`Control::state`](super::Control::state).

@@ -73,7 +73,7 @@ pub struct ListQuestions {
 }
 
 /// Default time for an answer; long, because people are not always at a computer.
-pub(crate) const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
+pub const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
 /// Maximum time between two checks of an open question. Watching the Raft group is not enough: a
 /// forced recovery replaces the group, and the old one would never report the answer.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -91,7 +91,11 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
 }
 
 /// Asks a question. Returns the cluster, and the number of the question in that cluster.
-pub(crate) async fn open_question(
+///
+/// # Errors
+///
+/// Fails without a majority, or if the plan is refused.
+pub async fn open_question(
     primitives: &Primitives,
     plan: QuestionPlan,
     key: Option<IdempotencyKey>,
@@ -179,7 +183,7 @@ fn question_view(question: &PersonQuestion, raft_clock: u64) -> QuestionView {
 }
 
 /// Tries to withdraw a question. If that fails, the question simply expires at its deadline.
-pub(crate) async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
+pub async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
     let Ok(group) = primitives.wait_for_group().await else {
         return;
     };
@@ -198,7 +202,11 @@ pub(crate) async fn withdraw(primitives: &Primitives, cluster: ClusterId, questi
 }
 
 /// Waits until a question is answered on any node, or expires.
-pub(crate) async fn wait_for_end(
+///
+/// # Errors
+///
+/// Fails if the question is unknown, or if this node has left the cluster.
+pub async fn wait_for_end(
     primitives: &Primitives,
     cluster: ClusterId,
     id: u64,

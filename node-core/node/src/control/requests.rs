@@ -38,10 +38,6 @@ requests_with! {
     GetJoinPlan
     /// Lists the archives of this node, one for each cluster that the node left.
     ListArchives
-    /// Lists the keys of the assistants of this node, without their secrets.
-    ListAssistantKeys
-    /// Lists the keys for the models, without their secrets.
-    ListModelKeys
     /// Reads the certificates of this node, after an attempt to obtain missing ones.
     GetHttps
     /// Removes the cluster's certificate authority; user-supplied certificates stay.
@@ -79,8 +75,6 @@ requests_with! {
     ListMetrics
     /// Reads the links between all members that are up.
     ListLinks
-    /// Lists the models of the cluster, and the model servers that this computer could share.
-    ListModels
     /// Withdraws the join request of this node.
     Withdraw
     /// Accepts an offer to join a cluster, by confirming that both nodes show the same code.

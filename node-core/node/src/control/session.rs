@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 pub use self::ask::AskModels;
-pub(crate) use self::ask::ask_models;
+pub use self::ask::ask_models;
 use self::participants::NamedParticipant;
 use super::{
     ApiError, ApiResult, Control, ErrorCode, ListParticipantRecords, ListProtocols, ListSessions,
@@ -216,7 +216,12 @@ pub(super) async fn whole_subject(
         .map_err(subject_error)
 }
 
-pub(crate) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
+/// Executes `session.wait`.
+///
+/// # Errors
+///
+/// Fails for an unknown session, or a wait that is too long.
+pub async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(DEFAULT_WAIT_MS), MAX_WAIT)?;
     view_or_error(request.session, caller.session_client.session(request.session, wait).await?)
 }

@@ -1,6 +1,5 @@
 //! Tests of the control interface against real nodes, which run in this process on loopback.
 
-mod assistants;
 mod commands;
 mod content;
 mod devices;

@@ -549,7 +549,8 @@ impl Driver {
             .views
             .update_counts(self.parts.host.handled(), self.parts.rpc.counts());
         let loads = self.parts.monitor.traffic().loads(std::time::Instant::now());
-        self.views.set_traffic(loads, self.parts.mcp.tool_counts());
+        let tool_counts = self.parts.gateway.models().read(|hook| hook.tool_counts());
+        self.views.set_traffic(loads, tool_counts);
 
         if let Some(domain) = self.parts.domain.get() {
             domain.update(&self.node);

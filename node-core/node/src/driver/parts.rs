@@ -32,9 +32,7 @@ use crate::{
     https::Https,
     jobs::Jobs,
     maps::Maps,
-    mcp::{McpKeys, McpServers},
     messages::Messages,
-    models::Models,
     observe::{availability::Availability, metrics::Monitor},
     power::Workload,
     rpc::NodeRpc,
@@ -87,10 +85,7 @@ pub(crate) struct NodeParts {
     pub(crate) https: Https,
     /// Empty in a node without the extension for the domain.
     pub(crate) domain: Arc<OnceLock<Box<dyn DomainMonitor>>>,
-    pub(crate) mcp: McpServers,
-    pub(crate) mcp_keys: McpKeys,
     pub(crate) messages: Messages,
-    pub(crate) models: Models,
     /// Addresses at which the node listens.
     pub(crate) listen: Arc<[IpAddr]>,
     /// `true` if the node ignores the networks and model servers of its machine.

@@ -7,7 +7,6 @@
 mod disk;
 mod https;
 mod leader;
-mod models;
 mod panics;
 mod ports;
 mod reservations;
@@ -63,12 +62,6 @@ impl ShellProblems {
         }
         problems.extend(restore::notice(me, parts));
         problems.extend(https::problem(me, &parts.https.faults()));
-        problems.extend(
-            parts
-                .models
-                .save_error()
-                .map(|error| models::unsaved_names(me, &error)),
-        );
         problems.extend(self.duplicate_problem(me));
         if let Some(group) = parts.consensus.group() {
             problems.extend(self.group_problems(node, &group));

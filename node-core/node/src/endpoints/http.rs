@@ -7,14 +7,13 @@
 //! A foreign web page cannot control the node: the page knows no token, its `Origin` is rejected,
 //! and DNS rebinding fails at the `Host` check.
 
-mod auth;
+pub mod auth;
 mod content;
 mod devices;
 mod jobs;
 mod login;
-mod mcp;
 mod panel;
-mod socket;
+pub mod socket;
 
 pub use content::StoredTree;
 pub use content::streamed;
@@ -45,7 +44,7 @@ use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
 use tokio::sync::watch;
 
-use self::{login::LoginCodes, mcp::OpenMcpCalls};
+use self::login::LoginCodes;
 use crate::{
     control::{
         ApiError, ApiResult, Control, ErrorCode, Token,
@@ -77,15 +76,15 @@ pub struct HttpEndpoint {
 }
 
 /// State shared by all request handlers.
-struct HttpState {
+#[derive(Debug)]
+pub struct HttpState {
     gateway: Gateway,
-    control: Control,
+    pub control: Control,
     token: Arc<CurrentToken>,
     address: SocketAddr,
     /// Becomes `true` when the endpoint closes.
     close: watch::Receiver<bool>,
     logins: LoginCodes,
-    mcp_calls: OpenMcpCalls,
     /// Owner of the connection tasks. They outlive the node, so that a client that stops the node
     /// still gets its response.
     connections: TaskSet,
@@ -101,7 +100,7 @@ type HttpContext = State<Arc<HttpState>>;
 
 impl HttpState {
     /// Returns a future that completes when the endpoint closes.
-    fn closed(&self) -> impl Future<Output = ()> + Send + use<> {
+    pub fn closed(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut close = self.close.clone();
         async move {
             // An error means that the endpoint was dropped, which closes it too.
@@ -112,7 +111,7 @@ impl HttpState {
     /// Returns a future that completes when the endpoint closes or the current access token is
     /// replaced. Long-lived WebSocket connections are authenticated only once, so they use
     /// this to learn that they must end.
-    fn access_ended(&self) -> impl Future<Output = ()> + Send + use<> {
+    pub fn access_ended(&self) -> impl Future<Output = ()> + Send + use<> {
         let closed = self.closed();
         let replaced = self.token.replaced();
         async move {
@@ -157,7 +156,6 @@ impl HttpEndpoint {
             address,
             close: close_receiver,
             logins: LoginCodes::default(),
-            mcp_calls: OpenMcpCalls::default(),
             connections: TaskSet::default(),
         };
 
@@ -338,21 +336,34 @@ fn router(shared: Arc<HttpState>) -> Router {
         // WebSocket request.
         .route("/subscribe", get(socket::open))
         .route("/jobs", get(jobs::open))
-        .route("/mcp", get(mcp::open))
         .route("/proof/{nonce}", get(proof))
         .route("/{*rest}", any(no_such_route));
 
     Router::new()
         .nest("/api", api)
         .merge(metrics)
-        // AI assistants have their own keys instead of a token, which this handler checks.
-        .route("/mcp", any(mcp::serve))
+        .merge(extension_routes(&shared))
         .route("/login/{code}", get(login::open))
         .fallback(serve_panel)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::until_replaced))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::origin))
         .with_state(shared)
+}
+
+/// Returns the routes of all extensions. Their handlers get the state as a request extension.
+fn extension_routes(shared: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+    let mut router = Router::new();
+    for routes in shared
+        .control
+        .extensions
+        .iter()
+        .filter_map(|extension| extension.routes)
+    {
+        router = router.merge(routes());
+    }
+
+    router.layer(Extension(Arc::clone(shared))).with_state(())
 }
 
 /// Accepts connections until the endpoint closes.

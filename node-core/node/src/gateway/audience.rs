@@ -26,7 +26,7 @@ use tokio::net::{TcpListener, TcpStream};
 use super::{
     ClientLimits, ClientSource, Downstream, Gateway, agent_of,
     entrance::EntranceTable,
-    model_access::{has_model_key, is_model_request},
+    model_requests::{has_model_key, is_model_request},
     names::lan_agent,
     serve,
     server::EndpointRules,
@@ -155,7 +155,7 @@ impl Gateway {
 }
 
 /// Returns the `Host` header as text.
-pub(super) fn host_of(headers: &HeaderMap) -> Option<&str> {
+pub fn host_of(headers: &HeaderMap) -> Option<&str> {
     headers.get(HOST)?.to_str().ok()
 }
 

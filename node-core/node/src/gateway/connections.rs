@@ -32,10 +32,10 @@ const MAX_KNOWN_PORTS: usize = 256;
 
 /// Running instance of an agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Instance {
+pub struct Instance {
     /// Name of the agent, or of its replica.
-    pub(super) name: Name,
-    pub(super) route: Route,
+    pub name: Name,
+    pub route: Route,
 }
 
 /// Connections of one gateway; cheap to clone.

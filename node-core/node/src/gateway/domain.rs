@@ -27,7 +27,7 @@ use super::{
     AgentPort, ClientSource, Downstream, Gateway,
     audience::{host_of, no_agent},
     headers::is_from_proxy,
-    model_access::{has_model_key, is_model_request},
+    model_requests::{has_model_key, is_model_request},
     names::host_name,
     serve,
     tls::TlsClient,

@@ -34,7 +34,8 @@ const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto")
 /// Headers in which a browser describes the cause of a request (W3C, Fetch Metadata).
 const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 const FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
-pub(super) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+/// Header in which a browser states how the sending page is related to the target.
+pub const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// Body of the response to a request from a foreign page.
 pub(super) const FOREIGN_PAGE_TEXT: &str =
@@ -61,7 +62,7 @@ pub(super) fn strip_domain<'h>(host: &'h str, domain: &str) -> Option<&'h str> {
 }
 
 /// Returns the name or IPv4 address in a `Host` header.
-pub(super) fn without_port(host: &str) -> &str {
+pub fn without_port(host: &str) -> &str {
     host.rsplit_once(':').map_or(host, |(name, _port)| name)
 }
 
@@ -75,7 +76,7 @@ pub(super) fn is_upgrade(headers: &HeaderMap) -> bool {
 }
 
 /// Rewrites a request for the connection to the agent.
-pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: bool) {
+pub fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: bool) {
     // `Upgrade` is a hop-by-hop header, so the gateway has to request the upgrade again.
     let upgrade = if wants_upgrade {
         parts.headers.get(header::UPGRADE).cloned()
@@ -194,7 +195,7 @@ pub(super) fn set_framing_headers(parts: &mut Parts, body: &Body) {
 }
 
 /// Removes the hop-by-hop headers, including those that `Connection` lists.
-pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
+pub fn remove_hop_by_hop(headers: &mut HeaderMap) {
     // A pass over the few names of a message costs less than hashing each name to look it up.
     if !headers.keys().any(|name| HOP_BY_HOP.contains(name)) {
         return;
@@ -223,7 +224,7 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
 /// Returns `true` for a request from a page of another origin that the user did not initiate. That
 /// page, which may belong to another agent, could otherwise read or control what an agent serves.
 /// Frames count too, since they enable clickjacking.
-pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
+pub fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
     // Programs other than browsers send none of these headers.
     static PAGE_HEADERS: [HeaderName; 3] = [header::ORIGIN, header::REFERER, FETCH_SITE];
     if !headers.keys().any(|name| PAGE_HEADERS.contains(name)) {
@@ -263,7 +264,7 @@ fn is_link(method: &Method, headers: &HeaderMap) -> bool {
 /// An entry is a full origin, `SCHEME://*`, `null`, or the name of an agent. A name stands only for
 /// the agent's page at `endpoint_port`, because any program can serve `NAME.localhost` at another
 /// port.
-pub(super) fn is_from_listed_origin(
+pub fn is_from_listed_origin(
     headers: &HeaderMap,
     origins: &[String],
     endpoint_port: Option<u16>,
@@ -308,7 +309,7 @@ fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
 }
 
 /// Returns the port in a `Host` header.
-pub(super) fn port_of(host: &str) -> Option<u16> {
+pub fn port_of(host: &str) -> Option<u16> {
     let (_name, port) = host.rsplit_once(':')?;
     port.parse().ok()
 }

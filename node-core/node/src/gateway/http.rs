@@ -192,7 +192,7 @@ impl Gateway {
     }
 
     /// Waits until the route to an instance is gone: its node is down, or the agent moved or ended.
-    pub(super) async fn wait_for_route_loss(&self, instance: &Instance) {
+    pub async fn wait_for_route_loss(&self, instance: &Instance) {
         while self.rpc.routes().leads_to(&instance.name, instance.route) {
             sleep(ROUTE_CHECK_INTERVAL).await;
         }

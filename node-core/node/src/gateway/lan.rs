@@ -122,7 +122,7 @@ impl Gateway {
     /// Waits until the LAN port is needed or, if `is_needed` is `false`, until it no longer is.
     async fn wait_until_lan_port_is(&self, is_needed: bool) {
         let mut addresses = self.entrance.addresses.subscribe();
-        let mut serves_models = self.models.keys().serves_devices();
+        let mut serves_models = self.models.serves_devices.subscribe();
 
         loop {
             let has_agents = !addresses.borrow_and_update().web.is_empty();

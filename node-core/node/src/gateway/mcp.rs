@@ -23,8 +23,9 @@ const GRACE_PERIOD: Duration = Duration::from_secs(6);
 /// Maximum length of a line in bytes; more than the longest message that a server's node forwards.
 const MAX_LINE_LEN: u64 = 16 << 20;
 
-/// Connection to the MCP server of an agent, for one request; see [`AgentPort::Mcp`].
-pub(crate) struct McpConnection {
+/// Connection to the MCP server of an agent, for one request.
+#[expect(missing_debug_implementations, reason = "a tunnel has none")]
+pub struct McpConnection {
     gateway: Gateway,
     stream: BufReader<Tunnel>,
     instance: Instance,
@@ -34,7 +35,11 @@ pub(crate) struct McpConnection {
 impl Gateway {
     /// Connects to the MCP server of an agent, or of its least busy replica. Waits for a server
     /// that is moving or restarting.
-    pub(crate) async fn connect_mcp(&self, agent: &Name) -> Result<McpConnection, ConnectError> {
+    ///
+    /// # Errors
+    ///
+    /// See [`ConnectError`].
+    pub async fn connect_mcp(&self, agent: &Name) -> Result<McpConnection, ConnectError> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let connection = self.connect(agent, AgentPort::Mcp, deadline).await?;
         let NewConnection { tunnel, instance, in_flight } = connection;
@@ -46,7 +51,7 @@ impl Gateway {
 
 impl McpConnection {
     /// Sends a request; `None` if the server is lost.
-    pub(crate) async fn send(&mut self, line: &str) -> Option<()> {
+    pub async fn send(&mut self, line: &str) -> Option<()> {
         self.stream.write_all(line.as_bytes()).await.ok()?;
         self.stream.write_all(b"\n").await.ok()?;
         self.stream.flush().await.ok()
@@ -54,7 +59,7 @@ impl McpConnection {
 
     /// Returns the next message; `None` if the server is lost. Not cancel-safe: the connection
     /// cannot be used after the future was dropped.
-    pub(crate) async fn next(&mut self) -> Option<String> {
+    pub async fn next(&mut self) -> Option<String> {
         let Self { gateway, stream, instance, .. } = self;
         let mut stream = stream.take(MAX_LINE_LEN);
         let mut line = Vec::new();

@@ -11,7 +11,7 @@ use axum::{
     Json,
     body::{Body, to_bytes},
     extract::Request,
-    http::{HeaderValue, Method, Uri, Version, header},
+    http::{HeaderValue, Method, StatusCode, Uri, Version, header},
     response::{IntoResponse as _, Response},
 };
 use covey_net::Tunnel;
@@ -24,16 +24,39 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
+use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, duplex};
 
 use super::headers::{remove_hop_by_hop, set_framing_headers};
-use crate::models::ModelError;
 
 /// Buffer between the gateway and the filter in bytes, equal to the buffer of a relayed tunnel.
 const PIPE_LEN: usize = 32 << 10;
 /// Maximum number of bytes to read and discard from a refused request. A client that is still
 /// writing when the connection closes may miss the refusal. Management requests are far shorter.
 const MAX_REFUSED_LEN: usize = 1 << 20;
+
+/// Refusal of a request that would manage a model server.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "{request} is not shared: Covey shares the use of a model server; manage the server at its \
+    own port, on its computer"
+)]
+pub struct NotShared {
+    /// Method and path.
+    pub request: String,
+}
+
+impl NotShared {
+    /// Returns the refusal in the format of the OpenAI API.
+    pub fn body(&self) -> Value {
+        json!({ "error": {
+            "message": self.to_string(),
+            "type": "invalid_request_error",
+            "param": null,
+            "code": "not_shared",
+        } })
+    }
+}
 
 /// Returns a connection that leads through the filter to `model_server`.
 pub(super) fn filtered(
@@ -92,8 +115,8 @@ impl RefusedRequest {
     async fn respond(self) -> Response {
         let _ = to_bytes(self.body, MAX_REFUSED_LEN).await;
 
-        let error = ModelError::NotShared { request: self.line };
-        (error.status(), Json(error.body())).into_response()
+        let error = NotShared { request: self.line };
+        (StatusCode::FORBIDDEN, Json(error.body())).into_response()
     }
 }
 

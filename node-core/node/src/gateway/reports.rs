@@ -14,10 +14,9 @@ use covey_os::{clock, timer::Alarm};
 use covey_types::{Name, NodeId};
 use futures::future::join_all;
 
-use super::Gateway;
+use super::{Gateway, ModelTraffic};
 use crate::{
     base::{Base, ticks::next_second},
-    models::ModelUsage,
     observe::traffic::{TrafficEntry, TrafficReport, TrafficTable},
 };
 
@@ -29,7 +28,7 @@ struct ReportDelivery {
 
 /// Reports the traffic of each second that had any, until the node stops.
 pub(super) async fn send_reports(base: Base, gateway: Gateway, table: TrafficTable) {
-    let mut model_usage = gateway.model_usage();
+    let mut model_usage = gateway.models.read(|hook| hook.traffic());
     let mut alarm = Alarm::default();
     let mut had_connections = false;
     let mut pending = VecDeque::new();
@@ -120,14 +119,14 @@ impl Gateway {
     /// `model_usage` keeps the totals from one call to the next.
     fn take_traffic(
         &self,
-        model_usage: &mut BTreeMap<Name, ModelUsage>,
+        model_usage: &mut BTreeMap<Name, ModelTraffic>,
     ) -> BTreeMap<Name, TrafficEntry> {
         let mut entries = self.meters.take();
         for (agent, count) in self.connections.in_flight() {
             entries.entry(agent).or_default().connections = count.try_into().unwrap_or(u32::MAX);
         }
 
-        for (agent, usage) in self.model_usage() {
+        for (agent, usage) in self.models.read(|hook| hook.traffic()) {
             let before = model_usage.insert(agent.clone(), usage).unwrap_or_default();
             let tokens = usage.output_tokens.saturating_sub(before.output_tokens);
             if tokens > 0 || usage.in_flight > 0 {
@@ -139,15 +138,6 @@ impl Gateway {
         }
 
         entries
-    }
-
-    /// Returns the usage of each model server by the programs on this node.
-    fn model_usage(&self) -> BTreeMap<Name, ModelUsage> {
-        let mut servers = BTreeMap::<Name, ModelUsage>::new();
-        for (user, usage) in self.models.report().uses {
-            servers.entry(user.agent).or_default().add(&usage);
-        }
-        servers
     }
 }
 

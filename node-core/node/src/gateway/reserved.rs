@@ -12,25 +12,22 @@ use covey_os::sockets;
 use covey_types::{Name, NodeId, account::Account, job::JobSpec, model_key::ModelKey};
 use tokio::task::spawn_blocking;
 
-use super::{AgentPort, ConnectError, Downstream, Gateway, connections::Instance};
-use crate::{
-    models::{ModelError, OwnModel},
-    reservations::{active_reservations, describe_now},
-};
+use super::{AgentPort, ConnectError, Downstream, Gateway, OwnModel, connections::Instance};
+use crate::reservations::{active_reservations, describe_now};
 
 impl Gateway {
-    /// Removes from `agents` the servers on which `model` is reserved for someone other than the
-    /// request's sender.
+    /// Removes from `agents` the servers on which the requested model is reserved for someone other
+    /// than the request's sender. `candidates` lists the models that may answer the request.
     ///
     /// # Errors
     ///
-    /// [`ModelError::Reserved`] if that removes the last server.
-    pub(super) async fn drop_reserved(
+    /// A description of the reservation if that removes the last server.
+    pub async fn drop_reserved(
         &self,
         agents: &mut Vec<Name>,
-        model: &str,
+        candidates: impl FnOnce() -> Vec<OwnModel>,
         parts: &Parts,
-    ) -> Result<(), ModelError> {
+    ) -> Result<(), String> {
         let active = active_reservations(&self.consensus);
         if active.is_empty() {
             return Ok(());
@@ -38,7 +35,7 @@ impl Gateway {
 
         let account = self.account_of(parts);
         let mut obstacles = Vec::new();
-        for candidate in self.models.own_candidates(model) {
+        for candidate in candidates() {
             if agents.contains(&candidate.agent)
                 && let Some(obstacle) = self.obstacle(&active, &account, &candidate)
             {
@@ -51,8 +48,7 @@ impl Gateway {
         if agents.is_empty()
             && let Some(obstacle) = first_to_end(obstacles)
         {
-            let reservation = describe_now(obstacle, &self.requests).await;
-            return Err(ModelError::Reserved { model: model.to_owned(), reservation });
+            return Err(describe_now(obstacle, &self.requests).await);
         }
 
         Ok(())
@@ -85,7 +81,7 @@ impl Gateway {
             None => self.own_account(),
         };
 
-        let models = self.models.own_models();
+        let models = self.models.read(|hook| hook.own_models());
         let mut obstacles = Vec::new();
         let mut unreserved = Vec::new();
         for instance in instances {
@@ -114,7 +110,7 @@ impl Gateway {
     /// Returns `true` if `holder` can currently use the model in `target` on some running server.
     pub(crate) fn serves_holder(&self, target: &ReservationTarget, holder: &Account) -> bool {
         let active = active_reservations(&self.consensus);
-        self.models.own_models().iter().any(|model| {
+        self.models.read(|hook| hook.own_models()).iter().any(|model| {
             target.is_model(&model.id)
                 && self.rpc.routes().get(&model.agent).is_some()
                 && self.obstacle(&active, holder, model).is_none()
@@ -137,7 +133,7 @@ impl Gateway {
     ///
     /// Only Linux reveals the process behind a connection. On other systems, every client is
     /// treated as a holder's job while such a job runs on this computer.
-    pub(super) async fn account_of_job(&self, client: &Downstream) -> Option<Account> {
+    pub async fn account_of_job(&self, client: &Downstream) -> Option<Account> {
         let active = active_reservations(&self.consensus);
         if active.is_empty() {
             return None;

@@ -73,7 +73,7 @@ impl Gateway {
 
 /// State of one client's connection to the gateway, shared by all requests on that connection.
 #[derive(Debug)]
-pub(crate) struct Downstream {
+pub struct Downstream {
     /// Address of the client, as agents get it in `X-Forwarded-For`.
     pub(super) address: HeaderValue,
     /// Address of the client's socket; `None` for a request that the node makes itself.
@@ -89,7 +89,7 @@ pub(crate) struct Downstream {
 
 impl Downstream {
     /// Creates the state of a client on this machine.
-    pub(crate) fn local() -> Self {
+    pub fn local() -> Self {
         Self::new(Ipv4Addr::LOCALHOST.into())
     }
 

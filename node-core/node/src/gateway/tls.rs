@@ -39,7 +39,7 @@ use super::{
     ClientLimits, Downstream, Gateway,
     audience::{Audience, AudienceListener, host_of},
     headers::without_port,
-    model_access::is_model_request,
+    model_requests::is_model_request,
     serve,
 };
 

@@ -13,6 +13,7 @@ use covey_node_logic::outbox::Route;
 use covey_os::task::TaskSet;
 use covey_runner::Host;
 use covey_types::{Epoch, Name, agent::PortProtocol, certificate::Role};
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::{
     io::{AsyncRead, AsyncWrite, copy_bidirectional_with_sizes},
@@ -64,6 +65,15 @@ const CONNECT_ATTEMPTS: u32 = 40;
 const BUFFER_LEN: usize = 32 << 10;
 
 impl Gateway {
+    /// Makes one attempt to connect to a model server; `None` if it is unreachable.
+    pub fn open_model_server<'a>(
+        &'a self,
+        agent: &'a Name,
+        route: Route,
+    ) -> BoxFuture<'a, Option<Tunnel>> {
+        Box::pin(async move { self.open(agent, AgentPort::Models, route).await.ok() })
+    }
+
     /// Makes one attempt to connect to an instance.
     pub(super) async fn open(
         &self,

@@ -3,15 +3,18 @@
 use std::{path::Path, sync::atomic::Ordering};
 
 use covey_net::Net;
-use covey_os::task::TaskSet;
+use covey_os::{clock, task::TaskSet};
 use covey_raft::ConsensusHandle;
 use covey_runner::Host;
+use covey_types::agent::Port;
 use futures::future::BoxFuture;
+use tokio::sync::watch;
 
 use super::NodeHandle;
 use crate::{
     base::requests::RequestQueue, blob_transfer::Content, data_folders::offers::Offers,
-    domain::DomainMonitor, driver::ProblemSource, power::Workload, rpc::NodeRpc,
+    domain::DomainMonitor, driver::ProblemSource, gateway::Gateway, https::panel_host,
+    power::Workload, rpc::NodeRpc,
 };
 
 impl NodeHandle {
@@ -93,5 +96,31 @@ impl NodeHandle {
     /// Shows or hides the notice that a restore from a backup waits for its confirmation.
     pub fn set_restore_pending(&self, is_pending: bool) {
         self.parts.is_restore_pending.store(is_pending, Ordering::Relaxed);
+    }
+
+    /// Returns the connections to the ports of agents.
+    #[must_use]
+    pub fn gateway(&self) -> &Gateway {
+        &self.parts.gateway
+    }
+
+    /// Returns a counter that changes when an agent starts or ends.
+    #[must_use]
+    pub fn name_changes(&self) -> watch::Receiver<u64> {
+        self.names.clone()
+    }
+
+    /// Returns `true` for a node of the demo, which ignores the other programs on its machine.
+    #[must_use]
+    pub fn is_isolated(&self) -> bool {
+        self.parts.is_isolated
+    }
+
+    /// Returns the HTTPS address of this node on the local network; `None` without a certificate.
+    #[must_use]
+    pub fn https_url(&self) -> Option<String> {
+        let host = panel_host(self.id());
+        self.parts.https.certificates().for_host(&host, clock::wall())?;
+        Some(format!("https://{host}:{}", Port::HTTPS))
     }
 }

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::NodeHandle;
 use crate::{
-    base::requests::AskError, blob_transfer::Content, messages::Messages, models::Models,
+    base::requests::AskError, blob_transfer::Content, gateway::ModelSlot, messages::Messages,
     reservations::active_reservations,
 };
 
@@ -32,7 +32,7 @@ pub struct SessionClient {
     messages: Messages,
     /// Blob store, which holds the subjects that are too long for the cluster state.
     pub(crate) content: Content,
-    pub(crate) models: Models,
+    pub(crate) models: ModelSlot,
 }
 
 /// Minimum interval at which a waiting caller rechecks its session. Without it, every waiter would
@@ -72,7 +72,7 @@ impl NodeHandle {
             consensus: self.parts.consensus.clone(),
             messages: self.messages(),
             content: self.parts.content.clone(),
-            models: self.parts.models.clone(),
+            models: self.parts.gateway.models().clone(),
         }
     }
 }

@@ -23,7 +23,8 @@ pub(crate) use address::AddressFacts;
 pub(crate) use facts::{DoctorConfig, DoctorFacts};
 #[cfg(test)]
 pub(crate) use machine::MachineEvidence;
-pub(crate) use machine::{collect_evidence, tcp_listeners};
+pub(crate) use machine::collect_evidence;
+pub use machine::tcp_listeners;
 
 /// Runs all checks on the collected facts.
 pub(crate) fn examine(facts: &DoctorFacts<'_>) -> DoctorReport {

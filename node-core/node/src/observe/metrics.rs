@@ -22,7 +22,7 @@ mod gather;
 mod history;
 mod machine;
 mod programs;
-pub(crate) mod prometheus;
+pub mod prometheus;
 mod query;
 mod reported;
 mod store;

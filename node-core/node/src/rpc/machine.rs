@@ -406,7 +406,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     /// Returns `true` if the role of this node allows calls.
-    pub(crate) fn may_call(&self) -> bool {
+    pub fn may_call(&self) -> bool {
         self.role_of(self.shared.id) >= Some(Role::Worker)
     }
 
@@ -421,7 +421,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     /// Returns the routing table.
-    pub(crate) fn routes(&self) -> &Routes {
+    pub fn routes(&self) -> &Routes {
         &self.shared.routes
     }
 

@@ -50,7 +50,7 @@ impl Routes {
     }
 
     /// Returns `true` if a member still counts as up, but is late with its heartbeats.
-    pub(crate) fn is_overdue(&self, node: NodeId) -> bool {
+    pub fn is_overdue(&self, node: NodeId) -> bool {
         self.detours.read().overdue.contains(&node)
     }
 

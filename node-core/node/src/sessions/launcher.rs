@@ -28,7 +28,6 @@ use crate::{
     base::{Base, stewardship::Stewardship},
     blob_transfer::Content,
     gateway::Gateway,
-    models::Models,
     rpc::NodeRpc,
 };
 
@@ -51,8 +50,8 @@ struct SubjectSource {
 }
 
 /// Starts the stewards of sessions.
-pub(crate) fn start(base: &Base, rpc: NodeRpc, gateway: Gateway, models: Models, content: Content) {
-    let services = SessionServices { rpc, gateway, models, content };
+pub(crate) fn start(base: &Base, rpc: NodeRpc, gateway: Gateway, content: Content) {
+    let services = SessionServices { rpc, gateway, content };
     base.supervise_with("session steward", services, |base, services| {
         follow(base.stewardship(StatePart::Sessions), services)
     });

@@ -32,11 +32,10 @@ use tokio::{
     time::{Instant, sleep, sleep_until, timeout_at},
 };
 
-use super::{launcher::pause_before_retry, model::ModelTurn, subject};
+use super::{launcher::pause_before_retry, subject};
 use crate::{
     blob_transfer::Content,
-    gateway::Gateway,
-    models::{Models, Spread},
+    gateway::{Gateway, ModelSlot, ModelTurn, Spread},
     rpc::{AgentCallError, CallReply, NodeRpc, RpcCall},
 };
 
@@ -57,7 +56,6 @@ const MAX_ERROR_LEN: usize = 200;
 pub(super) struct SessionServices {
     pub(super) rpc: NodeRpc,
     pub(super) gateway: Gateway,
-    pub(super) models: Models,
     pub(super) content: Content,
 }
 
@@ -329,9 +327,8 @@ impl SessionContext {
             Recipient::Model { model, request } => {
                 let max_tokens =
                     progress.params.pointer("/body/max_tokens").and_then(Value::as_u64);
+                let gateway = self.services.gateway.clone();
                 let turn = ModelTurn {
-                    gateway: self.services.gateway.clone(),
-                    models: self.services.models.clone(),
                     spread: shared.spread.clone(),
                     account: Account::Owner(progress.starter),
                     model: model.clone(),
@@ -341,9 +338,15 @@ impl SessionContext {
                 };
 
                 Box::pin(async move {
+                    let Some(hook) = gateway.models().get() else {
+                        let reason = ModelSlot::ABSENT.to_owned();
+                        return Err(ParticipantFailure::NotAsked { reason });
+                    };
+
                     let params = params.await?;
                     let subject = params.get("subject").and_then(Value::as_str).unwrap_or_default();
-                    let answer = timeout_at(deadline, turn.answer(&name, subject)).await;
+                    let answer =
+                        timeout_at(deadline, hook.answer(&gateway, turn, &name, subject)).await;
                     answer.map_err(|_| ParticipantFailure::Silent)
                 })
             }

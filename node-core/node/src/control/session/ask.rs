@@ -12,8 +12,8 @@ use ts_rs::TS;
 use super::{SessionStarted, StartSession, participants::MODEL};
 use crate::{
     control::{ApiResult, ErrorCode, caller::Caller},
+    gateway::OwnModel,
     handle::SessionClient,
-    models::{ModelFacts, can_chat},
 };
 
 /// Asks models the same question independently, on distinct computers where possible. An answer
@@ -50,14 +50,16 @@ const DEFAULT_ANSWERS: usize = 5;
 struct ModelCandidate {
     node: NodeId,
     model: String,
-    facts: ModelFacts,
-    /// `true` if the model has answered before.
-    is_used: bool,
     /// `true` if the model is reserved for a different account.
     is_reserved: bool,
 }
 
-pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult<SessionStarted> {
+/// Executes `session.ask`.
+///
+/// # Errors
+///
+/// [`ErrorCode::Unavailable`] without a model for chats, or an error of `session.start`.
+pub async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult<SessionStarted> {
     let AskModels { question, stored_question, models, answers, all, timeout_ms, wait_ms } =
         request;
 
@@ -104,47 +106,28 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
     super::start(caller, session).await
 }
 
-/// Returns the models of all reachable servers.
+/// Returns the chat models of all reachable servers, the best first.
 fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
     let mut candidates = Vec::new();
-    for (model, (_created, agents)) in sessions.models.list() {
-        for agent in &agents {
-            let Some(instance) = sessions.agent_instance(agent) else {
-                continue;
-            };
-            let Some(standing) = sessions.models.standing(agent, &model) else {
-                continue;
-            };
-
-            let node = instance.node;
-            candidates.push(ModelCandidate {
-                node,
-                model: model.clone(),
-                is_used: standing.tokens_per_s.is_some(),
-                is_reserved: sessions.is_reserved(node, &model),
-                facts: standing.facts,
-            });
+    for OwnModel { agent, id } in sessions.models.read(|hook| hook.chat_models()) {
+        if let Some(instance) = sessions.agent_instance(&agent) {
+            let is_reserved = sessions.is_reserved(instance.node, &id);
+            candidates.push(ModelCandidate { node: instance.node, model: id, is_reserved });
         }
     }
     candidates
 }
 
-/// Returns one chat model for each computer, so that no computer has to load several. A loaded
-/// model is preferred, then a model that was used before, then the smallest.
+/// Returns the first model of each computer, so that no computer has to load several.
 fn choose_one_per_node(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
-    candidates.retain(|candidate| !candidate.facts.is_hosted && can_chat(&candidate.model));
-
     // Skip models that are reserved for someone else. If that would leave none, ask them anyway:
     // their refusals tell the user when the reservation ends.
     if candidates.iter().any(|candidate| !candidate.is_reserved) {
         candidates.retain(|candidate| !candidate.is_reserved);
     }
 
-    // Sort the best model of each node to the front, and drop the node's other models.
-    candidates.sort_by_key(|candidate| {
-        let needs_loading = candidate.facts.is_loaded == Some(false);
-        (candidate.node, needs_loading, !candidate.is_used, candidate.facts.size_mib)
-    });
+    // The sort is stable, so the best model of each node stays in front of its others.
+    candidates.sort_by_key(|candidate| candidate.node);
     candidates.dedup_by_key(|candidate| candidate.node);
 
     candidates.into_iter().map(|candidate| candidate.model).collect()
@@ -155,26 +138,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_computer_answers_with_one_chat_model_and_no_hosted_or_reserved_one() {
-        let stored = |is_loaded, size_mib| ModelFacts {
-            is_loaded: Some(is_loaded),
-            size_mib: Some(size_mib),
-            ..ModelFacts::default()
-        };
-        let candidates = [
-            (1, "nomic-embed-text", stored(true, 1)),
-            (1, "gemma", stored(false, 2)),
-            (1, "qwen", stored(true, 9)),
-            (2, "huge", stored(false, 40)),
-            (2, "gemma", stored(false, 2)),
-            (3, "gpt", ModelFacts { is_hosted: true, ..ModelFacts::default() }),
-            (4, "reserved", stored(true, 1)),
-        ];
-        let candidates = candidates.map(|(node, model, facts)| ModelCandidate {
+    fn each_computer_answers_with_its_best_model_and_no_reserved_one() {
+        let candidates = [(4, "reserved"), (1, "qwen"), (2, "gemma"), (1, "gemma"), (2, "huge")];
+        let candidates = candidates.map(|(node, model)| ModelCandidate {
             node: NodeId([node; 32]),
             model: model.to_owned(),
-            facts,
-            is_used: false,
             is_reserved: model == "reserved",
         });
 

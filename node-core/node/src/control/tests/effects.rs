@@ -7,7 +7,6 @@ mod cluster_state;
 mod data;
 mod domain_service;
 mod https;
-mod model_keys;
 
 use std::cell::RefCell;
 
@@ -30,8 +29,6 @@ async fn every_command_has_its_documented_effect() {
     agents::tasks(&otter).await;
     agents::jobs(&otter).await;
     agents::schedules(&otter).await;
-    agents::models(&otter).await;
-    agents::assistants(&otter).await;
     agents::workflows(&otter).await;
     agents::sessions(&otter).await;
     agents::people(&otter).await;
@@ -39,7 +36,6 @@ async fn every_command_has_its_documented_effect() {
     address::address(&otter).await;
     https::https(&otter).await;
     Box::pin(domain_service::domain_service(&person("lark").await)).await;
-    model_keys::model_keys(&otter).await;
     agents::files(&otter).await;
     agents::mounts(&otter).await;
     data::data(&otter).await;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_node_logic::{Command, problems::ProblemKind};
+use covey_node_logic::problems::ProblemKind;
 use covey_types::Name;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
@@ -85,25 +85,6 @@ async fn tcp_listener_restarts_after_a_panic() {
     listeners.set(BTreeMap::from([(0, Name::new("db").unwrap())])).await;
 
     assert_restarts(&control, "TCP listener").await;
-}
-
-#[tokio::test]
-async fn follower_of_an_mcp_server_restarts_after_a_panic() {
-    let (_site, control) = lone_node().await;
-    // The label matches no node on purpose, because the node of this test cannot run programs.
-    let spec = json!({
-        "name": "tools",
-        "placement": { "labels": { "room": "none" } },
-        "runtime": { "kind": "program", "command": ["sleep", "600"], "stdio": "mcp" },
-    });
-    let spec = serde_json::from_value(spec).unwrap();
-
-    let command = Command::StartAgent { spec, pin: None, replace: false };
-    control.node.command(control.node.id(), command).await.unwrap();
-    // The node searches for servers when a name changes.
-    start(&control, "bystander", "echo").await;
-
-    assert_restarts(&control, "MCP server").await;
 }
 
 #[tokio::test]

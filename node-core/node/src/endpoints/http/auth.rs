@@ -153,7 +153,7 @@ pub(super) async fn any_token(
 }
 
 /// Returns the bearer token of a request.
-pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
+pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     single_header(headers, &header::AUTHORIZATION)?.strip_prefix("Bearer ")
 }
 

@@ -67,7 +67,11 @@ pub(super) async fn open(
 }
 
 /// Opens a socket for a client that sends the token of the node among the WebSocket protocols.
-pub(super) async fn upgrade<F: Future<Output = ()> + Send + 'static>(
+///
+/// # Errors
+///
+/// Fails without a valid token, and for the token of a program.
+pub async fn upgrade<F: Future<Output = ()> + Send + 'static>(
     shared: Arc<HttpState>,
     request: Request,
     max_message_len: usize,

@@ -107,7 +107,7 @@ const UDP: PortTables = PortTables { tables: ["/proc/net/udp", "/proc/net/udp6"]
 ///
 /// Returns `None` on systems other than Linux, where only a connection attempt could reveal a
 /// listener.
-pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
+pub fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
     let tables: Vec<String> = TCP
         .tables
         .into_iter()

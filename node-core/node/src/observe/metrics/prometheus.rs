@@ -89,11 +89,11 @@ fn name_of(metric: Metric) -> (String, f64) {
 
 /// Page of metrics that is being written.
 #[derive(Debug, Default)]
-pub(crate) struct PrometheusText(pub(crate) String);
+pub struct PrometheusText(pub String);
 
 impl PrometheusText {
     /// Writes the `HELP` and `TYPE` lines of a metric.
-    pub(crate) fn head(&mut self, name: &str, doc: &str, kind: &str) {
+    pub fn head(&mut self, name: &str, doc: &str, kind: &str) {
         let escape_quotes = false;
         self.write(format_args!(
             "# HELP {name} {}\n# TYPE {name} {kind}\n",
@@ -142,7 +142,7 @@ impl PrometheusText {
     }
 
     /// Writes one sample.
-    pub(crate) fn line(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
+    pub fn line(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
         let escape_quotes = true;
         self.write(format_args!("{name}"));
         for (index, (label, label_value)) in labels.iter().enumerate() {
@@ -253,8 +253,9 @@ fn escaped(text: &str, escape_quotes: bool) -> String {
     if escape_quotes { text.replace('"', "\\\"") } else { text }
 }
 
+/// Converts a count to the value of a sample.
 #[expect(clippy::cast_precision_loss, reason = "Prometheus counts in floats")]
-pub(crate) fn float(count: u64) -> f64 {
+pub fn float(count: u64) -> f64 {
     count as f64
 }
 

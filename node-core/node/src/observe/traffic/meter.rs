@@ -40,12 +40,12 @@ pub(crate) struct TrafficMeter {
 
 /// Meters of the agents with traffic; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TrafficMeters(Arc<Mutex<BTreeMap<Name, Arc<TrafficMeter>>>>);
+pub struct TrafficMeters(Arc<Mutex<BTreeMap<Name, Arc<TrafficMeter>>>>);
 
 /// A request in progress. If it is dropped before it is finished, the client has disconnected, and
 /// the request is counted with the status `CLIENT_LEFT`.
 #[derive(Debug)]
-pub(crate) struct PendingCount<'a> {
+pub struct PendingCount<'a> {
     meters: &'a TrafficMeters,
     /// Agent that the request counts for; `None` if there is no such agent, or after the count.
     agent: Option<Cow<'a, Name>>,
@@ -119,7 +119,7 @@ impl TrafficMeters {
     }
 
     /// Starts to time a request; `agent` is `None` while the agent is not chosen.
-    pub(crate) fn begin<'a>(&'a self, agent: Option<&'a Name>) -> PendingCount<'a> {
+    pub fn begin<'a>(&'a self, agent: Option<&'a Name>) -> PendingCount<'a> {
         PendingCount { meters: self, agent: agent.map(Cow::Borrowed), started_at: Instant::now() }
     }
 
@@ -143,7 +143,7 @@ impl TrafficMeters {
 
 impl PendingCount<'_> {
     /// Changes the agent that the request counts for; `None` leaves the request uncounted.
-    pub(crate) fn assign(&mut self, agent: Option<Name>) {
+    pub fn assign(&mut self, agent: Option<Name>) {
         self.agent = agent.map(Cow::Owned);
     }
 
@@ -155,7 +155,7 @@ impl PendingCount<'_> {
     }
 
     /// Counts the response, unless the request is counted already.
-    pub(crate) fn finish(&mut self, status: u16) {
+    pub fn finish(&mut self, status: u16) {
         if let Some(agent) = self.agent.take() {
             self.meters.meter(&agent).count(status, self.started_at.elapsed());
         }

@@ -44,7 +44,6 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!(person.run("agent.lease", name.clone()).await, Value::Null);
     assert_eq!(person.run("agent.logs", name.clone()).await["lines"], json!([]));
     assert_eq!(person.run("agent.state", name.clone()).await["text"], "7");
-    assert_eq!(person.run("agent.tools", name.clone()).await, json!([]), "it is not an MCP server");
     assert_eq!(person.run("agent.services", name.clone()).await, json!([]), "it is no project");
     let methods = person.run("agent.methods", name.clone()).await;
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));
@@ -214,32 +213,6 @@ pub(super) async fn people(person: &Person<'_>) {
     let (reply, ()) = tokio::join!(ask, approve);
 
     assert_eq!([&reply["state"], &reply["answer"]], [&json!("answered"), &json!(true)]);
-}
-
-/// Tests the model commands on a cluster without any model.
-pub(super) async fn models(person: &Person<'_>) {
-    assert_eq!(person.run("model.list", json!({})).await["models"], json!([]));
-    let refusal = person
-        .expect_error("model.chat", json!({ "model": "llama", "messages": [] }))
-        .await;
-    let ErrorCode::Unavailable { reason } = refusal else {
-        panic!("{refusal:?}")
-    };
-    assert!(reason.contains("`llama`"), "{reason}");
-}
-
-/// Tests the commands for the keys of assistants.
-pub(super) async fn assistants(person: &Person<'_>) {
-    let name = || json!({ "name": "editor" });
-    let empty = json!({ "name": "editor", "scope": {} });
-    let refusal = person.expect_error("assistant.add_key", empty).await;
-    assert!(matches!(refusal, ErrorCode::BadArguments { .. }), "{refusal:?}");
-    let request = json!({ "name": "editor", "scope": { "covey": "read" } });
-    let first_key = person.run("assistant.add_key", request).await;
-    assert_ne!(person.run("assistant.replace_key", name()).await, first_key);
-    assert_eq!(person.run("assistant.keys", json!({})).await[0]["scope"]["covey"], "read");
-    person.run("assistant.revoke_key", name()).await;
-    assert_eq!(person.run("assistant.keys", json!({})).await, json!([]));
 }
 
 /// Tests the workflow commands. No node has the label that `stuck` needs, so that workflow keeps

@@ -6,10 +6,7 @@ use covey_node_logic::metrics::{Histogram, Metric};
 use covey_runner::AgentMeasure;
 use covey_types::{Epoch, NodeId, alert::Subject};
 
-use crate::{
-    models::{ModelUsage, ModelUser, prometheus_text},
-    observe::metrics::prometheus::{PrometheusText, text},
-};
+use crate::observe::metrics::prometheus::{PrometheusText, text};
 
 #[test]
 fn text_follows_the_grammar_and_declares_every_metric_once() {
@@ -73,13 +70,7 @@ fn names_are_documented() {
         Subject::Node(NodeId([1; 32])),
         Metric::ALL.iter().map(|metric| (*metric, 1.0)).collect(),
     )];
-    let user = ModelUser {
-        agent: "ollama".parse().unwrap(),
-        model: "llama".to_owned(),
-        program: "curl".to_owned(),
-    };
-    let text = text(NodeId([1; 32]), &all_metrics, &[agent()], &latency())
-        + &prometheus_text(&[(user, ModelUsage::default())]);
+    let text = text(NodeId([1; 32]), &all_metrics, &[agent()], &latency());
 
     for name in parse(&text).kinds.keys() {
         assert!(guide.contains(&format!("`{name}`")), "{name}");
