@@ -4,7 +4,7 @@ use std::sync::{Arc, atomic::AtomicBool};
 
 use covey_node::{NodeHandle, base::requests::AskError, handle::WeakNodeHandle};
 use covey_node_logic::{Command, Node, node::BackupCommand, records::BackupConfig};
-use covey_os::task::propagate_panic;
+use covey_os::task::{propagate_panic, spawn_blocking};
 use covey_restic::{
     Repository,
     storage::{self, Patience, Retrier, Storage},
@@ -14,7 +14,7 @@ use covey_types::{
     alert::Subject,
     backup::target::{BackupTarget, RecoveryCode},
 };
-use tokio::{sync::watch, task::spawn_blocking};
+use tokio::sync::watch;
 
 use super::{
     BackupError,

@@ -18,8 +18,8 @@ use std::{
     sync::Arc,
 };
 
+use covey_os::task::spawn_blocking;
 use covey_restic::{Labels, RepositoryError, Snapshot, SourceEntry, Writer};
-use tokio::task::spawn_blocking;
 
 pub(crate) use self::{
     agent::{back_up_agent, instances},

@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use covey_node::NodeHandle;
 use covey_node_logic::secrets::Envelope;
-use covey_os::{entropy, volume};
+use covey_os::{entropy, task::spawn_blocking, volume};
 use covey_types::{secret::SecretValue, wire};
 
 use super::{BackupError, blocking};
@@ -36,7 +36,7 @@ pub(crate) async fn load_or_generate(node: &NodeHandle) -> Result<SecretValue, B
 /// Deletes the file, once the cluster has stored a password.
 pub(super) async fn discard(node: &NodeHandle) {
     let path = node.data_dir().join(FILE);
-    let _ = tokio::task::spawn_blocking(move || fs::remove_file(path)).await;
+    let _ = spawn_blocking(move || fs::remove_file(path)).await;
 }
 
 async fn load(node: &NodeHandle) -> Result<Option<SecretValue>, BackupError> {

@@ -18,7 +18,7 @@ use covey_node::{
     rpc::{NodeRpc, PeerQuery},
 };
 use covey_node_logic::{Node, node::NodeState, records::BackupConfig};
-use covey_os::task::Task;
+use covey_os::task::{Task, spawn_blocking};
 use covey_restic::storage::{self, FileKind, Patience, Retrier, Storage, StorageError, StoredFile};
 use covey_types::{ContentId, NodeId, backup::target::BackupTarget, certificate::Role, wire};
 use serde::{Deserialize, Serialize};
@@ -26,7 +26,6 @@ use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     runtime::Handle,
     sync::Mutex,
-    task::spawn_blocking,
     time::{sleep, timeout},
 };
 

@@ -8,6 +8,7 @@ use covey_node_logic::{
     node::BackupCommand,
     records::{AgentBackup, BackupReport, BackupWork, VerifiedBackup},
 };
+use covey_os::task::spawn_blocking;
 use covey_restic::{
     CheckPart, CheckReport, Labels, PruneReport, Repository, RepositoryError, Retention, Writer,
     storage::{Patience, Storage, StorageError},
@@ -197,7 +198,7 @@ impl BackupRun<'_> {
         damaged_files.extend(writer.damaged_files());
 
         // Releasing the lock blocks.
-        let _ = tokio::task::spawn_blocking(move || drop(writer)).await;
+        let _ = spawn_blocking(move || drop(writer)).await;
         result
     }
 

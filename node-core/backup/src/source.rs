@@ -15,11 +15,9 @@ mod tree;
 
 use std::io;
 
+use covey_os::task::spawn_blocking;
 use covey_restic::SourceEntry;
-use tokio::{
-    sync::{mpsc, oneshot},
-    task::spawn_blocking,
-};
+use tokio::sync::{mpsc, oneshot};
 
 pub(crate) use self::{
     entry::join_parts,

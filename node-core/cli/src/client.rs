@@ -27,7 +27,10 @@ use covey_node::{
     driver::Holder,
     endpoints::http::{StoredTree, streamed},
 };
-use covey_os::{entropy, profile, task::TaskSet};
+use covey_os::{
+    entropy, profile,
+    task::{TaskSet, spawn_blocking},
+};
 use covey_types::{Name, ids::hex};
 use futures::{SinkExt as _, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -41,7 +44,7 @@ use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tar::{Archive, Builder};
-use tokio::{io::DuplexStream, net::TcpStream, task::spawn_blocking, time::timeout};
+use tokio::{io::DuplexStream, net::TcpStream, time::timeout};
 use tokio_tungstenite::{
     WebSocketStream,
     tungstenite::{self, Message, client::IntoClientRequest as _, error::ProtocolError},

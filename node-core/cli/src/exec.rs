@@ -13,9 +13,10 @@ use std::{
 };
 
 use covey_node::control::{CloseExec, InputOutcome, OpenExec, ReadExec, WriteExec};
+use covey_os::task::spawn_blocking;
 use covey_runner::JobStream;
 use covey_types::exec::{ExecInput, ExecOutput, TerminalSize};
-use tokio::{sync::mpsc, task::spawn_blocking, time::timeout};
+use tokio::{sync::mpsc, time::timeout};
 
 use super::{CliError, CliResult, args::ExecArgs, client::Client, out::Out};
 

@@ -18,10 +18,10 @@ use covey_node_logic::{
     node::StoredState,
     records::{Profile, SharedWrite},
 };
-use covey_os::volume;
+use covey_os::{task::spawn_blocking, volume};
 use covey_types::{Incarnation, NodeId, wire};
 use serde::{Deserialize, Serialize};
-use tokio::{task::spawn_blocking, time::Instant};
+use tokio::time::Instant;
 
 use super::{
     columns::StoredAddresses,

@@ -11,12 +11,14 @@ use covey_node_logic::{
     event_store::Retention,
     outbox::{Expiry, StoreRecord},
 };
-use covey_os::volume::{self, VolumeRefusal};
+use covey_os::{
+    task::spawn_blocking,
+    volume::{self, VolumeRefusal},
+};
 use covey_types::{Incarnation, NodeId, Ticket, Wall};
 use tokio::{
     runtime,
     sync::{mpsc, oneshot, watch},
-    task::spawn_blocking,
     time::{Instant, sleep_until},
 };
 

@@ -12,16 +12,13 @@ use std::{
 
 use covey_os::{
     folder::{check_private, create_private},
-    task::propagate_panic,
+    task::{propagate_panic, spawn_blocking},
     timer::Ticker,
 };
 use covey_types::NodeId;
 use libp2p::Multiaddr;
 use serde::{Deserialize, Serialize};
-use tokio::{
-    sync::{mpsc, watch},
-    task::spawn_blocking,
-};
+use tokio::sync::{mpsc, watch};
 
 use super::{
     address,

@@ -12,13 +12,13 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::spawn_blocking;
 use covey_types::uplink::{Router, Uplink};
 use futures::{FutureExt as _, future::select_ok};
 use if_addrs::Interface;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::{
     net::{TcpStream, UdpSocket},
-    task::spawn_blocking,
     time::{sleep, timeout},
 };
 

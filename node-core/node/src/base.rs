@@ -23,6 +23,7 @@ use covey_os::task::TaskSet;
 use covey_raft::ConsensusHandle;
 use covey_runner::Host;
 use covey_types::NodeId;
+use futures::future::BoxFuture;
 use tokio::sync::mpsc;
 
 use self::{
@@ -56,6 +57,15 @@ impl Base {
         &self,
         name: &'static str,
         mut create: impl FnMut(Self) -> F + Send + 'static,
+    ) {
+        self.supervise_boxed(name, Box::new(move |base| Box::pin(create(base))));
+    }
+
+    /// Does the work of [`Self::supervise`], so that the restart loop is compiled only once.
+    fn supervise_boxed(
+        &self,
+        name: &'static str,
+        mut create: Box<dyn FnMut(Self) -> BoxFuture<'static, ()> + Send>,
     ) {
         let base = self.clone();
         let task = self.supervisor.supervise(name, move || create(base.clone()));

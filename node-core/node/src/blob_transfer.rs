@@ -16,11 +16,12 @@ use std::{io, path::PathBuf, sync::Arc};
 use covey_blobs::{ContentError, ContentStore, DamagedTree, ObjectId};
 use covey_cluster_logic::cluster_state::ClusterState;
 use covey_net::{Net, Tunnel};
+use covey_os::task::spawn_blocking;
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT};
 use covey_types::{ContentId, NodeId, certificate::Role};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::{io::AsyncWriteExt as _, task::spawn_blocking, time::Instant};
+use tokio::{io::AsyncWriteExt as _, time::Instant};
 
 pub use self::pinned::PinnedTree;
 use crate::base::{

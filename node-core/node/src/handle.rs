@@ -27,10 +27,10 @@ use covey_node_logic::{
     outbox::{NameOutcome, NameOwner, Route},
     supervision::DetachReason,
 };
+use covey_os::task::spawn_blocking;
 use covey_types::{Name, NodeId};
 use tokio::{
     sync::{mpsc, watch},
-    task::spawn_blocking,
     time::timeout,
 };
 
@@ -229,11 +229,11 @@ impl NodeHandle {
     /// # Errors
     ///
     /// [`AskError::Stopped`].
-    pub async fn read<T: Send + 'static>(
+    pub fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Node) -> T + Send + 'static,
-    ) -> Result<T, AskError> {
-        self.messages.request_queue().read(read).await
+    ) -> impl Future<Output = Result<T, AskError>> {
+        self.request_queue().read(read)
     }
 
     /// Queries the stored events of all nodes.

@@ -42,13 +42,13 @@ use std::{
 
 use covey_cluster_logic::tasks::TaskPhase;
 use covey_net::Net;
-use covey_os::{clock, folder};
+use covey_os::{clock, folder, task::spawn_blocking};
 use covey_raft::{ConsensusHandle, ProposeError};
 use covey_types::NodeId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tempfile::NamedTempFile;
-use tokio::{sync::watch, task::spawn_blocking};
+use tokio::sync::watch;
 
 use self::{runner::MapRunner, view::MapJobs};
 use crate::{

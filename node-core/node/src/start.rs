@@ -10,7 +10,11 @@ use covey_blobs::ContentStore;
 use covey_database::Store;
 use covey_net::{Net, NetConfig};
 use covey_node_logic::node::{Machine, StoredState};
-use covey_os::{clock, descriptors, folder, profile::IDENTITY, task::TaskSet};
+use covey_os::{
+    clock, descriptors, folder,
+    profile::IDENTITY,
+    task::{TaskSet, spawn_blocking},
+};
 use covey_raft::ConsensusHandle;
 use covey_runner::{GuardProgram, Host, HostConfig, Sampler};
 use covey_types::NodeId;
@@ -340,7 +344,7 @@ fn discard_join_key_after_use(base: &Base, options: &StartOptions, node: &NodeHa
             return;
         }
 
-        let discard = tokio::task::spawn_blocking(move || join_key::discard(&data_dir, key));
+        let discard = spawn_blocking(move || join_key::discard(&data_dir, key));
         if let Ok(Err(error)) = discard.await {
             tracing::warn!(%error, "used join key could not be discarded");
         }

@@ -18,10 +18,11 @@ use covey_node_logic::{
     Input, Node,
     records::{PeerState, SharedKey, SharedValue},
 };
+use covey_os::task::spawn_blocking;
 use covey_types::{Name, NodeId, node_summary::LanAddress};
 use parking_lot::Mutex;
 use sysinfo::Networks;
-use tokio::{net::UdpSocket, sync::mpsc, task::spawn_blocking, time::Instant};
+use tokio::{net::UdpSocket, sync::mpsc, time::Instant};
 
 use crate::base::requests::RequestQueue;
 

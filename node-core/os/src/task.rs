@@ -3,6 +3,8 @@
 //! A task of Tokio outlives its handle, and its panic goes unnoticed. Here, a task ends with the
 //! [`Task`] or the [`TaskSet`] that owns it, and the set reports the panic of a critical task.
 
+mod blocking;
+
 use std::{
     any::Any,
     future::poll_fn,
@@ -17,6 +19,8 @@ use tokio::{
     runtime::Handle,
     task::{JoinError, JoinHandle, JoinSet},
 };
+
+pub use self::blocking::{AnyOutput, BlockingTask, downcast_output, spawn_blocking};
 
 /// Handle of a task that is aborted when the handle is dropped.
 #[derive(Debug)]
@@ -60,6 +64,7 @@ impl<T: Send + 'static> Task<T> {
 
     /// Spawns a task on `runtime`.
     pub fn spawn_on(future: impl Future<Output = T> + Send + 'static, runtime: &Handle) -> Self {
+        let future: Pin<Box<dyn Future<Output = T> + Send>> = Box::pin(future);
         Self(runtime.spawn(future))
     }
 }

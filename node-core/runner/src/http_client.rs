@@ -14,13 +14,14 @@
 use std::{error::Error, net::IpAddr, time::Duration};
 
 use bytes::Bytes;
+use covey_os::task::spawn_blocking;
 use http_body_util::{BodyExt as _, Limited};
 use hyper::{
     HeaderMap, Method, Response, StatusCode,
     header::{AUTHORIZATION, HeaderName, HeaderValue},
 };
 use reqwest::{Body, Client, ClientBuilder, Url, redirect::Policy};
-use tokio::{sync::OnceCell, task::spawn_blocking, time::timeout};
+use tokio::{sync::OnceCell, time::timeout};
 
 use crate::certificate::{CertificateError, causes};
 

@@ -8,13 +8,13 @@ use std::{fs, path::Path, time::Duration};
 
 use covey_import::{ComputerFacts, MountFacts, MountKind, OtherMount};
 use covey_node::NodeHandle;
-use covey_os::mount_table::MountTable;
+use covey_os::{mount_table::MountTable, task::spawn_blocking};
 use covey_runner::{MountSurvey, PathKind, SurveyedContainer};
 use covey_types::{
     Name,
     agent::{Project, SystemPath},
 };
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::time::timeout;
 
 /// Number of files at which counting ends. So many files take minutes to list on a hard disk, and
 /// each snapshot would take as long.

@@ -14,9 +14,9 @@ use covey_node::{
     operations::{contents, data::paths::local_folder},
     requests_with,
 };
+use covey_os::task::spawn_blocking;
 use covey_types::{Name, agent::MountClass};
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use crate::apply::{self, comparison};

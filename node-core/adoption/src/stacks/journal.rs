@@ -6,11 +6,10 @@
 
 use std::{fs, io, path::PathBuf};
 
-use covey_os::{folder, volume};
+use covey_os::{folder, task::spawn_blocking, volume};
 use covey_runner::OldContainer;
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 
 /// Stage that a hand-over has reached. An adoption goes through `Copy` and `Switch`, and ends with
 /// either `Park` or `Undo`. A release has a single stage.

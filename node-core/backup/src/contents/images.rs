@@ -7,10 +7,11 @@ use std::{
 };
 
 use covey_node::{NodeHandle, images::open_copy};
+use covey_os::task::spawn_blocking;
 use covey_restic::Content;
 use covey_types::{Name, NodeId, agent::image::PinnedImage};
 use futures::{StreamExt as _, stream};
-use tokio::{io::AsyncRead, runtime::Handle, task::spawn_blocking, time::timeout};
+use tokio::{io::AsyncRead, runtime::Handle, time::timeout};
 use tokio_util::io::{ReaderStream, StreamReader, SyncIoBridge};
 
 use crate::manifest::SavedAgent;

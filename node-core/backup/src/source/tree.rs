@@ -9,8 +9,8 @@ use std::{
 
 use covey_blobs::{ContentStore, ObjectId, ObjectSource, StreamKind, StreamedTree};
 use covey_node::{NodeHandle, blob_transfer::PinnedTree};
+use covey_os::task::spawn_blocking;
 use covey_types::ContentId;
-use tokio::task::spawn_blocking;
 
 use super::{Entries, SourceCall, SourceQueue, entry, on_thread};
 

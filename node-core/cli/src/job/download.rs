@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, io};
 
 use covey_cluster_logic::tasks::JobView;
 use covey_node::maps::{Downloads, FetchPattern};
-use tokio::task::spawn_blocking;
+use covey_os::task::spawn_blocking;
 
 use crate::{CliError, CliResult, client::Client};
 

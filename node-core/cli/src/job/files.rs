@@ -12,9 +12,10 @@ use std::{
 };
 
 use covey_node::maps::{check_paths, pack};
+use covey_os::task::spawn_blocking;
 use covey_types::{ContentId, job::JobSpec};
 use tar::Header;
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::time::timeout;
 
 use crate::{CliError, CliResult, client::Client, out::Out};
 

@@ -21,11 +21,11 @@ use covey_node::{
     control::{ErrorCode, JobReply, JobRequest, RunMap},
     maps::{MapCommand, MapJob, UploadRetries, split_input},
 };
+use covey_os::task::spawn_blocking;
 use covey_types::job::JobSpec;
 use futures::{Stream, StreamExt as _, stream};
 use tokio::{
     sync::{mpsc, watch},
-    task::spawn_blocking,
     time::sleep,
 };
 

@@ -10,9 +10,10 @@ use std::{
 };
 
 use covey_cluster_logic::sessions::StoredSubject;
+use covey_os::task::spawn_blocking;
 use covey_types::ContentId;
 use tar::Header;
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::time::timeout;
 
 use crate::{
     CliError, CliResult, args::SubjectArgs, client::Client, job::files::has_input, out::Out,

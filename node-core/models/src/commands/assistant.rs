@@ -7,9 +7,9 @@ use covey_node::{
     client_keys::KeyFileError,
     control::{ApiResult, Control, ErrorCode},
 };
+use covey_os::task::spawn_blocking;
 use covey_types::{Name, Wall};
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use crate::{

@@ -10,10 +10,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_os::volume;
+use covey_os::{task::spawn_blocking, volume};
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 
 use super::{ModelTable, Models, candidates::is_same_model};
 

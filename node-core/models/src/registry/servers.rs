@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
 use covey_node::observe::doctor::tcp_listeners;
 use covey_node_logic::node::AgentView;
+use covey_os::task::spawn_blocking;
 use covey_runner::{
     AgentIdentity, Host,
     http_client::{self, HttpClientError},
@@ -19,7 +20,6 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use tokio::{
     net::TcpStream,
-    task::spawn_blocking,
     time::{Instant, timeout},
 };
 

@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use covey_os::{folder, volume};
+use covey_os::{folder, task::spawn_blocking, volume};
 use covey_types::{ClusterId, Credits, ids::hex};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -48,7 +48,7 @@ impl SealedBidStore {
         let path = self.path(cluster, auction, commitment);
         let bytes = serde_json::to_vec(opening)?;
 
-        tokio::task::spawn_blocking(move || volume::replace_private(&path, &bytes))
+        spawn_blocking(move || volume::replace_private(&path, &bytes))
             .await
             .map_err(io::Error::other)?
     }

@@ -8,7 +8,9 @@ use std::{fmt, sync::Arc, time::Duration};
 
 use covey_cluster_logic::settings::Values;
 use covey_node_logic::{Command, CommandError, CommandOutcome, Node};
+use covey_os::task::{AnyOutput, downcast_output};
 use covey_types::NodeId;
+use futures::future::BoxFuture;
 use tokio::{
     sync::{mpsc, oneshot},
     time::timeout,
@@ -119,13 +121,21 @@ impl RequestQueue {
         &self,
         reader: impl FnOnce(&Node) -> T + Send + 'static,
     ) -> Result<T, AskError> {
-        self.request(|reply: oneshot::Sender<T>| {
+        let output = self.read_boxed(Box::new(|node| Box::new(reader(node)))).await?;
+        Ok(downcast_output(output))
+    }
+
+    /// Does the work of [`Self::read`], which is compiled anew for each of its many callers.
+    fn read_boxed(
+        &self,
+        reader: Box<dyn FnOnce(&Node) -> AnyOutput + Send>,
+    ) -> BoxFuture<'_, Result<AnyOutput, AskError>> {
+        Box::pin(self.request(|reply: oneshot::Sender<AnyOutput>| {
             DriverRequest::Read(NodeReader(Box::new(|node| {
                 // Sending the reply fails only if the caller has stopped waiting.
                 let _ = reply.send(reader(node));
             })))
-        })
-        .await
+        }))
     }
 
     /// Sends a request, and waits for the response.

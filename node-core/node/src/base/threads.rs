@@ -2,11 +2,8 @@
 
 use std::{future::pending, io, panic::resume_unwind, thread::available_parallelism};
 
-use covey_os::timer;
-use tokio::{
-    runtime::{Builder, Runtime},
-    task::spawn_blocking,
-};
+use covey_os::{task::spawn_blocking, timer};
+use tokio::runtime::{Builder, Runtime};
 
 /// Creates a runtime with one thread per two CPUs, at least one, and with coalesced timers.
 ///

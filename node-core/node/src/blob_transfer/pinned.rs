@@ -11,13 +11,11 @@ use std::{
 
 use covey_blobs::{ObjectId, TreePin};
 use covey_net::{Net, Tunnel};
+use covey_os::task::spawn_blocking;
 use covey_types::{ContentId, NodeId, certificate::Role};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
-use tokio::{
-    task::spawn_blocking,
-    time::{sleep, timeout},
-};
+use tokio::time::{sleep, timeout};
 
 use super::{
     Content,

@@ -11,10 +11,10 @@ use std::{
     sync::Arc,
 };
 
-use covey_os::entropy;
+use covey_os::{entropy, task::spawn_blocking};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::{sync::watch, task::spawn_blocking};
+use tokio::sync::watch;
 use ts_rs::TS;
 
 use super::{

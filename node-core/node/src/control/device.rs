@@ -17,7 +17,7 @@ use covey_node_logic::{
     outbox::Entrance,
     records::DeviceRecord,
 };
-use covey_os::clock;
+use covey_os::{clock, task::spawn_blocking};
 use covey_types::{
     Name, Wall,
     agent::Port,
@@ -26,10 +26,7 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::{
-    task::spawn_blocking,
-    time::{Instant, sleep},
-};
+use tokio::time::{Instant, sleep};
 use ts_rs::TS;
 
 use super::{

@@ -6,9 +6,9 @@
 use covey_cluster_logic::cluster_state::ClusterState;
 use covey_import::{ExistingAgent, PlainPasswords};
 use covey_node_logic::{Node, node::Exposure};
+use covey_os::task::spawn_blocking;
 use covey_types::{Name, NodeId};
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode};

@@ -7,9 +7,9 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use covey_cluster_logic::tasks::Tasks;
+use covey_os::task::spawn_blocking;
 use covey_types::{Name, NodeId, agent::Confinement, job::JobSpec, secret::SecretName};
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};

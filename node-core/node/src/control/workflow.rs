@@ -19,11 +19,11 @@ use covey_cluster_logic::{
     },
 };
 use covey_import::Yaml;
+use covey_os::task::spawn_blocking;
 use covey_raft::ProposeError;
 use covey_types::{Name, certificate::Role, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use super::{

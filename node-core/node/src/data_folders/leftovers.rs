@@ -12,6 +12,7 @@ use std::{
 };
 
 use covey_node_logic::Command;
+use covey_os::task::spawn_blocking;
 use covey_runner::{Host, Leftover, LeftoverOrigin};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
@@ -20,7 +21,6 @@ use covey_types::{
 };
 use futures::FutureExt as _;
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use crate::{

@@ -11,6 +11,7 @@ use covey_node_logic::{
     CommandError, CommandOutcome, Effect, Input,
     outbox::{ExportedState, StoreRecord},
 };
+use covey_os::task::spawn_blocking;
 use covey_types::{
     Epoch, Name, NodeId, Ticket,
     agent::{AgentSpec, AgentState, DataOperation},
@@ -183,7 +184,7 @@ impl Driver {
 
         let archive = Archive { left: self.clock.now().wall, state, group };
         let archives = self.parts.archives.clone();
-        let result = tokio::task::spawn_blocking(move || archives.write(&archive)).await;
+        let result = spawn_blocking(move || archives.write(&archive)).await;
 
         match result.map_err(io::Error::other).flatten() {
             Ok(path) => {

@@ -7,8 +7,8 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_node_logic::{Command, outbox::Entrance};
-use covey_os::task::catch_panic;
-use tokio::{sync::watch, task::spawn_blocking, time::Instant};
+use covey_os::task::{catch_panic, spawn_blocking};
+use tokio::{sync::watch, time::Instant};
 
 use super::{
     NodeParts, adapters,

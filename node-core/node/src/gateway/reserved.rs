@@ -8,9 +8,8 @@ use std::collections::BTreeMap;
 
 use axum::http::request::Parts;
 use covey_cluster_logic::market::reservation::{ActiveReservation, ReservationTarget, blocking};
-use covey_os::sockets;
+use covey_os::{sockets, task::spawn_blocking};
 use covey_types::{Name, NodeId, account::Account, job::JobSpec, model_key::ModelKey};
-use tokio::task::spawn_blocking;
 
 use super::{AgentPort, ConnectError, Downstream, Gateway, OwnModel, connections::Instance};
 use crate::reservations::{active_reservations, describe_now};

@@ -10,9 +10,8 @@ use std::{
     sync::Arc,
 };
 
-use covey_os::{folder, volume};
+use covey_os::{folder, task::spawn_blocking, volume};
 use covey_types::{ids::ClusterId, wire};
-use tokio::task::spawn_blocking;
 
 use super::authority::IssuedCertificate;
 

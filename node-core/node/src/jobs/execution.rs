@@ -24,7 +24,7 @@ use std::{
 use cap_std::{ambient_authority, fs::Dir};
 use covey_blobs::ContentError;
 use covey_cluster_logic::tasks::{AttemptEnd, JobTerms, NewTask, Queue, Task, TaskValue};
-use covey_os::folder;
+use covey_os::{folder, task::spawn_blocking};
 use covey_runner::{
     Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream, LeftoverOrigin, Leftovers,
 };
@@ -37,7 +37,6 @@ use covey_types::{
 use tokio::{
     fs::File,
     sync::{OwnedSemaphorePermit, Semaphore, oneshot},
-    task::spawn_blocking,
     time::{Instant, sleep, timeout},
 };
 

@@ -13,10 +13,10 @@ use std::{
 };
 
 use covey_cluster_logic::tasks::{JobClass, NewTask, TaskPhase};
+use covey_os::task::spawn_blocking;
 use covey_types::job::{JobResult, JobSpec};
 use tokio::{
     sync::mpsc,
-    task::spawn_blocking,
     time::{Instant, sleep_until},
 };
 

@@ -8,9 +8,9 @@ use std::{cmp::Reverse, time::Duration};
 
 use covey_cluster_logic::questions::QuestionView;
 use covey_node_logic::Node;
+use covey_os::task::spawn_blocking;
 use covey_types::{NodeId, address::AddressUse, agent::Port, certificate::Role};
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 
 use crate::{
     https::{DeviceRole, Devices, panel_host},

@@ -10,9 +10,9 @@ use std::{
 };
 
 use covey_node_logic::Node;
+use covey_os::task::spawn_blocking;
 use covey_runner::Host;
 use covey_types::{Name, NodeId};
-use tokio::task::spawn_blocking;
 
 use crate::{
     base::{Base, requests::RequestQueue, ticks::Ticks},

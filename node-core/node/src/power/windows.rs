@@ -9,9 +9,9 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::spawn_blocking;
 use tokio::{
     sync::{broadcast, oneshot},
-    task::spawn_blocking,
     time::sleep,
 };
 use windows::System::Power::{BatteryStatus, PowerManager};

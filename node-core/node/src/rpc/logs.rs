@@ -7,12 +7,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use covey_os::task::spawn_blocking;
 use covey_types::{
     Name, NodeId,
     agent::{LogFilter, LogLine},
     wire,
 };
-use tokio::{sync::Semaphore, task::spawn_blocking, time::Instant};
+use tokio::{sync::Semaphore, time::Instant};
 
 use super::{
     AgentCallError, Agents, FrameTransport, MAX_BODY_LEN, MAX_LOG_LINES, Rpc, RpcFault,

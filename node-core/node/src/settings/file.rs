@@ -6,7 +6,7 @@
 use std::{fs, io, path::PathBuf};
 
 use covey_cluster_logic::settings::Settings;
-use covey_os::volume;
+use covey_os::{task::spawn_blocking, volume};
 use covey_types::{ClusterId, wire};
 use serde::{Deserialize, Serialize};
 
@@ -67,7 +67,7 @@ impl SettingsFile {
         let path = self.0.clone();
         let bytes = wire::encode(stored);
 
-        tokio::task::spawn_blocking(move || volume::replace_private(&path, &bytes))
+        spawn_blocking(move || volume::replace_private(&path, &bytes))
             .await
             .map_err(io::Error::other)?
     }

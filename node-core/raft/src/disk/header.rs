@@ -13,11 +13,8 @@ use std::{
     time::Duration,
 };
 
-use covey_os::volume;
-use tokio::{
-    task::spawn_blocking,
-    time::{Instant, sleep_until},
-};
+use covey_os::{task::spawn_blocking, volume};
+use tokio::time::{Instant, sleep_until};
 
 use crate::types::RaftId;
 

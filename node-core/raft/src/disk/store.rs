@@ -15,7 +15,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_os::entropy;
+use covey_os::{entropy, task::spawn_blocking};
 use covey_types::wire;
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 use serde::de::DeserializeOwned;
@@ -92,7 +92,7 @@ async fn open_as(
     loop {
         let folder = path.to_owned();
         let formats = formats.clone();
-        let joined = tokio::task::spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
+        let joined = spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
         // fjall may panic on a corrupt store.
         let result = joined.map_err(|error| match error.try_into_panic() {
             Ok(_) => ConsensusError::ReadPanicked { path: path.to_owned() },
@@ -441,7 +441,7 @@ impl CommitTarget for RaftStore {
 
         let result = if is_from_leader || is_large || is_disk_slow {
             let tables = self.tables.clone();
-            let result = tokio::task::spawn_blocking(move || tables.commit(changes)).await;
+            let result = spawn_blocking(move || tables.commit(changes)).await;
             result.map_err(io::Error::other)?
         } else {
             self.tables.commit(changes)

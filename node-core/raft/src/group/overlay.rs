@@ -29,12 +29,15 @@ use covey_cluster_logic::{
     schedules::AloneRule,
     tasks::Queue,
 };
-use covey_os::{clock, task::Task, timer};
+use covey_os::{
+    clock,
+    task::{Task, spawn_blocking},
+    timer,
+};
 use covey_types::{ClusterId, NodeId};
 use parking_lot::{Mutex, RwLock};
 use tokio::{
     sync::OwnedMutexGuard,
-    task::spawn_blocking,
     time::{Instant, sleep, timeout},
 };
 

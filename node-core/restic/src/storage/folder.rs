@@ -11,7 +11,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_os::{folder, mount_table::MountTable};
+use covey_os::{folder, mount_table::MountTable, task::spawn_blocking};
 
 use super::{
     Result, StorageError, StoredFile,
@@ -50,7 +50,7 @@ impl Folder {
         work: impl FnOnce(&Self, &str) -> io::Result<T> + Send + 'static,
     ) -> Result<T> {
         let (folder, path) = (self.clone(), path.to_owned());
-        let thread = tokio::task::spawn_blocking(move || {
+        let thread = spawn_blocking(move || {
             work(&folder, &path).map_err(|error| folder.explain(&error, path))
         });
 

@@ -6,9 +6,9 @@
 
 use std::{ffi::OsString, io::ErrorKind, net::Ipv4Addr, path::Path, time::Duration};
 
-use covey_os::volume;
+use covey_os::{task::spawn_blocking, volume};
 use covey_types::agent::{Requirement, image::PinnedImage};
-use tokio::{fs, net::TcpSocket, task::spawn_blocking};
+use tokio::{fs, net::TcpSocket};
 
 use super::{
     container::{self, ImageSource},

@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use covey_os::task::TaskSet;
+use covey_os::task::{TaskSet, spawn_blocking};
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, DataFolder, ExitReason},
@@ -23,7 +23,7 @@ use covey_types::{
 use parking_lot::Mutex;
 use tokio::{
     sync::{mpsc, watch},
-    task, time,
+    time,
 };
 
 use super::{
@@ -354,7 +354,7 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
             continue;
         }
 
-        let usages = match task::spawn_blocking(move || usage::group_usage(&ids)).await {
+        let usages = match spawn_blocking(move || usage::group_usage(&ids)).await {
             Ok(Ok(usages)) => usages,
             Ok(Err(error)) => {
                 tracing::warn!(%error, "memory of agents cannot be read");
@@ -399,7 +399,7 @@ async fn kill_if_over_limit(
     const PAUSE_FACTOR: u32 = 20;
 
     let start = time::Instant::now();
-    let kib = match task::spawn_blocking(move || usage::deduplicated_resident_kib(group)).await {
+    let kib = match spawn_blocking(move || usage::deduplicated_resident_kib(group)).await {
         Ok(Some(exact_kib)) => exact_kib,
         _ => summed_kib,
     };

@@ -16,14 +16,14 @@ use std::{
     sync::Arc,
 };
 
-use covey_os::folder;
+use covey_os::{folder, task::spawn_blocking};
 use covey_types::{
     Name,
     agent::{AgentSpec, Project, Runtime},
 };
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::{sync::watch, task::spawn_blocking};
+use tokio::sync::watch;
 
 use crate::process_guard::stack_watchdog::Renewal;
 

@@ -14,12 +14,12 @@ use covey_import::{
     StackVariable,
 };
 use covey_node::NodeHandle;
+use covey_os::task::spawn_blocking;
 use covey_types::{
     Name,
     agent::{MountClass, ProjectDocument},
 };
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use super::{StackTextError, StoredStack, file};

@@ -11,9 +11,9 @@ use covey_import::{
     ImportPlan, ImportedAgent, WrittenFiles,
 };
 use covey_node::NodeHandle;
+use covey_os::task::spawn_blocking;
 use covey_runner::ComposeEngine;
 use covey_types::agent::{ComposeContainer, Project, Runtime};
-use tokio::task::spawn_blocking;
 
 use crate::apply::stack_text;
 

@@ -4,8 +4,8 @@
 
 use std::{fs, io, path::Path};
 
+use covey_os::task::spawn_blocking;
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use crate::{

@@ -16,13 +16,13 @@ use axum::{
     http::{Uri, header},
     response::{IntoResponse as _, Response},
 };
+use covey_os::task::spawn_blocking;
 use covey_types::{ContentId, NodeId, certificate::Role};
 use futures::{Stream, StreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 use tokio::{
     io::{AsyncWriteExt as _, DuplexStream},
     runtime::Handle,
-    task::spawn_blocking,
     time::{sleep, timeout},
 };
 use tokio_util::io::{ReaderStream, StreamReader, SyncIoBridge};

@@ -12,9 +12,9 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse as _, Redirect, Response},
 };
-use covey_os::sockets;
+use covey_os::{sockets, task::spawn_blocking};
 use parking_lot::Mutex;
-use tokio::{task::spawn_blocking, time::Instant};
+use tokio::time::Instant;
 
 use super::HttpContext;
 use crate::control::Token;

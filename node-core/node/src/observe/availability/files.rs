@@ -7,10 +7,9 @@
 use std::{collections::BTreeMap, fs, io, path::Path, time::Duration};
 
 use covey_node_logic::Node;
-use covey_os::volume;
+use covey_os::{task::spawn_blocking, volume};
 use covey_types::{ClusterId, Name, Wall, wire};
 use parking_lot::Mutex;
-use tokio::task::spawn_blocking;
 
 use super::{
     Availability, State,

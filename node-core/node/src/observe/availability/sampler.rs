@@ -10,13 +10,13 @@ use std::{
 };
 
 use covey_node_logic::{Node, node::Sighting};
-use covey_os::clock;
+use covey_os::{clock, task::spawn_blocking};
 use covey_types::{
     ClusterId, DurationExt as _, Name, Wall,
     certificate::Role,
     event::{EventId, EventKind, EventRecord},
 };
-use tokio::{sync::watch, task::spawn_blocking};
+use tokio::sync::watch;
 
 use super::{
     Availability, files,

@@ -16,10 +16,9 @@ use covey_node_logic::{
     metrics::Recorder,
     node::{NodeState, NodeView},
 };
-use covey_os::volume;
+use covey_os::{task::spawn_blocking, volume};
 use covey_types::{NodeId, certificate::Role};
 use futures::future::join_all;
-use tokio::task::spawn_blocking;
 
 use super::history::MetricHistory;
 use crate::{

@@ -14,10 +14,9 @@ use covey_node_logic::{
     Node,
     metrics::{Metric, MetricSource, Sample},
 };
-use covey_os::volume;
+use covey_os::{task::spawn_blocking, volume};
 use covey_types::{Name, agent::Requirement};
 use parking_lot::Mutex;
-use tokio::task::spawn_blocking;
 
 use super::gather::percent;
 use crate::base::{Base, ticks::Ticks};

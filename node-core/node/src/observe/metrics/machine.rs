@@ -21,7 +21,11 @@ use covey_node_logic::{
     metrics::{AlertEvaluator, Histogram, Metric, MetricSource, Point, Recorder},
     records::Breach,
 };
-use covey_os::{clock, task::propagate_panic, timer::Alarm};
+use covey_os::{
+    clock,
+    task::{propagate_panic, spawn_blocking},
+    timer::Alarm,
+};
 use covey_runner::Sampler;
 use covey_types::{
     Epoch, Instant, Name, NodeId, Now, ShortName, Wall,
@@ -29,7 +33,7 @@ use covey_types::{
     node_summary::{MachineLoad, SensorReadings},
 };
 use parking_lot::Mutex;
-use tokio::{sync::watch, task::spawn_blocking};
+use tokio::sync::watch;
 
 use super::{
     MetricQuery, MetricResponse, MetricStore, MetricValue, MirrorQuery,

@@ -7,11 +7,9 @@
 use std::time::Duration;
 
 use covey_node_logic::{Command, Node, migration::HandOverReason, problems::Operation};
+use covey_os::task::spawn_blocking;
 use covey_types::{Name, NodeId, agent::AgentPhase};
-use tokio::{
-    task::spawn_blocking,
-    time::{Instant, sleep},
-};
+use tokio::time::{Instant, sleep};
 
 use super::{RetireError, last_copies, precondition};
 use crate::{

@@ -3,6 +3,7 @@
 use std::{io, sync::Arc, time::Duration};
 
 use covey_blobs::{Delta, TreePin};
+use covey_os::task::spawn_blocking;
 use covey_types::{
     DurationExt as _, Name, NodeId,
     agent::{DataOutcome, DataSnapshot, Primary, SnapshotId, Version},
@@ -10,7 +11,6 @@ use covey_types::{
 use futures::future::BoxFuture;
 use tokio::{
     io::AsyncReadExt as _,
-    task::spawn_blocking,
     time::{Instant, timeout},
 };
 

@@ -14,13 +14,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use covey_os::task::spawn_blocking;
 use covey_types::{
     Name,
     agent::{Mount, Project, UnprotectedLocation},
 };
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::task::spawn_blocking;
 
 use super::engine::Engine;
 

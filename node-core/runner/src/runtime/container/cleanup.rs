@@ -7,14 +7,11 @@
 
 use std::{collections::BTreeMap, io, sync::Arc};
 
-use covey_os::{clock, folder};
+use covey_os::{clock, folder, task::spawn_blocking};
 use covey_types::{Epoch, Name, NodeId};
 use hyper::Method;
 use serde::Deserialize;
-use tokio::{
-    task::spawn_blocking,
-    time::{Instant, sleep, timeout},
-};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     CHECK_INTERVAL, ENGINE_RESTART_TIMEOUT, RETRY_INTERVAL,

@@ -6,12 +6,11 @@
 
 use std::{collections::BTreeMap, fs, io, path::Path};
 
-use covey_os::mount_table::MountTable;
+use covey_os::{mount_table::MountTable, task::spawn_blocking};
 use covey_types::agent::{MountRecord, Project, Requirement};
 use hyper::Method;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::task::spawn_blocking;
 
 use super::engine::{Engine, EngineError};
 

@@ -7,13 +7,12 @@
 use std::{fs::File, io::Write as _, path::PathBuf, sync::Arc};
 
 use chrono::DateTime;
-use covey_os::clock;
+use covey_os::{clock, task::spawn_blocking};
 use covey_types::agent::LogStream;
 use http_body_util::BodyExt as _;
 use hyper::Method;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 
 use super::engine::{Engine, EngineError, no_response, read};
 use crate::{log::InstanceLog, runtime::output::UnfinishedLine};

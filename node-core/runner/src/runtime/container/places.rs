@@ -6,11 +6,12 @@
 
 use std::{collections::BTreeMap, io, path::PathBuf, sync::Arc};
 
+use covey_os::task::spawn_blocking;
 use covey_types::agent::{ExitReason, Project};
 use hyper::Method;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::{runtime::Handle, task::spawn_blocking};
+use tokio::runtime::Handle;
 
 use super::{
     engine::{Engine, EngineError},

@@ -15,6 +15,7 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::spawn_blocking;
 use covey_types::{
     Name, NodeId,
     agent::{
@@ -25,7 +26,7 @@ use covey_types::{
 use http_body_util::BodyExt as _;
 use hyper::Method;
 use serde::Deserialize;
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::time::timeout;
 
 use super::{
     compose::{ONE_OFF_LABEL, PLACEHOLDER_LABEL, RENAMED_SUFFIX, SERVICE_LABEL},

@@ -13,12 +13,12 @@ use std::{
 };
 
 use bytes::{Buf as _, Bytes};
-use covey_os::{folder, volume};
+use covey_os::{folder, task::spawn_blocking, volume};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::Method;
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::{sync::mpsc, task::spawn_blocking, time::timeout};
+use tokio::{sync::mpsc, time::timeout};
 
 use super::engine::{Engine, EngineError, no_response};
 

@@ -6,6 +6,7 @@
 
 use std::{io, sync::Arc};
 
+use covey_os::task::spawn_blocking;
 use covey_types::{
     ContentId, Name, NodeId,
     agent::{Catalog, DataOutcome, DataReport, DataSnapshot, SnapshotFiles},
@@ -105,7 +106,7 @@ impl HostInner {
     ) -> io::Result<T> {
         let folders = Arc::clone(&self.programs.folders);
         let span = tracing::Span::current();
-        tokio::task::spawn_blocking(move || {
+        spawn_blocking(move || {
             let _entered = span.enter();
             operation(&folders)
         })

@@ -6,8 +6,11 @@
 
 use std::{fs, io::ErrorKind, time::Duration};
 
-use covey_os::sockets::{self, TcpSocketEntry};
-use tokio::{task::spawn_blocking, time::sleep};
+use covey_os::{
+    sockets::{self, TcpSocketEntry},
+    task::spawn_blocking,
+};
+use tokio::time::sleep;
 
 use super::tree::{self, Pid};
 

@@ -19,10 +19,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use covey_os::task::spawn_blocking;
 use parking_lot::Mutex;
 pub(crate) use rustix::process::Pid;
 use rustix::process::{Signal, kill_process};
-use tokio::task;
 
 pub(crate) use self::group::{
     CAN_PAUSE, EndWatch, command, ended, group_of, signal_group, signal_of, watch_end,
@@ -89,7 +89,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 /// Stops the descendants of `group` that are in other groups. The caller has already signalled
 /// `group` itself. Returns once the whole family is paused.
 pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
-    let stopping = task::spawn_blocking(move || -> io::Result<StoppedProcesses> {
+    let stopping = spawn_blocking(move || -> io::Result<StoppedProcesses> {
         let mut processes = StoppedProcesses::default();
         processes.stop_descendants(group)?;
         Ok(processes)
@@ -135,7 +135,7 @@ impl Drop for StoppedFamily {
 
 /// Kills a process group, and all processes that it has started in other groups.
 pub(crate) async fn kill(group: Pid) {
-    let killing = task::spawn_blocking(move || {
+    let killing = spawn_blocking(move || {
         let mut processes = StoppedProcesses::default();
         // Pause the group first, so that it cannot fork while its descendants are collected.
         signal_group(group, GroupSignal::Pause);
@@ -162,9 +162,7 @@ pub(crate) async fn end_others(group: Pid) {
     let leader = group.as_raw_pid();
     let mut is_signalled = false;
     loop {
-        let survivors = task::spawn_blocking(move || survivors_of(leader))
-            .await
-            .unwrap_or_default();
+        let survivors = spawn_blocking(move || survivors_of(leader)).await.unwrap_or_default();
         if survivors.is_empty() {
             return;
         }

@@ -12,14 +12,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_os::{folder, profile};
+use covey_os::{folder, profile, task::spawn_blocking};
 use covey_types::agent::{Confinement, Program};
 use rustix::{
     fs::{Access, access},
     io::Errno,
     process::geteuid,
 };
-use tokio::{process::Command, task};
+use tokio::process::Command;
 
 use super::files::{PreparedProgram, RunPaths};
 use crate::{
@@ -82,7 +82,7 @@ pub(super) async fn confine(
     }
 
     let executable = prepared.program.clone();
-    let sandbox = task::spawn_blocking(move || plan(&confinement, &paths, &executable))
+    let sandbox = spawn_blocking(move || plan(&confinement, &paths, &executable))
         .await
         .map_err(io::Error::other)??;
     sandbox.pass_to(command.as_std_mut());

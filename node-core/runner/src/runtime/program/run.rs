@@ -15,14 +15,14 @@ use std::{
     time::Duration,
 };
 
-use covey_os::task::Task;
+use covey_os::task::{Task, spawn_blocking};
 use covey_types::agent::{
     AgentSpec, ExitReason, LogStream, Program, Runtime, Stdio as ProgramStdio,
 };
 use tokio::{
     process::{Child, ChildStdin, Command},
     sync::{mpsc, oneshot},
-    task, time,
+    time,
 };
 
 use super::{
@@ -362,7 +362,7 @@ pub(crate) async fn prepare(
     let search_path = env.get("PATH").map(Into::into).or_else(search_path);
     let folder = folder.to_owned();
 
-    let work = task::spawn_blocking(move || {
+    let work = spawn_blocking(move || {
         let search_path = search_path.as_deref().map(OsStr::new);
         match existing_folder {
             Some(existing_folder) => {

@@ -11,8 +11,8 @@ use std::{
 };
 
 use covey_blobs::Installation;
+use covey_os::task::spawn_blocking;
 use covey_types::agent::{LogStream, Runtime};
-use tokio::task::spawn_blocking;
 
 use super::files::{self, PreparedProgram};
 use crate::{

@@ -11,10 +11,9 @@ use std::{
 };
 
 use covey_node_logic::supervision::needs_restart;
-use covey_os::task::Task;
+use covey_os::task::{Task, spawn_blocking};
 use covey_types::agent::{LogStream, Mount, Project, ProjectService};
 use futures::future::BoxFuture;
-use tokio::task::spawn_blocking;
 
 use super::{
     ProjectContainers, changes, image_volumes, inline_files, network, relays, request::ProjectPlan,

@@ -10,22 +10,22 @@ use std::{
     sync::Arc,
 };
 
-use covey_os::folder;
+use covey_os::{folder, task::spawn_blocking};
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, Mount, Project, ProjectService},
 };
 use hyper::Method;
 use serde_json::json;
-use tokio::{fs, task};
+use tokio::fs;
 
 use super::mount_sources::MountSources;
 use crate::runtime::{
-    container::writers::WriterScope,
     container::{
         engine::{Engine, EngineError, NODE_LABEL},
         mount_survey,
         places::check_volume_links,
+        writers::WriterScope,
     },
     lifecycle::ProgramStartError,
     resources::RuntimeResources,
@@ -122,7 +122,7 @@ pub(super) async fn prepare(
     let is_update = programs.folders.catalog(agent).trial.is_some();
     if is_update {
         let (parent, project) = (parent.clone(), project.clone());
-        let search = task::spawn_blocking(move || hidden_files(&parent, &project));
+        let search = spawn_blocking(move || hidden_files(&parent, &project));
         if let Some(reason) = search.await.map_err(io::Error::other)? {
             return Err(ProgramStartError::CannotRun(reason));
         }
@@ -164,7 +164,7 @@ async fn create_volume(
     engine.remove_seed(&seed).await?;
     let folders = Arc::clone(&programs.folders);
     let remains = draft.clone();
-    task::spawn_blocking(move || folders.remove(&remains))
+    spawn_blocking(move || folders.remove(&remains))
         .await
         .map_err(io::Error::other)??;
 
@@ -193,7 +193,7 @@ pub(super) async fn find_sources(
 
     let folders = Arc::clone(&programs.folders);
     let (agent, project) = (agent.clone(), project.clone());
-    let search = task::spawn_blocking(move || MountSources::find(&folders, &agent, &project));
+    let search = spawn_blocking(move || MountSources::find(&folders, &agent, &project));
     search.await.map_err(io::Error::other)?.map_err(refusal)
 }
 

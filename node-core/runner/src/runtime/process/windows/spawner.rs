@@ -15,11 +15,9 @@ use std::{
     time::Duration,
 };
 
+use covey_os::task::spawn_blocking;
 use parking_lot::Mutex;
-use tokio::{
-    process::{Child, Command},
-    task,
-};
+use tokio::process::{Child, Command};
 
 use super::tree::{self, ProcessTree};
 use crate::process_guard::GuardProgram;
@@ -43,7 +41,7 @@ impl Spawner {
             return Err(io::Error::other("Covey runs no exclusive programs on Windows"));
         }
 
-        let (child, tree) = task::spawn_blocking(move || ProcessTree::spawn(command)).await??;
+        let (child, tree) = spawn_blocking(move || ProcessTree::spawn(command)).await??;
         if let Some(id) = child.id() {
             self.0.lock().insert(id, tree);
         }
