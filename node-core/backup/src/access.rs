@@ -3,8 +3,7 @@
 use std::sync::{Arc, atomic::AtomicBool};
 
 use covey_node::{NodeHandle, base::requests::AskError, handle::WeakNodeHandle};
-use covey_node_logic::{Command, Node, node::BackupCommand, records::BackupConfig};
-use covey_os::task::{propagate_panic, spawn_blocking};
+use covey_node_logic::{Command, Node, node::BackupCommand};
 use covey_restic::{
     Repository,
     storage::{self, Patience, Retrier, Storage},
@@ -17,34 +16,10 @@ use covey_types::{
 use tokio::sync::watch;
 
 use super::{
-    BackupError,
+    BackupError, blocking,
+    own_backup::OwnBackup,
     remote::{FolderQuery, RemoteFolder},
 };
-
-/// Repository of the cluster, with the means to open it.
-#[derive(Clone, Debug)]
-pub(super) struct OwnBackup {
-    pub(super) config: Arc<BackupConfig>,
-    pub(super) access: RecoveryCode,
-}
-
-impl OwnBackup {
-    /// Reads the repository that the cluster uses, or used until backups were turned off.
-    pub(super) fn of(node: &Node) -> Result<Self, BackupError> {
-        let config = node.last_backup_config().ok_or(BackupError::Off)?;
-        let access = node.backup_access().ok_or(BackupError::NoAccess)?;
-        Ok(Self { config, access })
-    }
-
-    /// Opens the repository with the stored password, which proves that the recovery sheet works.
-    pub(super) async fn open(&self, storage: Arc<dyn Storage>) -> Result<Repository, BackupError> {
-        let Self { config, access } = self.clone();
-        blocking(move || {
-            Repository::open(storage, access.password.reveal(), Some(&config.repository))
-        })
-        .await
-    }
-}
 
 /// Returns the target and the password of the cluster's repository.
 pub(crate) async fn own_access(node: &NodeHandle) -> Result<RecoveryCode, BackupError> {
@@ -148,16 +123,4 @@ pub(super) async fn computer_name(node: &NodeHandle, member: NodeId) -> Result<S
 /// Changes the shared values of the backup.
 pub(super) async fn execute(node: &NodeHandle, command: BackupCommand) -> Result<(), AskError> {
     node.execute(Command::Backup(Box::new(command))).await
-}
-
-/// Runs `work` on a thread that may block.
-pub(crate) async fn blocking<T, E>(
-    work: impl FnOnce() -> Result<T, E> + Send + 'static,
-) -> Result<T, BackupError>
-where
-    T: Send + 'static,
-    E: Into<BackupError> + Send + 'static,
-{
-    let result = propagate_panic(spawn_blocking(work).await).ok_or(AskError::Stopped)?;
-    result.map_err(Into::into)
 }

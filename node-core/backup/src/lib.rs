@@ -16,6 +16,7 @@ mod folder_checks;
 pub mod fuzz;
 mod layout;
 mod manifest;
+mod own_backup;
 mod remote;
 mod requests;
 mod restore;
@@ -36,8 +37,9 @@ use covey_node::{
 
 pub use self::commands::*;
 use self::{
-    access::{blocking, open_own, own_access, own_storage},
+    access::{open_own, own_access, own_storage},
     error::BackupError,
+    own_backup::blocking,
     setup::resume,
 };
 

@@ -29,7 +29,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{access::OwnBackup, blocking};
+use super::{blocking, own_backup::OwnBackup};
 
 /// Timeout of one operation: enough for a large pack over a weak Wi-Fi connection.
 const OPERATION_TIMEOUT: Duration = Duration::from_mins(5);

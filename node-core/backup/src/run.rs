@@ -20,11 +20,11 @@ use covey_types::{
 use tokio::sync::watch;
 
 use super::{
-    BackupError,
-    access::{self, OwnBackup},
+    BackupError, access,
     activity::{Activity, ActivityClaim},
     blocking,
     contents::{self, ContentsError, SavedSnapshot},
+    own_backup::OwnBackup,
     setup::{REPLACED_DISK_ADVICE, random_id},
     spare_files,
 };

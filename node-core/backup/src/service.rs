@@ -26,9 +26,9 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use super::{
-    BackupError,
-    access::{self, OwnBackup},
+    BackupError, access,
     activity::ActivitySlot,
+    own_backup::OwnBackup,
     remote, run,
     schedule::{self, BackupSchedule},
 };

@@ -26,9 +26,8 @@ use tokio::sync::{Mutex, oneshot};
 use ts_rs::TS;
 
 use super::{
-    BackupError,
-    access::{self, OwnBackup},
-    blocking, first_password, folder_checks, own_storage, remote, requests, schedule, spare_files,
+    BackupError, access, blocking, first_password, folder_checks, own_backup::OwnBackup,
+    own_storage, remote, requests, schedule, spare_files,
 };
 
 /// Way out for a repository that is gone for good, because only a set-up creates it again.
