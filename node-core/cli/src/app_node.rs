@@ -41,7 +41,7 @@ async fn serve(profile: &str, pipe: &mut PipeEndpoint) -> Result<End, StartFailu
 
     let node = control.node().clone();
     let control = control.with_demo(env::current_exe().ok());
-    let opened = Box::pin(HttpEndpoint::open_in(control.clone(), address, &folder)).await;
+    let opened = HttpEndpoint::open_in(control.clone(), address, &folder).await;
     let (http, control_file) = match opened {
         Ok(endpoint_and_file) => endpoint_and_file,
         Err(error) => {

@@ -32,7 +32,7 @@ use covey_os::{
     task::{TaskSet, spawn_blocking},
 };
 use covey_types::{Name, ids::hex};
-use futures::{SinkExt as _, StreamExt as _, TryStreamExt as _};
+use futures::{SinkExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use hyper::{
     Method, Response, StatusCode,
@@ -189,11 +189,18 @@ impl Client {
     }
 
     /// Sends a request to an address below `/api`, with the timeout `limit`.
-    async fn post(&self, path: &str, arguments: &Value, limit: Duration) -> CliResult<Value> {
-        let body = Body::from(arguments.to_string());
-        timeout(limit, self.post_body(path, "application/json", body))
-            .await
-            .map_err(|_| timeout_error())?
+    fn post<'a>(
+        &'a self,
+        path: &'a str,
+        arguments: &'a Value,
+        limit: Duration,
+    ) -> BoxFuture<'a, CliResult<Value>> {
+        Box::pin(async move {
+            let body = Body::from(arguments.to_string());
+            timeout(limit, self.post_body(path, "application/json", body))
+                .await
+                .map_err(|_| timeout_error())?
+        })
     }
 
     /// Uploads files to the node's content store. `add` appends them to an archive, and may block.

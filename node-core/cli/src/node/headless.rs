@@ -33,7 +33,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     let control = covey_extensions::start(options).await?;
     let handle = control.node().clone();
     let control = control.with_demo(env::current_exe().ok());
-    let result = Box::pin(HttpEndpoint::open_in(control.clone(), address, &data)).await;
+    let result = HttpEndpoint::open_in(control.clone(), address, &data).await;
     let (endpoint, control_file) = match result {
         Ok(endpoint_and_file) => endpoint_and_file,
         Err(error) => {

@@ -90,17 +90,19 @@ impl RequestQueue {
     /// # Errors
     ///
     /// See [`AskError`].
-    pub async fn command(
+    pub fn command(
         &self,
         actor: NodeId,
         command: Command,
-    ) -> Result<CommandOutcome, AskError> {
-        let request = self.request(|reply| DriverRequest::Command { actor, command, reply });
-        let Ok(response) = timeout(COMMAND_TIMEOUT, request).await else {
-            return Err(AskError::TimedOut);
-        };
+    ) -> BoxFuture<'_, Result<CommandOutcome, AskError>> {
+        Box::pin(async move {
+            let request = self.request(|reply| DriverRequest::Command { actor, command, reply });
+            let Ok(response) = timeout(COMMAND_TIMEOUT, request).await else {
+                return Err(AskError::TimedOut);
+            };
 
-        response?.map_err(AskError::Refused)
+            response?.map_err(AskError::Refused)
+        })
     }
 
     /// Returns the current views; see [`NodeHandle::view_now`](crate::NodeHandle::view_now).
@@ -108,8 +110,8 @@ impl RequestQueue {
     /// # Errors
     ///
     /// [`AskError::Stopped`].
-    pub async fn view_now(&self) -> Result<Arc<Views>, AskError> {
-        self.request(|reply| DriverRequest::View { reply }).await
+    pub fn view_now(&self) -> BoxFuture<'_, Result<Arc<Views>, AskError>> {
+        Box::pin(async move { self.request(|reply| DriverRequest::View { reply }).await })
     }
 
     /// Runs `reader` on the node's state; see [`NodeHandle::read`](crate::NodeHandle::read).

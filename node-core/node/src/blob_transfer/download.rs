@@ -16,7 +16,7 @@ use std::{
 use covey_blobs::{ContentError, ContentStore, ObjectId};
 use covey_net::Tunnel;
 use covey_types::{ContentId, NodeId};
-use futures::{StreamExt as _, stream::FuturesUnordered};
+use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use tokio::{
     io::AsyncReadExt as _,
@@ -118,13 +118,15 @@ impl MissingObjects {
 impl Content {
     /// Fetches the missing parts of a tree from `providers`, and from members that announced
     /// themselves as providers. Returns at once if this node has the whole tree.
-    pub(crate) async fn fetch(
-        &self,
+    pub(crate) fn fetch<'a>(
+        &'a self,
         id: ContentId,
-        providers: &[NodeId],
-    ) -> Result<(), ContentFetchError> {
-        self.fetch_objects(id, providers, move |store| store.missing(id))
-            .await
+        providers: &'a [NodeId],
+    ) -> BoxFuture<'a, Result<(), ContentFetchError>> {
+        Box::pin(async move {
+            self.fetch_objects(id, providers, move |store| store.missing(id))
+                .await
+        })
     }
 
     /// Fetches the objects of a tree that `missing` returns, until there are none.

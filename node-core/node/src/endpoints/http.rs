@@ -39,6 +39,7 @@ use covey_os::{
     task::{Task, TaskSet},
 };
 use covey_types::{agent::Port, ids::unhex};
+use futures::future::BoxFuture;
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use serde_json::Value;
@@ -131,52 +132,53 @@ impl HttpEndpoint {
     ///
     /// [`HttpEndpointError::NotLoopback`] for an address that other machines can reach, otherwise
     /// I/O errors.
-    #[expect(clippy::unused_async, reason = "binding and spawning need a runtime")]
-    pub async fn open(
+    pub fn open(
         control: Control,
         address: SocketAddr,
         token: Token,
-    ) -> Result<Self, HttpEndpointError> {
-        if !address.ip().is_loopback() {
-            return Err(HttpEndpointError::NotLoopback { address });
-        }
-
-        let to_listen_error = |source| HttpEndpointError::Listen { address, source };
-        let listener = LoopbackListener::bind(address).map_err(to_listen_error)?;
-        let address = listener.local_addr().map_err(to_listen_error)?;
-
-        let (close, close_receiver) = watch::channel(false);
-        let token = Arc::new(CurrentToken::new(token, address));
-        // Share the token with the control interface, which has the command that replaces it.
-        *control.token.lock() = Some(Arc::clone(&token));
-        let state = HttpState {
-            gateway: control.node.parts.gateway.with_own_connections(),
-            control,
-            token: Arc::clone(&token),
-            address,
-            close: close_receiver,
-            logins: LoginCodes::default(),
-            connections: TaskSet::default(),
-        };
-
-        let gateway = state.gateway.clone();
-        gateway.set_endpoint_port(address.port());
-        let supervisor = state.control.node.parts.supervisor.clone();
-        let https = &state.control.node.parts.https;
-        let panel_offer = https.offer_panel(devices::router(state.control.clone()));
-
-        let http_server = serve(listener, Arc::new(state));
-        let servers = async move {
-            // The panel is offered to paired devices for as long as this task runs.
-            let _panel_offer = panel_offer;
-            tokio::select! {
-                () = http_server => {}
-                () = gateway.serve_containers(address.port()) => {}
+    ) -> BoxFuture<'static, Result<Self, HttpEndpointError>> {
+        Box::pin(async move {
+            if !address.ip().is_loopback() {
+                return Err(HttpEndpointError::NotLoopback { address });
             }
-        };
-        let task = Task::spawn(supervisor.critical("HTTP endpoint", servers));
 
-        Ok(Self { address, token, close, task })
+            let to_listen_error = |source| HttpEndpointError::Listen { address, source };
+            let listener = LoopbackListener::bind(address).map_err(to_listen_error)?;
+            let address = listener.local_addr().map_err(to_listen_error)?;
+
+            let (close, close_receiver) = watch::channel(false);
+            let token = Arc::new(CurrentToken::new(token, address));
+            // Share the token with the control interface, which has the command that replaces it.
+            *control.token.lock() = Some(Arc::clone(&token));
+            let state = HttpState {
+                gateway: control.node.parts.gateway.with_own_connections(),
+                control,
+                token: Arc::clone(&token),
+                address,
+                close: close_receiver,
+                logins: LoginCodes::default(),
+                connections: TaskSet::default(),
+            };
+
+            let gateway = state.gateway.clone();
+            gateway.set_endpoint_port(address.port());
+            let supervisor = state.control.node.parts.supervisor.clone();
+            let https = &state.control.node.parts.https;
+            let panel_offer = https.offer_panel(devices::router(state.control.clone()));
+
+            let http_server = serve(listener, Arc::new(state));
+            let servers = async move {
+                // The panel is offered to paired devices for as long as this task runs.
+                let _panel_offer = panel_offer;
+                tokio::select! {
+                    () = http_server => {}
+                    () = gateway.serve_containers(address.port()) => {}
+                }
+            };
+            let task = Task::spawn(supervisor.critical("HTTP endpoint", servers));
+
+            Ok(Self { address, token, close, task })
+        })
     }
 
     /// Opens the endpoint for the data folder `data_dir`, and writes the endpoint file.
@@ -188,39 +190,41 @@ impl HttpEndpoint {
     /// # Errors
     ///
     /// See [`Self::open`]; [`HttpEndpointError::Write`] if the folder is not writable.
-    pub async fn open_in(
+    pub fn open_in(
         control: Control,
         address: SocketAddr,
         data_dir: &std::path::Path,
-    ) -> Result<(Self, EndpointFile), HttpEndpointError> {
-        let (persisted, token) = match PersistedEndpoint::read(data_dir) {
-            Some((persisted, token)) => (Some(persisted), token),
-            None => (None, Token::new(entropy::bytes()?)),
-        };
+    ) -> BoxFuture<'_, Result<(Self, EndpointFile), HttpEndpointError>> {
+        Box::pin(async move {
+            let (persisted, token) = match PersistedEndpoint::read(data_dir) {
+                Some((persisted, token)) => (Some(persisted), token),
+                None => (None, Token::new(entropy::bytes()?)),
+            };
 
-        let ports = match address.port() {
-            0 => candidate_ports(persisted.as_ref()),
-            port => vec![port],
-        };
-        let endpoint = first_available(address, &ports, |address| {
-            Box::pin(Self::open(control.clone(), address, token))
-        })
-        .await?;
+            let ports = match address.port() {
+                0 => candidate_ports(persisted.as_ref()),
+                port => vec![port],
+            };
+            let endpoint = first_available(address, &ports, |address| {
+                Self::open(control.clone(), address, token)
+            })
+            .await?;
 
-        // If the token is replaced later, the files that are written below must be updated.
-        endpoint.token.store_in(data_dir);
+            // If the token is replaced later, the files that are written below must be updated.
+            endpoint.token.store_in(data_dir);
 
-        let current = PersistedEndpoint::new(endpoint.address.port(), token);
-        let is_unchanged = persisted.as_ref() == Some(&current);
-        let write_result = if is_unchanged { Ok(()) } else { current.write(data_dir) };
+            let current = PersistedEndpoint::new(endpoint.address.port(), token);
+            let is_unchanged = persisted.as_ref() == Some(&current);
+            let write_result = if is_unchanged { Ok(()) } else { current.write(data_dir) };
 
-        match write_result.and_then(|()| endpoint.endpoint().write_to(data_dir)) {
-            Ok(endpoint_file) => Ok((endpoint, endpoint_file)),
-            Err(source) => {
-                endpoint.close().await;
-                Err(HttpEndpointError::Write { source })
+            match write_result.and_then(|()| endpoint.endpoint().write_to(data_dir)) {
+                Ok(endpoint_file) => Ok((endpoint, endpoint_file)),
+                Err(source) => {
+                    endpoint.close().await;
+                    Err(HttpEndpointError::Write { source })
+                }
             }
-        }
+        })
     }
 
     /// Returns the bound address.

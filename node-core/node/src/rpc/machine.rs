@@ -21,6 +21,7 @@ use covey_types::{
     certificate::{NodeSignature, Role},
 };
 use ed25519_dalek::SigningKey;
+use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use tokio::{
     runtime::Handle,
@@ -266,22 +267,24 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     /// Sends an encoded query to another member, and returns the encoded response.
-    pub(super) async fn send_query(
-        &self,
+    pub(super) fn send_query<'a>(
+        &'a self,
         node: NodeId,
-        query: &[u8],
+        query: &'a [u8],
         timeout: Duration,
-    ) -> Option<Bytes> {
-        let link = self.link(node);
-        let mut pending = link.open()?;
-        let frame = frame::encode(&FrameHead::Ask { id: pending.id }, query)?;
-        self.shared.transport.send(node, frame).ok()?;
-        link.sent.fetch_add(1, Ordering::Relaxed);
+    ) -> BoxFuture<'a, Option<Bytes>> {
+        Box::pin(async move {
+            let link = self.link(node);
+            let mut pending = link.open()?;
+            let frame = frame::encode(&FrameHead::Ask { id: pending.id }, query)?;
+            self.shared.transport.send(node, frame).ok()?;
+            link.sent.fetch_add(1, Ordering::Relaxed);
 
-        match timeout_at(Instant::now() + timeout, &mut pending.response).await {
-            Ok(Ok(PeerResponse::Value(value, _))) => Some(value),
-            _ => None,
-        }
+            match timeout_at(Instant::now() + timeout, &mut pending.response).await {
+                Ok(Ok(PeerResponse::Value(value, _))) => Some(value),
+                _ => None,
+            }
+        })
     }
 
     /// Makes one attempt to deliver `call` on `route`, to a local agent or to a peer.
