@@ -4,12 +4,11 @@
 //! lock is released, by default for at most five seconds. The node uses this time to hand its
 //! agents over to other nodes.
 
-use std::{env, future::pending, time::Duration};
+use std::{future::pending, time::Duration};
 
 use covey_os::timer::Ticker;
 use futures::StreamExt as _;
-use tokio::net::UnixStream;
-use zbus::{Connection, Proxy, connection::Builder, proxy::SignalStream, zvariant::OwnedFd};
+use zbus::{Connection, Proxy, proxy::SignalStream, zvariant::OwnedFd};
 
 use super::transition;
 use crate::{
@@ -17,8 +16,6 @@ use crate::{
     power::Workload,
 };
 
-/// Socket of the system bus, according to the D-Bus specification.
-const SYSTEM_BUS: &str = "/var/run/dbus/system_bus_socket";
 /// Delay that logind grants unless `InhibitDelayMaxSec` is set.
 const DEFAULT_DELAY: Duration = Duration::from_secs(5);
 /// Timeout of a hand-over, even if logind would wait longer. A laptop whose lid was closed may be
@@ -42,7 +39,7 @@ struct Logind {
 /// termination signal.
 pub(super) async fn follow(base: Base, workload: Workload) {
     let run = async {
-        let bus = system_bus().await?;
+        let bus = Connection::system().await?;
         let name = "org.freedesktop.login1";
         let path = "/org/freedesktop/login1";
         let manager = Proxy::new(&bus, name, path, "org.freedesktop.login1.Manager").await?;
@@ -58,17 +55,6 @@ pub(super) async fn follow(base: Base, workload: Workload) {
     if let Err(error) = Box::pin(run).await {
         tracing::info!(%error, "sleep and shutdown are not announced");
     }
-}
-
-/// Connects to the system bus. If zbus opens the socket, it leaves a thread behind that wakes up
-/// twice a second.
-async fn system_bus() -> zbus::Result<Connection> {
-    if env::var_os("DBUS_SYSTEM_BUS_ADDRESS").is_some() {
-        return Connection::system().await;
-    }
-
-    let socket = UnixStream::connect(SYSTEM_BUS).await?.into_std()?;
-    Builder::async_io_unix_stream(socket).build().await
 }
 
 impl Logind {
