@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_node::{NodeHandle, StartOptions, base::options::parse_join_key, control::Control};
+use covey_node::{NodeHandle, StartOptions, base::options::parse_join_key};
 use covey_node_logic::{Command, CommandOutcome};
 use covey_types::{Name, NodeId};
 use rustix::process::{Pid, Signal, kill_process};
@@ -140,14 +140,13 @@ pub(crate) async fn embed(data: PathBuf) -> Result<NodeHandle, BenchError> {
     options.guard = Some(site::covey()?);
     let join_key = site::join_key(&data).map(|key| parse_join_key(&key)).transpose();
     options.join_key = join_key.map_err(|error| refused_error("join_key", &error))?;
-    let node = covey_node::start(options).await?;
+    let control = covey_extensions::start(options).await?;
     let create_invite = async |arguments: Value| {
-        let control = Control::new(node.clone());
-        let result = Box::pin(control.call("invite.create", arguments)).await;
+        let result = control.call("invite.create", arguments).await;
         result.map_err(|error| format!("{error:?}"))
     };
     site::ensure_join_key(&data, create_invite).await?;
-    Ok(node)
+    Ok(control.node().clone())
 }
 
 /// Name `number` with this prefix.
