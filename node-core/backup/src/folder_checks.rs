@@ -125,7 +125,8 @@ fn disks_of(sysfs: &Path, mount: &MountEntry) -> BTreeSet<PathBuf> {
     disks
 }
 
-#[cfg(all(test, unix))]
+#[cfg(unix)]
+#[cfg(test)]
 mod tests {
     use std::os::unix::fs::symlink;
 

@@ -6,7 +6,6 @@
 
 mod access;
 mod activity;
-mod browse;
 mod commands;
 mod contents;
 mod error;

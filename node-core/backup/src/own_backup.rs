@@ -4,11 +4,18 @@ use std::sync::Arc;
 
 use covey_node::base::requests::AskError;
 use covey_node_logic::{Node, records::BackupConfig};
-use covey_os::task::{propagate_panic, spawn_blocking};
+use covey_os::{
+    entropy,
+    task::{propagate_panic, spawn_blocking},
+};
 use covey_restic::{Repository, storage::Storage};
 use covey_types::backup::target::RecoveryCode;
 
 use super::BackupError;
+
+/// Way out for a repository that is gone for good, because only a set-up creates it again.
+pub(super) const REPLACED_DISK_ADVICE: &str =
+    "If you have replaced or erased the disk, turn backups off, and set them up again";
 
 /// Repository of the cluster, with the means to open it.
 #[derive(Clone, Debug)]
@@ -33,6 +40,11 @@ impl OwnBackup {
         })
         .await
     }
+}
+
+/// Returns a random id for a writer or a run.
+pub(super) fn random_id() -> Result<String, BackupError> {
+    Ok(format!("{:016x}", u64::from_be_bytes(entropy::bytes()?)))
 }
 
 /// Runs `work` on a thread that may block.

@@ -13,9 +13,8 @@ use covey_types::{Name, backup::BackupView, event::EventKind};
 use tokio::time::sleep;
 
 use super::{
-    BackupError, access, blocking, open_own,
+    BackupError, access, blocking, open_own, schedule,
     service::{self, CancelWorkQuery, StartWorkQuery, WorkProgressQuery, WorkStart},
-    setup,
 };
 
 /// Interval and number of the attempts that wait for gossip between two admins.
@@ -24,7 +23,7 @@ const MAX_POLLS: u32 = 100;
 
 /// Returns the state of the backup.
 pub(crate) async fn status(node: &NodeHandle) -> Result<BackupView, BackupError> {
-    let defaults = setup::default_options();
+    let defaults = schedule::default_options();
     let mut view = node.read(|node| node.backup_view(defaults)).await?;
 
     let Some(recorded) = &view.progress else {

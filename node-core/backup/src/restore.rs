@@ -5,6 +5,7 @@
 //! keeps what lasts between two commands: the opened backups, the plans and the running transfer.
 
 mod adaptation;
+pub(crate) mod browse;
 pub(crate) mod confirmation;
 mod destinations;
 pub(crate) mod execution;
@@ -32,8 +33,8 @@ use covey_types::{Name, ids::hex};
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
 
-use self::{plan::PreparedRestore, view::RestoreTransfer};
-use super::{BackupError, browse::ReadableBackup, source::BackupFiles};
+use self::{browse::ReadableBackup, plan::PreparedRestore, view::RestoreTransfer};
+use super::{BackupError, source::BackupFiles};
 
 /// Number of opened backups, and of plans, that are kept: enough for a window beside a terminal.
 const MAX_KEPT: usize = 8;

@@ -24,8 +24,7 @@ use super::{
     activity::{Activity, ActivityClaim},
     blocking,
     contents::{self, ContentsError, SavedSnapshot},
-    own_backup::OwnBackup,
-    setup::{REPLACED_DISK_ADVICE, random_id},
+    own_backup::{OwnBackup, REPLACED_DISK_ADVICE, random_id},
     spare_files,
 };
 

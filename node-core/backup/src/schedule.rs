@@ -115,6 +115,13 @@ pub(super) fn calendar(options: &BackupOptions) -> Result<Calendar, BackupError>
     Calendar::new(&line, &options.zone).map_err(|error| BackupError::Refused(error.to_string()))
 }
 
+pub(super) fn default_options() -> BackupOptions {
+    let zone = iana_time_zone::get_timezone()
+        .ok()
+        .filter(|zone| zone.parse::<chrono_tz::Tz>().is_ok());
+    BackupOptions::new(zone.unwrap_or_else(|| "UTC".to_owned()))
+}
+
 #[cfg(test)]
 mod tests {
     use covey_node_logic::records::{BackupReport, RunningBackup};

@@ -26,13 +26,10 @@ use tokio::sync::{Mutex, oneshot};
 use ts_rs::TS;
 
 use super::{
-    BackupError, access, blocking, first_password, folder_checks, own_backup::OwnBackup,
+    BackupError, access, blocking, first_password, folder_checks,
+    own_backup::{OwnBackup, REPLACED_DISK_ADVICE, random_id},
     own_storage, remote, requests, schedule, spare_files,
 };
-
-/// Way out for a repository that is gone for good, because only a set-up creates it again.
-pub(super) const REPLACED_DISK_ADVICE: &str =
-    "If you have replaced or erased the disk, turn backups off, and set them up again";
 
 /// Held while the target changes, because a double click must not create a repository twice.
 static CHANGING: Mutex<()> = Mutex::const_new(());
@@ -84,16 +81,12 @@ struct TestedRepository {
     replaced_password: Option<SecretValue>,
 }
 
-pub(super) fn default_options() -> BackupOptions {
-    let zone = iana_time_zone::get_timezone()
-        .ok()
-        .filter(|zone| zone.parse::<chrono_tz::Tz>().is_ok());
-    BackupOptions::new(zone.unwrap_or_else(|| "UTC".to_owned()))
-}
-
 /// Returns the stored options, or else the defaults.
 pub(crate) async fn options(node: &NodeHandle) -> Result<BackupOptions, BackupError> {
-    Ok(node.read(Node::backup_options).await?.unwrap_or_else(default_options))
+    Ok(node
+        .read(Node::backup_options)
+        .await?
+        .unwrap_or_else(schedule::default_options))
 }
 
 /// Turns backups on, and starts the first one.
@@ -432,11 +425,6 @@ fn secret(text: String) -> Result<SecretValue, BackupError> {
             "the password and the credentials are too long for a recovery sheet".to_owned(),
         )
     })
-}
-
-/// Returns a random id for a writer or a run.
-pub(super) fn random_id() -> Result<String, BackupError> {
-    Ok(format!("{:016x}", u64::from_be_bytes(entropy::bytes()?)))
 }
 
 #[cfg(test)]

@@ -4,10 +4,6 @@
 //! transfer files return at once, and clients follow them with `backup.restore_status`.
 
 pub use crate::restore::view::*;
-use crate::{
-    browse::{self, ReadableBackup, files::ChosenFiles},
-    restore::{Restores, confirmation, execution, journal, plan::prepare},
-};
 use covey_node::{
     control::{ApiResult, Control, FileListing, MAX_LISTED_FILES},
     requests_with,
@@ -15,6 +11,13 @@ use covey_node::{
 use covey_types::{Name, backup::target::BackupTarget, secret::SecretValue};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
+
+use crate::restore::{
+    Restores,
+    browse::{self, ReadableBackup, files::ChosenFiles},
+    confirmation, execution, journal,
+    plan::prepare,
+};
 
 requests_with! {
     {}

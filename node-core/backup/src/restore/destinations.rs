@@ -27,7 +27,7 @@ use super::{
 };
 use crate::{
     BackupError, blocking,
-    browse::files::find_entry,
+    restore::browse::files::find_entry,
     source::{self, BackupFiles},
 };
 

@@ -23,9 +23,9 @@ use super::{
 };
 use crate::{
     BackupError,
-    browse::ReadableBackup,
     contents::{addresses, recovery},
     manifest::ClusterManifest,
+    restore::browse::ReadableBackup,
 };
 
 /// Folder for the files that cannot return to their paths, unless a person chooses another.

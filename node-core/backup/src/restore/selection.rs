@@ -12,8 +12,8 @@ use covey_types::{Name, NodeId, Wall, agent::AgentSpec};
 use super::refused;
 use crate::{
     BackupError,
-    browse::{read_manifest, runs::RunContents},
     manifest::{AgentManifest, SavedAgent, SavedSecret},
+    restore::browse::{read_manifest, runs::RunContents},
 };
 
 /// Agent with everything that a restore needs of it.

@@ -25,7 +25,7 @@ use tokio::{
 };
 
 use self::runs::RunContents;
-use super::{
+use crate::{
     BackupError,
     access::open_target,
     blocking, layout, manifest, open_own, own_access, own_storage,
