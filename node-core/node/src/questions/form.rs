@@ -53,6 +53,18 @@ enum FormFieldKind {
 impl Form {
     /// Reads a JSON Schema. The error says what a form cannot show or check.
     pub(crate) fn parse(schema: &Value) -> Result<Self, String> {
+        // The errors of serde don't say which field is at fault.
+        for (name, field) in schema
+            .get("properties")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+        {
+            if let Err(error) = FormField::deserialize(field) {
+                return Err(format!("a form cannot show the field `{name}`: {error}"));
+            }
+        }
+
         let form = Self::deserialize(schema)
             .map_err(|error| format!("the schema describes no form: {error}"))?;
         if form.kind.as_ref().is_some_and(|kind| kind != "object") {
