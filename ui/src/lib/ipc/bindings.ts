@@ -1,5 +1,4 @@
-// Generated from the list of commands in node-core/node/src/control. Do not edit; run
-// cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts
+// Generated from the tables of commands. Do not edit; run `cargo xtask bindings`.
 
 /**
  * Accepts a join request.
@@ -908,7 +907,7 @@ max: number, } | { "code": "no_answer" } | { "code": "stopping" } | { "code": "s
 /**
  * Endangered data, as sentences.
  */
-risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "copy_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: SnapshotError, } | { "code": "backup_rejected", reason: string, });
+risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: SnapshotError, } | { "code": "backup_rejected", reason: string, });
 
 /**
  * Application event.
@@ -1951,19 +1950,6 @@ export type CancelMap = {
 map: number, };
 
 /**
- * Cancels a copy, and removes it from the list. A model that was copied completely is kept.
- */
-export type CancelModelCopy = { 
-/**
- * Name as in `model.copies`.
- */
-model: string, 
-/**
- * Receiver; default: this computer.
- */
-to?: string, };
-
-/**
  * Cancels the running transfer from a backup.
  */
 export type CancelRestore = Record<symbol, never>;
@@ -2426,33 +2412,6 @@ decisions: Array<DecisionView>,
  * Leased names in the namespaces that use Raft, same limit.
  */
 names: Array<NameLeaseView>, };
-
-/**
- * Starts copying a model from a shared Ollama or llama.cpp server. Repeating the request resumes a
- * copy that has failed.
- */
-export type CopyModel = { 
-/**
- * Name as in `model.list`; the tag `:latest` may be omitted.
- */
-model: string, 
-/**
- * Source; default: the first computer that can send the model.
- */
-from?: string, 
-/**
- * Receiver; default: this computer.
- */
-to?: string, };
-
-/**
- * Starts to copy a GGUF file of this computer, with all parts of a split model.
- */
-export type CopyModelFile = { 
-/**
- * Absolute path.
- */
-path: string, to: string, };
 
 /**
  * Cordons or uncordons a node.
@@ -4812,11 +4771,7 @@ ttl_ms: number | null,
 /**
  * Timeout of one attempt, in milliseconds.
  */
-timeout_ms: number, attempts: number, 
-/**
- * JSON Schema for the response.
- */
-check: unknown, };
+timeout_ms: number, attempts: number, };
 
 /**
  * File whose contents are written in the compose text. It is copied into a service's container.
@@ -5616,11 +5571,6 @@ export type ListMembers = { group: string, };
 export type ListMetrics = Record<symbol, never>;
 
 /**
- * Lists the copies of models to all reachable computers.
- */
-export type ListModelCopies = Record<symbol, never>;
-
-/**
  * Lists the keys for the models, without their secrets.
  */
 export type ListModelKeys = Record<symbol, never>;
@@ -6036,7 +5986,7 @@ agent: string,
 tool: string | null, };
 
 /**
- * Options of an MCP server. An endpoint at a URL with these options is a remote MCP server.
+ * Options of an MCP server.
  */
 export type McpOptions = { 
 /**
@@ -6277,37 +6227,6 @@ uses: Array<ModelUse>,
  * Servers on this computer that no agent shares.
  */
 offers: Array<ModelOffer>, aliases: Array<ModelAlias>, };
-
-/**
- * Copies of models, as their receivers report them.
- */
-export type ModelCopyList = { copies: Array<ModelCopyView>, 
-/**
- * Computers that have answered. Copies to any other computer are missing from the list.
- */
-nodes: Array<string>, };
-
-/**
- * State of a copy.
- */
-export type ModelCopyState = "queued" | "copying" | "waiting" | "done" | "failed";
-
-/**
- * Copy of a model to one computer.
- */
-export type ModelCopyView = { 
-/**
- * Name of the model, or of the file. A receiver has one copy for each name.
- */
-model: string, from: string, to: string, state: ModelCopyState, done_bytes: number, total_bytes: number, 
-/**
- * Cause of the states `waiting` and `failed`, as a fragment of a sentence.
- */
-reason: string | null, 
-/**
- * Path of a complete GGUF file on the receiver, or of the first part of a split model.
- */
-path: string | null, };
 
 /**
  * Usability of a key.
@@ -6852,12 +6771,7 @@ key?: string,
  * An auction sets the actual price, so the queue must use the strategy `auction`. The price
  * goes to the owner of the node whose agent completes the task.
  */
-pay?: Credits, 
-/**
- * JSON Schema for the response, without references, at most 32 KiB. An invalid response fails
- * the attempt.
- */
-check?: unknown, };
+pay?: Credits, };
 
 /**
  * Behaviour of a cluster rate without a majority.
@@ -7873,7 +7787,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing" | "backup_failed" | "backup_partial" | "backup_overdue" | "backup_damaged" | "backup_exposed" | "backup_stopped" | "restore_pending" | "address_conflict" | "address_down" | "domain_failing" | "domain_expired" | "domain_exposed" | "domain_unresolved";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing" | "backup_failed" | "backup_partial" | "backup_overdue" | "backup_damaged" | "backup_exposed" | "backup_stopped" | "restore_pending" | "address_conflict" | "address_down" | "domain_failing" | "domain_expired" | "domain_exposed" | "domain_unresolved";
 
 /**
  * Severity of a problem, the most severe first.
@@ -8424,10 +8338,6 @@ answered_on?: string,
  * Long text to read before answering; only while the question is open.
  */
 details?: string, 
-/**
- * URL of a page to open before answering; only while the question is open.
- */
-link?: string, 
 /**
  * Session that awaits the answer; `None` for a question on its own.
  */
@@ -9733,6 +9643,11 @@ leaving: boolean,
  * Drain in progress.
  */
 drain: DrainView | null, };
+
+/**
+ * Searches the registered names.
+ */
+export type SearchNames = NameQuery;
 
 /**
  * Secret without its value.
@@ -12410,23 +12325,6 @@ export type Commands = {
   "agent.start": { args: StartAgent; reply: null };
   "agent.preview": { args: PreviewAgent; reply: PlacementView };
   "agent.pack": { args: PackAgentFiles; reply: PackedFiles };
-  "import.identify": { args: IdentifyFile; reply: FileIdentity };
-  "import.plan": { args: PlanImport; reply: ImportPreview };
-  "import.classify": { args: ClassifyImport; reply: ImportPlan };
-  "import.compare": { args: CompareImport; reply: ImportComparison };
-  "import.start": { args: StartImport; reply: Array<ImportOutcome> };
-  "stack.text": { args: GetStackText; reply: StackText };
-  "stack.plan": { args: PlanStack; reply: ImportPreview };
-  "stack.apply": { args: ApplyStack; reply: Array<ImportOutcome> };
-  "stack.compare_versions": { args: CompareStackVersions; reply: Array<FileDiff> };
-  "stack.compare_file": { args: CompareStackFile; reply: Array<FileDiff> };
-  "stack.save_file": { args: SaveStackFile; reply: null };
-  "stack.list": { args: ListFoundStacks; reply: FoundStacks };
-  "stack.progress": { args: GetStackProgress; reply: Array<StackProgress> };
-  "stack.cancel": { args: CancelStackCopy; reply: null };
-  "stack.preview_release": { args: PreviewRelease; reply: ReleasePreview };
-  "stack.release": { args: ReleaseStack; reply: ReleaseOutcome };
-  "cluster.export": { args: ExportCluster; reply: ClusterFile };
   "agent.update": { args: UpdateAgent; reply: Array<FieldChange> };
   "agent.history": { args: GetAgentHistory; reply: Array<SpecVersionView> };
   "agent.rollback": { args: RollBackAgent; reply: Array<FieldChange> };
@@ -12453,7 +12351,6 @@ export type Commands = {
   "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
   "agent.services": { args: GetAgentServices; reply: Array<ServiceView> };
   "stack.service": { args: ActOnService; reply: null };
-  "agent.tools": { args: ListTools; reply: Array<ToolView> };
   "agent.state": { args: GetAgentState; reply: AgentStateText };
   "agent.list": { args: ListAgents; reply: Array<AgentView> };
   "exec.open": { args: OpenExec; reply: ExecOpened };
@@ -12474,18 +12371,6 @@ export type Commands = {
   "data.accept_loss": { args: AcceptDataLoss; reply: DataWaitView };
   "data.start": { args: StartWithData; reply: null };
   "data.mounts": { args: ListMounts; reply: Array<MountView> };
-  "data.set_mount": { args: SetMountClass; reply: null };
-  "backup.open": { args: OpenBackup; reply: OpenedBackup };
-  "backup.agents": { args: ListBackupAgents; reply: Array<StoredAgent> };
-  "backup.files": { args: ListBackupFiles; reply: FileListing };
-  "backup.get": { args: GetBackupFiles; reply: number };
-  "backup.put": { args: PutBackupFiles; reply: number };
-  "backup.plan": { args: PlanRestore; reply: RestorePlan };
-  "backup.restore": { args: StartRestore; reply: number };
-  "backup.restore_status": { args: GetRestoreStatus; reply: RestoreStatus };
-  "backup.cancel_restore": { args: CancelRestore; reply: null };
-  "backup.confirm": { args: ConfirmRestore; reply: RestoreOutcome };
-  "backup.discard": { args: DiscardRestore; reply: RestoreOutcome };
   "leftover.list": { args: ListLeftovers; reply: Array<LeftoverView> };
   "leftover.get": { args: DownloadLeftover; reply: null };
   "leftover.remove": { args: RemoveLeftover; reply: null };
@@ -12559,7 +12444,7 @@ export type Commands = {
   "name.register": { args: Register; reply: NameOutcomes };
   "name.deregister": { args: Deregister; reply: null };
   "name.lookup": { args: Lookup; reply: NameHolder | null };
-  "name.search": { args: NameQuery; reply: NamePage };
+  "name.search": { args: SearchNames; reply: NamePage };
   "name.count": { args: CountNames; reply: NameCount };
   "name.wait": { args: WaitForName; reply: NameHolder };
   "name.set": { args: SetName; reply: Revision };
@@ -12662,16 +12547,6 @@ export type Commands = {
   "problem.restore": { args: RestoreProblem; reply: null };
   "problem.rules": { args: ListAlertRules; reply: Array<AlertRuleRow> };
   "problem.test": { args: TestAlertTargets; reply: Array<AlertTargetOutcome> };
-  "backup.status": { args: GetBackup; reply: BackupView };
-  "backup.setup": { args: SetUpBackup; reply: RecoverySheet };
-  "backup.edit": { args: EditBackup; reply: RecoverySheet | null };
-  "backup.sheet": { args: GetRecoverySheet; reply: RecoverySheet };
-  "backup.ssh_key": { args: GenerateBackupSshKey; reply: SshKeyPair };
-  "backup.off": { args: TurnOffBackup; reply: null };
-  "backup.now": { args: StartBackup; reply: null };
-  "backup.check": { args: CheckBackup; reply: null };
-  "backup.cancel": { args: CancelBackup; reply: null };
-  "backup.forget": { args: ForgetBackups; reply: number };
   "secret.set": { args: SetSecret; reply: null };
   "secret.share": { args: ShareSecret; reply: null };
   "secret.list": { args: ListSecrets; reply: Array<SecretView> };
@@ -12687,6 +12562,67 @@ export type Commands = {
   "person.ask": { args: AskPerson; reply: QuestionView };
   "person.answer": { args: AnswerQuestion; reply: null };
   "person.questions": { args: ListQuestions; reply: Array<QuestionView> };
+  "address.status": { args: GetAddressStatus; reply: AddressStatus };
+  "address.set": { args: SetAddress; reply: AddressStatus };
+  "address.remove": { args: RemoveAddress; reply: AddressStatus };
+  "https.get": { args: GetHttps; reply: HttpsView };
+  "https.create": { args: CreateAuthority; reply: HttpsView };
+  "https.remove": { args: RemoveAuthority; reply: null };
+  "https.add": { args: AddCertificate; reply: OwnCertificateView };
+  "domain.service": { args: SetServiceAddress; reply: ServiceAddressView };
+  "device.list": { args: ListDevices; reply: Array<DeviceView> };
+  "device.pair": { args: PairDevice; reply: DeviceLink };
+  "device.revoke": { args: RevokeDevice; reply: DeviceRevocation };
+  "workflow.start": { args: StartWorkflow; reply: null };
+  "workflow.start_file": { args: StartWorkflowFile; reply: WorkflowStarted };
+  "workflow.get": { args: GetWorkflow; reply: WorkflowView };
+  "workflow.list": { args: ListWorkflows; reply: Array<WorkflowRow> };
+  "workflow.cancel": { args: CancelWorkflow; reply: null };
+  "import.identify": { args: IdentifyFile; reply: FileIdentity };
+  "import.plan": { args: PlanImport; reply: ImportPreview };
+  "import.classify": { args: ClassifyImport; reply: ImportPlan };
+  "import.compare": { args: CompareImport; reply: ImportComparison };
+  "import.start": { args: StartImport; reply: Array<ImportOutcome> };
+  "stack.text": { args: GetStackText; reply: StackText };
+  "stack.plan": { args: PlanStack; reply: ImportPreview };
+  "stack.apply": { args: ApplyStack; reply: Array<ImportOutcome> };
+  "stack.compare_versions": { args: CompareStackVersions; reply: Array<FileDiff> };
+  "stack.compare_file": { args: CompareStackFile; reply: Array<FileDiff> };
+  "stack.save_file": { args: SaveStackFile; reply: null };
+  "stack.list": { args: ListFoundStacks; reply: FoundStacks };
+  "stack.progress": { args: GetStackProgress; reply: Array<StackProgress> };
+  "stack.cancel": { args: CancelStackCopy; reply: null };
+  "stack.preview_release": { args: PreviewRelease; reply: ReleasePreview };
+  "stack.release": { args: ReleaseStack; reply: ReleaseOutcome };
+  "cluster.export": { args: ExportCluster; reply: ClusterFile };
+  "data.set_mount": { args: SetMountClass; reply: null };
+  "domain.providers": { args: ListDnsProviders; reply: Array<DnsProviderView> };
+  "domain.set": { args: SetDomain; reply: DomainView };
+  "domain.renew": { args: RenewDomain; reply: DomainView };
+  "domain.check": { args: CheckDomain; reply: DomainCheck };
+  "domain.remove": { args: RemoveDomain; reply: null };
+  "backup.status": { args: GetBackup; reply: BackupView };
+  "backup.setup": { args: SetUpBackup; reply: RecoverySheet };
+  "backup.edit": { args: EditBackup; reply: RecoverySheet | null };
+  "backup.sheet": { args: GetRecoverySheet; reply: RecoverySheet };
+  "backup.ssh_key": { args: GenerateBackupSshKey; reply: SshKeyPair };
+  "backup.off": { args: TurnOffBackup; reply: null };
+  "backup.now": { args: StartBackup; reply: null };
+  "backup.check": { args: CheckBackup; reply: null };
+  "backup.cancel": { args: CancelBackup; reply: null };
+  "backup.forget": { args: ForgetBackups; reply: number };
+  "backup.open": { args: OpenBackup; reply: OpenedBackup };
+  "backup.agents": { args: ListBackupAgents; reply: Array<StoredAgent> };
+  "backup.files": { args: ListBackupFiles; reply: FileListing };
+  "backup.get": { args: GetBackupFiles; reply: number };
+  "backup.put": { args: PutBackupFiles; reply: number };
+  "backup.plan": { args: PlanRestore; reply: RestorePlan };
+  "backup.restore": { args: StartRestore; reply: number };
+  "backup.restore_status": { args: GetRestoreStatus; reply: RestoreStatus };
+  "backup.cancel_restore": { args: CancelRestore; reply: null };
+  "backup.confirm": { args: ConfirmRestore; reply: RestoreOutcome };
+  "backup.discard": { args: DiscardRestore; reply: RestoreOutcome };
+  "agent.tools": { args: ListTools; reply: Array<ToolView> };
   "model.list": { args: ListModels; reply: ModelCatalog };
   "model.chat": { args: ChatWithModel; reply: ModelAnswer };
   "assistant.keys": { args: ListAssistantKeys; reply: Array<AssistantKeyView> };
@@ -12697,27 +12633,6 @@ export type Commands = {
   "model.add_key": { args: AddModelKey; reply: NewModelKey };
   "model.set_budget": { args: SetModelBudget; reply: null };
   "model.revoke_key": { args: RevokeModelKey; reply: null };
-  "address.status": { args: GetAddressStatus; reply: AddressStatus };
-  "address.set": { args: SetAddress; reply: AddressStatus };
-  "address.remove": { args: RemoveAddress; reply: AddressStatus };
-  "https.get": { args: GetHttps; reply: HttpsView };
-  "https.create": { args: CreateAuthority; reply: HttpsView };
-  "https.remove": { args: RemoveAuthority; reply: null };
-  "https.add": { args: AddCertificate; reply: OwnCertificateView };
-  "domain.service": { args: SetServiceAddress; reply: ServiceAddressView };
-  "domain.providers": { args: ListDnsProviders; reply: Array<DnsProviderView> };
-  "domain.set": { args: SetDomain; reply: DomainView };
-  "domain.renew": { args: RenewDomain; reply: DomainView };
-  "domain.check": { args: CheckDomain; reply: DomainCheck };
-  "domain.remove": { args: RemoveDomain; reply: null };
-  "device.list": { args: ListDevices; reply: Array<DeviceView> };
-  "device.pair": { args: PairDevice; reply: DeviceLink };
-  "device.revoke": { args: RevokeDevice; reply: DeviceRevocation };
-  "workflow.start": { args: StartWorkflow; reply: null };
-  "workflow.start_file": { args: StartWorkflowFile; reply: WorkflowStarted };
-  "workflow.get": { args: GetWorkflow; reply: WorkflowView };
-  "workflow.list": { args: ListWorkflows; reply: Array<WorkflowRow> };
-  "workflow.cancel": { args: CancelWorkflow; reply: null };
 };
 
 /** Each topic: its parameters and its rows, which all have an `id`. */
@@ -12737,23 +12652,6 @@ export const COMMANDS = [
   {"description":"Run a program, or one of the agents that come with Covey.","keywords":["run","create","new","deploy"],"name":"agent.start","role":"operator","tier":"t0","title":"Start an agent"},
   {"description":"Compare all computers as hosts of an agent that is not started yet.","keywords":["plan","dry run","candidates","placement"],"name":"agent.preview","role":"observer","tier":"read","title":"Preview the start of an agent"},
   {"description":"Combine files and folders of this computer for the specification of a program.","keywords":["upload","folder","files"],"name":"agent.pack","role":"operator","tier":"t0","title":"Pack the files of an agent"},
-  {"description":"Recognize a compose file, a Procfile, an MCP configuration, a workflow or a folder.","keywords":["drop","format"],"name":"import.identify","role":"operator","tier":"read","title":"Show the kind of a file"},
-  {"description":"List the agents of a compose file, a Procfile or an MCP configuration, and all that differs.","keywords":["docker","compose","procfile","mcp"],"name":"import.plan","role":"operator","tier":"read","title":"Preview an import"},
-  {"description":"Measure the folders and volumes of a plan, and decide which get snapshots.","keywords":["bind","volume","size"],"name":"import.classify","role":"operator","tier":"read","title":"Classify the mounts of a plan"},
-  {"description":"List the agents and schedules that a plan would add, change and remove.","keywords":["diff","dry run","apply"],"name":"import.compare","role":"operator","tier":"read","title":"Compare a file with the cluster"},
-  {"description":"Add and change the agents and schedules of a compose file, a Procfile or an MCP configuration.","keywords":["apply","docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"operator","tier":"t1","title":"Import a file"},
-  {"description":"Read the compose files of a stack, and the names of its variables.","keywords":["yaml","env","docker"],"name":"stack.text","role":"operator","tier":"read","title":"Show the compose text of a stack"},
-  {"description":"List what a pasted or edited compose text would change.","keywords":["yaml","diff","dry run"],"name":"stack.plan","role":"operator","tier":"read","title":"Preview a compose text"},
-  {"description":"Start a stack from pasted compose text, or update one from its edited text.","keywords":["docker","yaml","paste","edit"],"name":"stack.apply","role":"operator","tier":"t1","title":"Add a compose stack"},
-  {"description":"List the lines that differ between the compose texts of two versions.","keywords":["yaml","diff","history"],"name":"stack.compare_versions","role":"operator","tier":"read","title":"Compare versions of a stack"},
-  {"description":"List the lines in which the files on this computer differ from the text that runs.","keywords":["yaml","diff","compose"],"name":"stack.compare_file","role":"operator","tier":"read","title":"Compare a stack with its file"},
-  {"description":"Overwrite the compose and environment files of a stack with the text that runs.","keywords":["yaml","write","compose"],"name":"stack.save_file","role":"operator","tier":"t1","title":"Save a stack to its file"},
-  {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"operator","tier":"read","title":"List the stacks of Compose"},
-  {"description":"Show the step of each adoption and release on this computer.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
-  {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"operator","tier":"t0","title":"Cancel an adoption"},
-  {"description":"List the files that the release of a stack would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
-  {"description":"Stop a stack, and leave its data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release a stack"},
-  {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
   {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"operator","tier":"t1","title":"Update an agent"},
   {"description":"List the last ten specifications of an agent, with their differences.","keywords":["revisions","changes","diff"],"name":"agent.history","role":"observer","tier":"read","title":"List the versions of an agent"},
   {"description":"Return to an earlier version of an agent, with its present data or that from before the update.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},
@@ -12780,7 +12678,6 @@ export const COMMANDS = [
   {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"read","title":"Show an agent's methods"},
   {"description":"Show the state, restarts and memory of each service of a stack.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a stack's services"},
   {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"operator","tier":"t1","title":"Restart one service"},
-  {"description":"List or search the tools of MCP servers, with their arguments.","keywords":["mcp","assistant","schema","methods"],"name":"agent.tools","role":"observer","tier":"read","title":"List the tools of MCP servers"},
   {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
   {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"read","title":"List agents"},
   {"description":"Open a terminal, or run a command, with the folder and the variables of a running agent.","keywords":["shell","console","ssh","terminal"],"name":"exec.open","role":"operator","tier":"t0","title":"Run a command in an agent"},
@@ -12801,18 +12698,6 @@ export const COMMANDS = [
   {"description":"Start a waiting agent from the best reachable snapshot, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.accept_loss","role":"operator","tier":"t1","title":"Start an agent without its newest data"},
   {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
   {"description":"Show which folders and volumes have history, a second computer and a backup.","keywords":["bind","volume","protection"],"name":"data.mounts","role":"operator","tier":"read","title":"Show a stack's mounts"},
-  {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"operator","tier":"t1","title":"Change the class of a mount"},
-  {"description":"List the runs of this cluster's backup, or of the one on a recovery sheet.","keywords":["restic","restore","disaster"],"name":"backup.open","role":"admin","tier":"read","title":"Open a backup"},
-  {"description":"List each agent with the time of its data.","keywords":["restore","removed"],"name":"backup.agents","role":"admin","tier":"read","title":"List the agents in a backup"},
-  {"description":"List one folder of an agent's backup.","keywords":["browse","ls"],"name":"backup.files","role":"admin","tier":"read","title":"List the files in a backup"},
-  {"description":"Write files of a backup to a new folder of this computer.","keywords":["save","copy","file"],"name":"backup.get","role":"admin","tier":"t0","title":"Download from a backup"},
-  {"description":"Put one path or all data back into an agent; the present files stay in the history.","keywords":["restore","undelete","file"],"name":"backup.put","role":"admin","tier":"t1","title":"Put back files from a backup"},
-  {"description":"Show what a restore would create, and what that gets access to.","keywords":["preview","disaster"],"name":"backup.plan","role":"admin","tier":"read","title":"Plan a restore"},
-  {"description":"Create the agents of a plan, stopped, and overwrite nothing.","keywords":["disaster","recover","rehearsal"],"name":"backup.restore","role":"admin","tier":"t1","title":"Restore from a backup"},
-  {"description":"Show its progress, and what waits for your confirmation.","keywords":["backup","progress"],"name":"backup.restore_status","role":"admin","tier":"read","title":"Show the state of a restore"},
-  {"description":"Stop reading from the backup; a later restore continues.","keywords":["backup","stop"],"name":"backup.cancel_restore","role":"admin","tier":"t0","title":"Cancel a restore"},
-  {"description":"Start the agents that ran before, the schedules and the nightly backup.","keywords":["backup","confirm"],"name":"backup.confirm","role":"admin","tier":"t1","title":"Start what was restored"},
-  {"description":"Remove the agents and secrets of a restore that you haven't confirmed.","keywords":["backup","rehearsal","undo"],"name":"backup.discard","role":"admin","tier":"t1","title":"Discard a restore"},
   {"description":"List the files that agents and jobs wrote, and that no snapshot has.","keywords":["lost","excluded","results"],"name":"leftover.list","role":"operator","tier":"read","title":"List leftover files"},
   {"description":"Write the files that an agent or a job left to a folder of this computer.","keywords":["recover","lost","results"],"name":"leftover.get","role":"operator","tier":"t0","title":"Download leftover files"},
   {"description":"Delete the files that an agent or a job left.","keywords":["space","excluded"],"name":"leftover.remove","role":"operator","tier":"t1","title":"Delete leftover files"},
@@ -12989,16 +12874,6 @@ export const COMMANDS = [
   {"description":"Take back the dismissal of a problem.","keywords":["unmute"],"name":"problem.restore","role":"operator","tier":"t0","title":"Restore a problem"},
   {"description":"List the rules with their thresholds.","keywords":["alert","threshold","watch"],"name":"problem.rules","role":"observer","tier":"read","title":"Show the limits for problems"},
   {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm"],"name":"problem.test","role":"operator","tier":"t0","title":"Test the notifications"},
-  {"description":"Show what is backed up, what is left out, and the progress of a running backup.","keywords":["restic","age"],"name":"backup.status","role":"observer","tier":"read","title":"Show the backup"},
-  {"description":"Back up the cluster every night to a folder, SFTP, S3 or rclone.","keywords":["restic","cloud","usb","nas"],"name":"backup.setup","role":"admin","tier":"t0","title":"Set up a backup"},
-  {"description":"Change the time, the retention, the extra folders, the storage or the password of the backup.","keywords":["credentials","schedule"],"name":"backup.edit","role":"admin","tier":"t1","title":"Edit the backup"},
-  {"description":"Show the password and the credentials that open the backup.","keywords":["print","restic"],"name":"backup.sheet","role":"admin","tier":"read","title":"Show the recovery sheet"},
-  {"description":"Generate a key with which the backup logs in to an SFTP server.","keywords":["authorized_keys"],"name":"backup.ssh_key","role":"admin","tier":"read","title":"Generate an SSH key"},
-  {"description":"Stop the nightly backups, and keep the existing ones.","keywords":["disable","pause"],"name":"backup.off","role":"admin","tier":"t1","title":"Turn backups off"},
-  {"description":"Start a backup of all agents, settings and secrets.","keywords":["run","save"],"name":"backup.now","role":"admin","tier":"t0","title":"Back up now"},
-  {"description":"Read a part of the stored data, or all of it, to find damage.","keywords":["verify","test"],"name":"backup.check","role":"admin","tier":"t0","title":"Check the backup"},
-  {"description":"Stop the running backup or check.","keywords":["abort"],"name":"backup.cancel","role":"admin","tier":"t0","title":"Cancel the backup"},
-  {"description":"Delete all backups of an agent that was removed.","keywords":["prune","space"],"name":"backup.forget","role":"admin","tier":"t2","title":"Delete the backups of an agent"},
   {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
   {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"operator","tier":"t0","title":"Choose who reads a secret"},
   {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},
@@ -13014,6 +12889,67 @@ export const COMMANDS = [
   {"description":"Ask people to approve, to choose or to fill in a form, and wait for the answer.","keywords":["approval","confirm","human","form"],"name":"person.ask","role":"worker","tier":"t0","title":"Ask people"},
   {"description":"Answer a question of an agent or a program; the first answer counts.","keywords":["approve","reject","choose","form"],"name":"person.answer","role":"worker","tier":"t0","title":"Answer a question"},
   {"description":"List open and recent questions with their answers.","keywords":["approval","waiting","human"],"name":"person.questions","role":"observer","tier":"read","title":"List questions to people"},
+  {"description":"Show which computer holds each virtual IP address, and the address of each service.","keywords":["vip","floating","ip","domain"],"name":"address.status","role":"observer","tier":"read","title":"Show the addresses"},
+  {"description":"Give the cluster or a stack an IP address that moves to another computer after a failure.","keywords":["vip","virtual","floating","keepalived"],"name":"address.set","role":"admin","tier":"t1","title":"Set an address"},
+  {"description":"Stop answering at the virtual IP address of the cluster or of a stack.","keywords":["vip","floating","delete"],"name":"address.remove","role":"admin","tier":"t1","title":"Remove an address"},
+  {"description":"Show the certificates for HTTPS, and the addresses that they cover.","keywords":["https","tls","ssl","authority"],"name":"https.get","role":"observer","tier":"read","title":"Show the certificates"},
+  {"description":"Create or replace the certificate of the cluster, which devices install once.","keywords":["tls","ssl","authority","ca","phone"],"name":"https.create","role":"admin","tier":"t1","title":"Turn on HTTPS"},
+  {"description":"End HTTPS with the certificate of the cluster, also for paired devices.","keywords":["tls","ssl","authority","off"],"name":"https.remove","role":"admin","tier":"t1","title":"Remove the certificate of the cluster"},
+  {"description":"Serve HTTPS with a certificate that you have for a host name.","keywords":["tls","ssl","pem","renew"],"name":"https.add","role":"operator","tier":"t0","title":"Add your own certificate"},
+  {"description":"Open the name of a service under your domain to the internet, close it, or choose its port.","keywords":["public","expose","port forwarding"],"name":"domain.service","role":"admin","tier":"t1","title":"Choose who reaches a service"},
+  {"description":"List the devices that may open the panel of this computer.","keywords":["phone","tablet","browser"],"name":"device.list","role":"observer","tier":"read","title":"List paired devices"},
+  {"description":"Create a QR code with which a phone or tablet opens the panel.","keywords":["phone","tablet","remote","mobile"],"name":"device.pair","role":"observer","tier":"t0","title":"Pair a device"},
+  {"description":"End the access of a device to the panel.","keywords":["phone","lost","sign out","unpair"],"name":"device.revoke","role":"observer","tier":"t1","title":"Revoke a device"},
+  {"description":"Run commands and tasks that depend on each other, and undo them after a failure.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.start","role":"worker","tier":"t0","title":"Start a workflow"},
+  {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"operator","tier":"t0","title":"Start a workflow from a file"},
+  {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"read","title":"Show a workflow"},
+  {"description":"List running workflows and the latest ended ones.","keywords":["job","steps","pipeline","saga"],"name":"workflow.list","role":"observer","tier":"read","title":"List workflows"},
+  {"description":"Stop the running steps of a workflow, and undo its effects.","keywords":["abort","stop","undo","pipeline"],"name":"workflow.cancel","role":"worker","tier":"t1","title":"Cancel a workflow"},
+  {"description":"Recognize a compose file, a Procfile, an MCP configuration, a workflow or a folder.","keywords":["drop","format"],"name":"import.identify","role":"operator","tier":"read","title":"Show the kind of a file"},
+  {"description":"List the agents of a compose file, a Procfile or an MCP configuration, and all that differs.","keywords":["docker","compose","procfile","mcp"],"name":"import.plan","role":"operator","tier":"read","title":"Preview an import"},
+  {"description":"Measure the folders and volumes of a plan, and decide which get snapshots.","keywords":["bind","volume","size"],"name":"import.classify","role":"operator","tier":"read","title":"Classify the mounts of a plan"},
+  {"description":"List the agents and schedules that a plan would add, change and remove.","keywords":["diff","dry run","apply"],"name":"import.compare","role":"operator","tier":"read","title":"Compare a file with the cluster"},
+  {"description":"Add and change the agents and schedules of a compose file, a Procfile or an MCP configuration.","keywords":["apply","docker","compose","procfile","mcp","yaml"],"name":"import.start","role":"operator","tier":"t1","title":"Import a file"},
+  {"description":"Read the compose files of a stack, and the names of its variables.","keywords":["yaml","env","docker"],"name":"stack.text","role":"operator","tier":"read","title":"Show the compose text of a stack"},
+  {"description":"List what a pasted or edited compose text would change.","keywords":["yaml","diff","dry run"],"name":"stack.plan","role":"operator","tier":"read","title":"Preview a compose text"},
+  {"description":"Start a stack from pasted compose text, or update one from its edited text.","keywords":["docker","yaml","paste","edit"],"name":"stack.apply","role":"operator","tier":"t1","title":"Add a compose stack"},
+  {"description":"List the lines that differ between the compose texts of two versions.","keywords":["yaml","diff","history"],"name":"stack.compare_versions","role":"operator","tier":"read","title":"Compare versions of a stack"},
+  {"description":"List the lines in which the files on this computer differ from the text that runs.","keywords":["yaml","diff","compose"],"name":"stack.compare_file","role":"operator","tier":"read","title":"Compare a stack with its file"},
+  {"description":"Overwrite the compose and environment files of a stack with the text that runs.","keywords":["yaml","write","compose"],"name":"stack.save_file","role":"operator","tier":"t1","title":"Save a stack to its file"},
+  {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"operator","tier":"read","title":"List the stacks of Compose"},
+  {"description":"Show the step of each adoption and release on this computer.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
+  {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"operator","tier":"t0","title":"Cancel an adoption"},
+  {"description":"List the files that the release of a stack would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
+  {"description":"Stop a stack, and leave its data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release a stack"},
+  {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
+  {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"operator","tier":"t1","title":"Change the class of a mount"},
+  {"description":"List the DNS providers through which Covey can get a certificate.","keywords":["acme","cloudflare","domain"],"name":"domain.providers","role":"observer","tier":"read","title":"List DNS providers"},
+  {"description":"Give services names under your domain, with a certificate that every browser trusts.","keywords":["https","acme","letsencrypt","dns","token"],"name":"domain.set","role":"admin","tier":"t0","title":"Use your own domain"},
+  {"description":"Request a new certificate now.","keywords":["https","acme","retry","expired"],"name":"domain.renew","role":"admin","tier":"t0","title":"Renew the domain's certificate"},
+  {"description":"Check that names under your domain point to the cluster's address.","keywords":["dns","wildcard","rebind","router"],"name":"domain.check","role":"observer","tier":"read","title":"Check the DNS record"},
+  {"description":"Stop serving names under your domain, and delete its token and certificate.","keywords":["https","acme","off"],"name":"domain.remove","role":"admin","tier":"t1","title":"Remove the domain"},
+  {"description":"Show what is backed up, what is left out, and the progress of a running backup.","keywords":["restic","age"],"name":"backup.status","role":"observer","tier":"read","title":"Show the backup"},
+  {"description":"Back up the cluster every night to a folder, SFTP, S3 or rclone.","keywords":["restic","cloud","usb","nas"],"name":"backup.setup","role":"admin","tier":"t0","title":"Set up a backup"},
+  {"description":"Change the time, the retention, the extra folders, the storage or the password of the backup.","keywords":["credentials","schedule"],"name":"backup.edit","role":"admin","tier":"t1","title":"Edit the backup"},
+  {"description":"Show the password and the credentials that open the backup.","keywords":["print","restic"],"name":"backup.sheet","role":"admin","tier":"read","title":"Show the recovery sheet"},
+  {"description":"Generate a key with which the backup logs in to an SFTP server.","keywords":["authorized_keys"],"name":"backup.ssh_key","role":"admin","tier":"read","title":"Generate an SSH key"},
+  {"description":"Stop the nightly backups, and keep the existing ones.","keywords":["disable","pause"],"name":"backup.off","role":"admin","tier":"t1","title":"Turn backups off"},
+  {"description":"Start a backup of all agents, settings and secrets.","keywords":["run","save"],"name":"backup.now","role":"admin","tier":"t0","title":"Back up now"},
+  {"description":"Read a part of the stored data, or all of it, to find damage.","keywords":["verify","test"],"name":"backup.check","role":"admin","tier":"t0","title":"Check the backup"},
+  {"description":"Stop the running backup or check.","keywords":["abort"],"name":"backup.cancel","role":"admin","tier":"t0","title":"Cancel the backup"},
+  {"description":"Delete all backups of an agent that was removed.","keywords":["prune","space"],"name":"backup.forget","role":"admin","tier":"t2","title":"Delete the backups of an agent"},
+  {"description":"List the runs of this cluster's backup, or of the one on a recovery sheet.","keywords":["restic","restore","disaster"],"name":"backup.open","role":"admin","tier":"read","title":"Open a backup"},
+  {"description":"List each agent with the time of its data.","keywords":["restore","removed"],"name":"backup.agents","role":"admin","tier":"read","title":"List the agents in a backup"},
+  {"description":"List one folder of an agent's backup.","keywords":["browse","ls"],"name":"backup.files","role":"admin","tier":"read","title":"List the files in a backup"},
+  {"description":"Write files of a backup to a new folder of this computer.","keywords":["save","copy","file"],"name":"backup.get","role":"admin","tier":"t0","title":"Download from a backup"},
+  {"description":"Put one path or all data back into an agent; the present files stay in the history.","keywords":["restore","undelete","file"],"name":"backup.put","role":"admin","tier":"t1","title":"Put back files from a backup"},
+  {"description":"Show what a restore would create, and what that gets access to.","keywords":["preview","disaster"],"name":"backup.plan","role":"admin","tier":"read","title":"Plan a restore"},
+  {"description":"Create the agents of a plan, stopped, and overwrite nothing.","keywords":["disaster","recover","rehearsal"],"name":"backup.restore","role":"admin","tier":"t1","title":"Restore from a backup"},
+  {"description":"Show its progress, and what waits for your confirmation.","keywords":["backup","progress"],"name":"backup.restore_status","role":"admin","tier":"read","title":"Show the state of a restore"},
+  {"description":"Stop reading from the backup; a later restore continues.","keywords":["backup","stop"],"name":"backup.cancel_restore","role":"admin","tier":"t0","title":"Cancel a restore"},
+  {"description":"Start the agents that ran before, the schedules and the nightly backup.","keywords":["backup","confirm"],"name":"backup.confirm","role":"admin","tier":"t1","title":"Start what was restored"},
+  {"description":"Remove the agents and secrets of a restore that you haven't confirmed.","keywords":["backup","rehearsal","undo"],"name":"backup.discard","role":"admin","tier":"t1","title":"Discard a restore"},
+  {"description":"List or search the tools of MCP servers, with their arguments.","keywords":["mcp","assistant","schema","methods"],"name":"agent.tools","role":"observer","tier":"read","title":"List the tools of MCP servers"},
   {"description":"List the models of the cluster, and the model servers that this computer could share.","keywords":["ai","llm","chat","ollama","openai"],"name":"model.list","role":"observer","tier":"read","title":"List models"},
   {"description":"Send a chat to a model, and wait for the answer.","keywords":["ai","llm","ask","ollama","openai"],"name":"model.chat","role":"worker","tier":"t0","title":"Chat with a model"},
   {"description":"List the assistants that have a key for this computer, with their tools.","keywords":["mcp","token","access"],"name":"assistant.keys","role":"observer","tier":"read","title":"List the keys of assistants"},
@@ -13024,25 +12960,6 @@ export const COMMANDS = [
   {"description":"Create a key with which a phone or a program without Covey uses the models.","keywords":["api key","phone","lan","openai","llm"],"name":"model.add_key","role":"operator","tier":"t0","title":"Create a key for models"},
   {"description":"Limit the tokens that a key uses in a day or a month.","keywords":["api key","quota","limit","llm"],"name":"model.set_budget","role":"operator","tier":"t0","title":"Change the budget of a key"},
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
-  {"description":"Show which computer holds each virtual IP address, and the address of each service.","keywords":["vip","floating","ip","domain"],"name":"address.status","role":"observer","tier":"read","title":"Show the addresses"},
-  {"description":"Give the cluster or a stack an IP address that moves to another computer after a failure.","keywords":["vip","virtual","floating","keepalived"],"name":"address.set","role":"admin","tier":"t1","title":"Set an address"},
-  {"description":"Stop answering at the virtual IP address of the cluster or of a stack.","keywords":["vip","floating","delete"],"name":"address.remove","role":"admin","tier":"t1","title":"Remove an address"},
-  {"description":"Show the certificates for HTTPS, and the addresses that they cover.","keywords":["https","tls","ssl","authority"],"name":"https.get","role":"observer","tier":"read","title":"Show the certificates"},
-  {"description":"Create or replace the certificate of the cluster, which devices install once.","keywords":["tls","ssl","authority","ca","phone"],"name":"https.create","role":"admin","tier":"t1","title":"Turn on HTTPS"},
-  {"description":"End HTTPS with the certificate of the cluster, also for paired devices.","keywords":["tls","ssl","authority","off"],"name":"https.remove","role":"admin","tier":"t1","title":"Remove the certificate of the cluster"},
-  {"description":"Serve HTTPS with a certificate that you have for a host name.","keywords":["tls","ssl","pem","renew"],"name":"https.add","role":"operator","tier":"t0","title":"Add your own certificate"},
-  {"description":"Open the name of a service under your domain to the internet, close it, or choose its port.","keywords":["public","expose","port forwarding"],"name":"domain.service","role":"admin","tier":"t1","title":"Choose who reaches a service"},
-  {"description":"List the DNS providers through which Covey can get a certificate.","keywords":["acme","cloudflare","domain"],"name":"domain.providers","role":"observer","tier":"read","title":"List DNS providers"},
-  {"description":"Give services names under your domain, with a certificate that every browser trusts.","keywords":["https","acme","letsencrypt","dns","token"],"name":"domain.set","role":"admin","tier":"t0","title":"Use your own domain"},
-  {"description":"Request a new certificate now.","keywords":["https","acme","retry","expired"],"name":"domain.renew","role":"admin","tier":"t0","title":"Renew the domain's certificate"},
-  {"description":"Check that names under your domain point to the cluster's address.","keywords":["dns","wildcard","rebind","router"],"name":"domain.check","role":"observer","tier":"read","title":"Check the DNS record"},
-  {"description":"Stop serving names under your domain, and delete its token and certificate.","keywords":["https","acme","off"],"name":"domain.remove","role":"admin","tier":"t1","title":"Remove the domain"},
-  {"description":"List the devices that may open the panel of this computer.","keywords":["phone","tablet","browser"],"name":"device.list","role":"observer","tier":"read","title":"List paired devices"},
-  {"description":"Create a QR code with which a phone or tablet opens the panel.","keywords":["phone","tablet","remote","mobile"],"name":"device.pair","role":"observer","tier":"t0","title":"Pair a device"},
-  {"description":"End the access of a device to the panel.","keywords":["phone","lost","sign out","unpair"],"name":"device.revoke","role":"observer","tier":"t1","title":"Revoke a device"},
-  {"description":"Run commands and tasks that depend on each other, and undo them after a failure.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.start","role":"worker","tier":"t0","title":"Start a workflow"},
-  {"description":"Start the workflow of a YAML or JSON file on this computer.","keywords":["job","steps","pipeline","yaml"],"name":"workflow.start_file","role":"operator","tier":"t0","title":"Start a workflow from a file"},
-  {"description":"Show the steps of a workflow and their progress.","keywords":["job","steps","pipeline","saga","graph"],"name":"workflow.get","role":"observer","tier":"read","title":"Show a workflow"},
-  {"description":"List running workflows and the latest ended ones.","keywords":["job","steps","pipeline","saga"],"name":"workflow.list","role":"observer","tier":"read","title":"List workflows"},
-  {"description":"Stop the running steps of a workflow, and undo its effects.","keywords":["abort","stop","undo","pipeline"],"name":"workflow.cancel","role":"worker","tier":"t1","title":"Cancel a workflow"},
 ] as const satisfies readonly CommandEntry[];
+
+// Checksum of this file and its sources: ccc79e1ec3d03d96
