@@ -14,7 +14,8 @@ use crate::{
 const DEPENDENCY: &str = "covey-same-features = { workspace = true }";
 
 /// Crates whose tests use no library.
-const EXEMPT: [&str; 3] = ["xtask", "covey-fuzz", "covey-history-checker"];
+const EXEMPT: [&str; 4] =
+    ["xtask", "covey-fuzz", "covey-history-checker", "covey-typescript-derive"];
 
 /// Compares the features of the programs with those of all tests, and of the tests of one crate.
 pub(crate) fn check() -> Result<(), Failure> {

@@ -76,7 +76,7 @@ fn documentation(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
 
     // With the variables that `cargo clippy` sets, cargo reuses the crates that clippy has checked.
     let comments = workspace::command("doc")
-        .arg("--no-deps")
+        .words("--no-deps --keep-going")
         .env("RUSTDOCFLAGS", "-D warnings")
         .env("RUSTC_WORKSPACE_WRAPPER", driver.with_extension(EXE_EXTENSION))
         .env("CLIPPY_ARGS", "-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__");
