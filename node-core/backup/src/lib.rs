@@ -2,7 +2,7 @@
 //!
 //! One admin at a time does the work: `service` waits until a backup is due or requested, and `run`
 //! carries it out. The configuration and the results are shared values, whose rules are in
-//! [`covey_node_logic::backup`].
+//! `covey_node_logic::node::backup`.
 
 mod access;
 mod activity;

@@ -3,7 +3,7 @@
 //! A *project* is an agent made of containers. A *pin* records which exact image a tag stood for,
 //! so that every node runs the same image. The owner's node writes the pins into the project's
 //! specification, but the images are in the container engine of the node that runs the project.
-//! The owner's node therefore asks that node with an [`ImageQuery`].
+//! The owner's node therefore asks that node with an `ImageQuery`.
 
 mod copies;
 mod query;

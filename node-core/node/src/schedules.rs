@@ -1,7 +1,7 @@
 //! Steward of schedules: computes planned times, and proposes each one when it is due.
 //!
 //! The steward is the one live member that rendezvous hashing selects for this work. The schedules
-//! themselves are replicated, in `covey_cluster_logic::schedules`. [`Calendar::due`] depends only
+//! themselves are replicated, in `covey_cluster_logic::schedules`. `Calendar::due` depends only
 //! on the schedule and the current time, so a new steward continues with the next planned time.
 
 mod calendar;
