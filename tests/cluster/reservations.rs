@@ -164,7 +164,12 @@ fn check_refund(cluster: &mut Cluster) {
     }
     let noticed = now_ms();
 
-    let view = await_phase(&cluster.nodes[1], number, ReservationPhase::Ended);
+    // A node shows the end by its own clock, before the leader has settled the refund.
+    let view = await_state(
+        "the reservation is settled",
+        || await_phase(&cluster.nodes[1], number, ReservationPhase::Ended),
+        |view| view.refund.is_some(),
+    );
     let refund = view.refund.unwrap().get();
     let share_after = |time: u64| 100 * end.saturating_sub(time) / (end - start);
     // The time after the last report before the loss is refunded too.
