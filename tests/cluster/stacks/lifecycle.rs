@@ -147,6 +147,13 @@ fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
         desk.node
             .await_agent("wiki", "runs", |it| it.runs_on(&attic.node) || it.runs_on(&desk.node));
     }
+
+    let log = desk.node.log();
+    let is_stop_logged = |agent: &str| {
+        log.lines()
+            .any(|line| line.contains(agent) && line.contains("watchdog has stopped"))
+    };
+    assert_eq!(["name=wiki", "name=bound"].map(is_stop_logged), [true, false]);
 }
 
 fn one_service_is_stopped_restarted_and_updated_alone(engine: EngineKind) {

@@ -35,7 +35,7 @@ pub(crate) struct WatchedStack {
     pub(crate) socket: PathBuf,
     /// Ids of the containers.
     pub(crate) containers: Vec<String>,
-    /// File that the watchdog creates when it stops the containers.
+    /// File to which the watchdog writes its reason when it stops the containers.
     pub(crate) marker: PathBuf,
     /// The end of the lease, and the grace period that the containers then get to stop. `None` if
     /// no other computer can take the stack over, so that it may keep running.

@@ -25,11 +25,12 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use crate::process_guard::stack_watchdog::Renewal;
+use crate::{process_guard::stack_watchdog::Renewal, span::agent_span};
 
 /// File with the record, in the folder of a stack.
 const RECORD: &str = "record.json";
-/// File that marks a stack whose stop has begun, so that no instance attaches to it.
+/// File that marks a stack whose stop has begun, so that no instance attaches to it. It is empty
+/// unless the watchdog has begun the stop.
 const MARKER: &str = "ended";
 
 /// Records of the stacks of a node, each in a folder of its own.
@@ -218,8 +219,12 @@ fn read_records(folder: &Path) -> BTreeMap<Name, Arc<StackRecord>> {
     for entry in entries.flatten() {
         let path = entry.path();
         let text = fs::read(path.join(RECORD)).unwrap_or_default();
+        let record = serde_json::from_slice::<StackRecord>(&text);
+        if let Ok(record) = &record {
+            log_watchdog_stop(&record.spec.name, &path.join(MARKER));
+        }
 
-        if let Ok(record) = serde_json::from_slice::<StackRecord>(&text)
+        if let Ok(record) = record
             && record.boot == boot_id()
         {
             records.insert(record.spec.name.clone(), Arc::new(record));
@@ -229,6 +234,20 @@ fn read_records(folder: &Path) -> BTreeMap<Name, Arc<StackRecord>> {
     }
 
     records
+}
+
+/// Logs the stop of a stack by the watchdog of an earlier node process, if there was one.
+fn log_watchdog_stop(name: &Name, marker: &Path) {
+    let reason = fs::read_to_string(marker).unwrap_or_default();
+    if reason.is_empty() {
+        return;
+    }
+
+    let stopped_at = fs::metadata(marker).and_then(|metadata| metadata.modified());
+    let age = stopped_at.ok().and_then(|time| time.elapsed().ok());
+    let seconds_ago = age.map(|age| age.as_secs());
+    agent_span(name)
+        .in_scope(|| tracing::warn!(reason, seconds_ago, "watchdog has stopped the stack"));
 }
 
 /// Returns a text that changes with each start of the computer; `None` on systems other than Linux.

@@ -5,7 +5,7 @@
 //! runs on another thread, so that a slow engine does not delay the checks.
 
 use std::{
-    fs::{File, TryLockError},
+    fs::{self, File, TryLockError},
     io::{self, BufRead as _},
     path::Path,
     sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender},
@@ -28,6 +28,8 @@ const UNPAUSE_AFTER: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Time for which a stop is repeated. Containers may keep running while their engine restarts.
 const RETRY_TIME: Duration = Duration::from_mins(1);
+/// Content of the marker. The watchdog has no log, so the next node process logs this for it.
+const STOP_REASON: &str = "Covey was not running, and another computer could take over";
 
 /// Watches the stacks until the node has ended, and all leases have ended or were taken over.
 pub(in crate::process_guard) fn run(folder: &Path) -> io::Result<()> {
@@ -131,7 +133,7 @@ fn stop_expired<'a>(scope: &'a Scope<'a, '_>, renewal: &mut Renewal) {
         // The marker tells the node that the watchdog stopped the stack. Another thread creates
         // it, because the node may be silent due to a hanging disk, which must not delay the stop.
         let marker = marker.clone();
-        scope.spawn(move || drop(File::create(marker)));
+        scope.spawn(move || drop(fs::write(marker, STOP_REASON)));
 
         for id in &*containers {
             let (socket, id) = (socket.clone(), id.clone());
