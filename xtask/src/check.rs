@@ -78,7 +78,8 @@ impl Stage {
         self
     }
 
-    fn has_tests(&self) -> bool {
+    /// Returns `true` if the stage lists tests, instead of running by itself.
+    pub(crate) fn has_tests(&self) -> bool {
         matches!(self.work, Work::Tests(_))
     }
 }

@@ -41,6 +41,14 @@ pub(crate) fn lint(arguments: &[String]) -> Result<(), Failure> {
     Check { task: "lint".to_owned(), scope, stages, journal: None }.run()
 }
 
+/// Returns all stages, in the order in which they follow the tests. The long ones come first: they
+/// then share the queue of the tests, and use the CPU time in which real nodes wait.
+pub(crate) fn stages_after_tests() -> Vec<Stage> {
+    let mut stages = STAGES.to_vec();
+    stages.sort_by_key(|stage| !stage.has_tests());
+    stages
+}
+
 fn format(_: Depth) -> Result<(), Failure> {
     require_component("fmt", "rustfmt")?;
     cargo().words("fmt --all --check").run()
@@ -51,7 +59,7 @@ fn clippy(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     panel::build()?;
 
     let call = workspace::command("clippy").words("--all-targets --quiet --keep-going");
-    Ok(vec![Job::new("workspace", call.words("-- -D warnings"), Load::Exclusive)])
+    Ok(vec![Job::new("workspace", call.words("-- -D warnings"), Load::Background)])
 }
 
 /// Returns the checks of the panel. They use the core that is idle while clippy and rustdoc work
@@ -83,8 +91,8 @@ fn documentation(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     let examples = workspace::command("test").words("--doc --quiet");
 
     Ok(vec![
-        Job::new("comments", comments, Load::Exclusive),
-        Job::new("examples", examples, Load::Exclusive),
+        Job::new("comments", comments, Load::Background),
+        Job::new("examples", examples, Load::Background),
     ])
 }
 

@@ -90,6 +90,7 @@ fn usage() -> String {
         "cargo xtask test deep [RUN] the long runs: behaviour, platforms, soak; each resumes",
         "cargo xtask test quick      the tests that need no network library, database or window",
         "cargo xtask test STAGE…     the stages named; `cargo xtask test help` lists them",
+        "cargo xtask test --lint     the tests and the lints side by side, as in CI",
         "cargo xtask lint [STAGE…]   format, lints, documentation and the package",
         "cargo xtask fuzz [TARGET…] [--seconds N]   fuzz the parsers of untrusted bytes",
         "cargo xtask bundle [KIND]   make packages (release build); `bundle help` lists the kinds",

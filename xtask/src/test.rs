@@ -12,6 +12,7 @@ use crate::{
     check::{self, Check, Depth, Scope, Stage},
     cross, files, fuzz, installers, javascript,
     jobs::{Job, Load},
+    lint,
     packages::{
         self, ARM64_COMPILER, BROWSER, COMPILER, CPP_COMPILER, DISKS, DISPLAY, DOCKER, DOMAIN, GIT,
         INSTALLERS, MINGW, MODELS, NETWORKS, NODE_JS, NSIS, PODMAN, PYTHON, QEMU, RESTIC, SERVERS,
@@ -24,8 +25,9 @@ use crate::{
     versions, workspace,
 };
 
-const USAGE: &str = "cargo xtask test [quick | deep RUN] [STAGE…] [-- PART_OF_A_TEST_NAME…]\n\n\
-    RUN is behaviour, platforms or soak. `cargo xtask test deep` does all three.";
+const USAGE: &str = "cargo xtask test [quick | --lint | deep RUN] [STAGE…] [-- PART_OF_A_TEST_NAME…]\n\n\
+    RUN is behaviour, platforms or soak. `cargo xtask test deep` does all three.\n\
+    --lint adds the stages of `cargo xtask lint`.";
 
 /// All stages. Their tests start in this order: the long ones first, so that the short ones fill
 /// the gaps at the end.
@@ -161,7 +163,22 @@ fn parse_arguments(arguments: &[String]) -> Result<Check<'_>, Failure> {
         }
     }
 
-    STANDARD.check(arguments)
+    match arguments.split_first() {
+        Some((option, rest)) if option == "--lint" => standard_with_lints(rest),
+        _ => STANDARD.check(arguments),
+    }
+}
+
+/// Returns one check of the standard tests and the lints, which ends sooner than two in a row.
+fn standard_with_lints(arguments: &[String]) -> Result<Check<'_>, Failure> {
+    let (names, filters) = check::split_filters(arguments);
+    let mut stages = [STANDARD.check(&[])?.stages, lint::stages_after_tests()].concat();
+    if !names.is_empty() {
+        stages = check::select(&stages, names, USAGE)?;
+    }
+
+    let scope = Scope { depth: STANDARD.depth, filters };
+    Ok(Check { task: "test --lint".to_owned(), scope, stages, journal: None })
 }
 
 impl Run {
@@ -410,6 +427,12 @@ mod tests {
         assert!(parse("deep platforms").unwrap().ends_with("arm64 []"));
         assert!(parse("deep node").is_err());
         assert!(parse("slow").is_err());
+    }
+
+    #[test]
+    fn long_lints_share_the_queue_of_the_tests() {
+        assert!(parse("--lint").unwrap().contains(" logic clippy ui doc format "));
+        assert_eq!(parse("--lint doc -- comments").unwrap(), r#"Standard doc ["comments"]"#);
     }
 
     #[test]
