@@ -29,7 +29,7 @@ fn guide_restores_a_file_the_next_day() {
     set_clock(home, "+0");
     let nodes = [(1, "kitchen"), (2, "attic")].map(|(host, name)| {
         let mut node = Node::new(&lan, host, name, "programs = \"cluster\"");
-        node.prepare(&movable_clock(home));
+        node.prepare(&movable_clock(&node, home));
         node.start();
         node
     });
@@ -187,10 +187,10 @@ fn data_folder(nodes: &[Node]) -> PathBuf {
 }
 
 /// Returns the shell commands that make the wall clock of a node follow [`set_clock`].
-fn movable_clock(folder: &Path) -> String {
+fn movable_clock(node: &Node, folder: &Path) -> String {
     format!(
-        "export LD_PRELOAD=\"$(faketime -m -f +0 printenv LD_PRELOAD)\" NO_FAKE_STAT=1 \
-         FAKETIME_TIMESTAMP_FILE={} FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1",
+        "export {} FAKETIME_TIMESTAMP_FILE={} FAKETIME_NO_CACHE=1",
+        node.faketime_variables(),
         folder.join("clock").display()
     )
 }

@@ -120,10 +120,7 @@ fn later_admin_makes_up_the_night_that_another_has_missed() {
 
     kitchen.kill();
     attic.kill();
-    attic.prepare(
-        "export LD_PRELOAD=\"$(faketime -m -f +0 printenv LD_PRELOAD)\" FAKETIME=+30h \
-         NO_FAKE_STAT=1 FAKETIME_DONT_FAKE_MONOTONIC=1",
-    );
+    attic.prepare(&format!("export {} FAKETIME=+30h", attic.faketime_variables()));
     attic.start();
 
     let view = await_backup(&attic, |view| view.last_run.as_ref().unwrap().node == attic.id());

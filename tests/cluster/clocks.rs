@@ -19,8 +19,8 @@ fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
         node.kill();
         set_clock_offset(&clock_file(node), "+0");
         node.prepare(&format!(
-            "export LD_PRELOAD=\"$(faketime -m -f +0 printenv LD_PRELOAD)\" NO_FAKE_STAT=1 \
-             FAKETIME_TIMESTAMP_FILE={} FAKETIME_CACHE_DURATION=1 FAKETIME_DONT_FAKE_MONOTONIC=1",
+            "export {} FAKETIME_TIMESTAMP_FILE={} FAKETIME_CACHE_DURATION=1",
+            node.faketime_variables(),
             clock_file(node).display()
         ));
         node.start();

@@ -2,6 +2,7 @@
 // next day, and a downloaded snapshot replaces the files.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import {
   mkdirSync,
   mkdtempSync,
@@ -20,7 +21,7 @@ import { waitUntil } from "./support/seed.mjs";
 const home = mkdtempSync(join(tmpdir(), "covey-data-"));
 const resolvePath = (path) => join(home, path);
 const FAKE_CLOCK = {
-  LD_PRELOAD: "/usr/$LIB/faketime/libfaketimeMT.so.1",
+  LD_PRELOAD: `${resolvePath("early_clock.so")} /usr/$LIB/faketime/libfaketimeMT.so.1`,
   FAKETIME_TIMESTAMP_FILE: resolvePath("clock"),
   FAKETIME_DONT_FAKE_MONOTONIC: "1",
   FAKETIME_NO_CACHE: "1",
@@ -31,7 +32,10 @@ const { real } = setUpPanel();
 
 test("deleted file comes back the next day", async (t) => {
   t.after(() => rmSync(home, { recursive: true, force: true }));
+  const source = join(import.meta.dirname, "../cluster/src/early_clock.c");
+  execFileSync("cc", ["-shared", "-fPIC", source, "-o", resolvePath("early_clock.so")]);
   setClock("+0");
+
   mkdirSync(resolvePath("my-notes"));
   writeFileSync(resolvePath("my-notes/todo.txt"), "milk");
   writeFileSync(resolvePath("my-notes/diary.txt"), "Monday");

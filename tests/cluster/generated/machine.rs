@@ -61,8 +61,8 @@ impl Machine {
         self.node.prepare(&match skipped.as_secs() {
             0 => format!("export LD_PRELOAD={library}"),
             seconds => format!(
-                "export LD_PRELOAD=\"{library} $(faketime -m -f +0 printenv LD_PRELOAD)\" \
-                 FAKETIME=+{seconds} NO_FAKE_STAT=1 FAKETIME_DONT_FAKE_MONOTONIC=1"
+                "export {} FAKETIME=+{seconds}; LD_PRELOAD=\"{library} $LD_PRELOAD\"",
+                self.node.faketime_variables()
             ),
         });
 

@@ -125,6 +125,27 @@ impl Node {
         commands.clone_into(&mut self.preparation);
     }
 
+    /// Returns assignments for a shell, with which libfaketime shifts only the wall clock of this
+    /// node. The caller adds the offset, as `FAKETIME` or `FAKETIME_TIMESTAMP_FILE`.
+    ///
+    /// # Panics
+    ///
+    /// If the C compiler fails.
+    #[must_use]
+    pub fn faketime_variables(&self) -> String {
+        let library = self.folder.path().join("early_clock.so");
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/early_clock.c");
+        let mut cc = Command::new("cc");
+        cc.args(["-shared", "-fPIC", source, "-o"]).arg(&library);
+        assert!(cc.status().is_ok_and(|status| status.success()), "{cc:?} has failed");
+
+        format!(
+            "LD_PRELOAD=\"{} $(faketime -m -f +0 printenv LD_PRELOAD)\" NO_FAKE_STAT=1 \
+             FAKETIME_DONT_FAKE_MONOTONIC=1",
+            library.display()
+        )
+    }
+
     /// Restarts the node as a user who may use its engine, as a member of the group `docker` may.
     ///
     /// # Panics

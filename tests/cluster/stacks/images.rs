@@ -220,9 +220,9 @@ impl FakeClock {
         // The library must be loaded after the change of the user, or its semaphore belongs to root.
         let node = &mut computer.node;
         let script = format!(
-            "#!/bin/sh\nLD_PRELOAD=\"$(faketime -m -f +0 printenv LD_PRELOAD)\" TZ=UTC NO_FAKE_STAT=1 \
-             FAKETIME_TIMESTAMP_FILE={} FAKETIME_CACHE_DURATION=1 FAKETIME_DONT_FAKE_MONOTONIC=1 \
+            "#!/bin/sh\n{} TZ=UTC FAKETIME_TIMESTAMP_FILE={} FAKETIME_CACHE_DURATION=1 \
              exec {} \"$@\"",
+            node.faketime_variables(),
             clock.file.display(),
             node.program().display()
         );
