@@ -141,9 +141,18 @@ impl Node {
         };
 
         // An admin backs the image up, even if it accepts no programs of other members.
-        let is_trusted = self.roster.role(receiver) == Some(Role::Admin)
-            || may_have_state(&desired, receiver, self.local_view());
-        self.may_check(&desired) && is_trusted && self.images_of_versions(agent).contains(image)
+        let is_admin = self.roster.role(receiver) == Some(Role::Admin);
+        let is_trusted = is_admin || may_have_state(&desired, receiver, self.local_view());
+
+        // Pins are added to a version after its start. A backup that has begun before then keeps
+        // asking by name alone.
+        let is_name_enough = is_admin && image.hash().is_none();
+        let is_used = self
+            .images_of_versions(agent)
+            .iter()
+            .any(|used| used == image || (is_name_enough && used.name == image.name));
+
+        self.may_check(&desired) && is_trusted && is_used
     }
 
     /// Returns `true` unless `name` is a project whose images `node` may lack.

@@ -3,7 +3,7 @@
 use covey_types::{
     agent::{
         AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Runtime, ServiceStatus,
-        image::{UpdateMode, UpdatePolicy},
+        image::{PinnedImage, UpdateMode, UpdatePolicy},
     },
     ids::Name,
     time::Wall,
@@ -116,6 +116,24 @@ fn stopped_service_pauses_updates_until_its_stack_is_restarted() {
     node.command(Command::RestartAgent { name: shop() });
     node.input(report());
     assert!(node.node.stopped_services(&shop()).is_empty());
+}
+
+#[test]
+fn backup_still_gets_an_image_that_is_pinned_meanwhile() {
+    let mut project = project('a');
+    project.services.get_mut("web").unwrap().digest = None;
+    let unpinned = project.services["web"].pinned_image();
+    let pinned = |digit| PinnedImage { id: Some(digest(digit)), ..unpinned.clone() };
+    let mut node = running(project);
+
+    let images = [("web".to_owned(), pinned('a'))].into();
+    node.command(Command::FixImages { name: shop(), images });
+    assert_eq!(node.node.kept_images(), [pinned('a')].into(), "no version stays unpinned");
+
+    let may_send = |image: &PinnedImage| node.node.may_send_image(&shop(), image, node.node.me);
+    assert!(may_send(&unpinned) && may_send(&pinned('a')));
+    assert!(!may_send(&pinned('b')));
+    assert!(!may_send(&PinnedImage { name: "other:1".to_owned(), ..PinnedImage::default() }));
 }
 
 fn running(project: Project) -> TestNode {
