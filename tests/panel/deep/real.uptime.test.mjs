@@ -18,9 +18,9 @@ async function readUptime(node, name) {
 }
 
 async function waitUntilRecorded(node, name) {
-  await expect
-    .poll(async () => (await readUptime(node, name)).day.up_ms)
-    .toBeGreaterThan(2_000);
+  const readUp = async () => (await readUptime(node, name)).day.up_ms;
+  const before = await readUp();
+  await expect.poll(readUp).toBeGreaterThan(before + 2_000);
 }
 
 test("outage is explained while its computer is off, and a failing agent leads 25 others", async () => {
@@ -79,6 +79,8 @@ test("time without the only computer is unknown, and a reused name has no past",
     await node.covey("restart", "shop");
     await expect.poll(readCauses).toEqual(["Restart"]);
 
+    // Whatever happens within two seconds of an outage counts as a part of it.
+    await waitUntilRecorded(node, "shop");
     await node.covey("node", "stop");
     await node.kill();
     await node.start();
