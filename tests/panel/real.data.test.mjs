@@ -33,7 +33,13 @@ const { real } = setUpPanel();
 test("deleted file comes back the next day", async (t) => {
   t.after(() => rmSync(home, { recursive: true, force: true }));
   const source = join(import.meta.dirname, "../cluster/src/early_clock.c");
-  execFileSync("cc", ["-shared", "-fPIC", source, "-o", resolvePath("early_clock.so")]);
+  execFileSync("cc", [
+    "-shared",
+    "-fPIC",
+    source,
+    "-o",
+    resolvePath("early_clock.so"),
+  ]);
   setClock("+0");
 
   mkdirSync(resolvePath("my-notes"));
