@@ -38,6 +38,24 @@ pub struct ErrorReply {
     pub next: Box<str>,
 }
 
+/// Error with which an agent answered a call, as in JSON-RPC 2.0.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct RemoteError {
+    pub code: i64,
+    pub message: String,
+    /// Further details. For an exception, an object with its `type` and its `traceback`.
+    #[ts(type = "unknown")]
+    pub data: Option<serde_json::Value>,
+}
+
+impl RemoteError {
+    /// Returns the traceback if the error is an exception.
+    #[must_use]
+    pub fn traceback(&self) -> Option<&str> {
+        self.data.as_ref()?.get("traceback")?.as_str()
+    }
+}
+
 /// Cause of an error.
 ///
 /// The command changed nothing, with these exceptions: after `no_answer`, `interrupted` and
@@ -92,13 +110,7 @@ pub enum ErrorCode {
     /// The mailbox of the agent is full.
     Busy { name: Name },
     /// The agent replied with an error.
-    AgentError {
-        /// Error code of the agent, as in JSON-RPC 2.0.
-        rpc_code: i64,
-        message: String,
-        #[ts(type = "unknown")]
-        data: Option<serde_json::Value>,
-    },
+    AgentError { remote: RemoteError },
     /// The agent, its node or the connection failed before the reply; the outcome is unknown.
     Interrupted {
         name: Option<Name>,

@@ -31,7 +31,7 @@ use bytes::Bytes;
 use covey_os::task::{Task, TaskSet};
 use covey_types::{
     Epoch, Name, NodeId,
-    agent::{AgentExit, AgentSpec, AgentState, ExitReason, PortProtocol},
+    agent::{AgentExit, AgentSpec, AgentState, ExitReason, MethodDescription, PortProtocol},
     job::JobExit,
 };
 use serde_json::value::RawValue;
@@ -415,6 +415,20 @@ impl Host {
         }
 
         result
+    }
+
+    /// Returns the methods that an agent describes; empty if it describes none, or is not here.
+    #[must_use]
+    pub fn methods(&self, name: &Name) -> Vec<MethodDescription> {
+        let Some(agent) = self.table.latest(name) else {
+            return Vec::new();
+        };
+
+        match &agent.runtime {
+            InstanceRuntime::Builtin(builtin) => builtin.methods(),
+            InstanceRuntime::Process(mailbox) => mailbox.methods(),
+            InstanceRuntime::Endpoint(_) => Vec::new(),
+        }
     }
 
     /// Runs the program of a job until its end, and appends its output to `spool`. Once `stop`

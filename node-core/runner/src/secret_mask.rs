@@ -46,6 +46,30 @@ impl SecretMask {
         text
     }
 
+    /// Masks all secrets in the strings of a JSON text, however they are escaped. Everything else
+    /// stays as written, such as the order of members and the digits of numbers.
+    pub(super) fn apply_to_json(&self, json: &[u8]) -> Vec<u8> {
+        if self.lines.is_empty() {
+            return json.to_vec();
+        }
+
+        let mut output = Vec::new();
+        let mut rest = json;
+        while let Some(start) = rest.iter().position(|&byte| byte == b'"') {
+            let (before, from_quote) = rest.split_at(start);
+            let (literal, after) = from_quote.split_at(string_literal_len(from_quote));
+
+            // A string that is not valid Unicode cannot be searched, so it is hidden as a whole.
+            let text = serde_json::from_slice(literal).unwrap_or_else(|_| Self::MASK.to_owned());
+            output.extend(before);
+            output.extend(serde_json::Value::String(self.apply(text)).to_string().bytes());
+            rest = after;
+        }
+
+        output.extend(rest);
+        output
+    }
+
     /// Masks all secrets in a line that is still being written. If the line ends with the beginning
     /// of a secret, that is masked too, because the rest of the secret may follow.
     pub(super) fn apply_to_start(&self, text: String) -> String {
@@ -144,6 +168,18 @@ impl StreamMask {
     }
 }
 
+/// Returns the length, with both quotes, of the string at the start of `json`.
+fn string_literal_len(json: &[u8]) -> usize {
+    let mut is_escaped = false;
+    for (index, &byte) in json.iter().enumerate().skip(1) {
+        if byte == b'"' && !is_escaped {
+            return index + 1;
+        }
+        is_escaped = byte == b'\\' && !is_escaped;
+    }
+    json.len()
+}
+
 /// Returns the length of the longest suffix of `text` that is a prefix of `secret`.
 fn secret_prefix_len(text: &str, secret: &str) -> Option<usize> {
     let max_len = secret.len().min(text.len());
@@ -172,6 +208,15 @@ mod tests {
         assert_eq!(masked("a correct horse, the correct horse"), "a ***, ***");
         assert_eq!(masked("first line and last line"), "*** and ***");
         assert_eq!(masked("short"), "short");
+    }
+
+    #[test]
+    fn escaped_secret_is_masked_in_json() {
+        let json = br#"{"z": "a caf\u00e9 \"horse\"\\", "a": [1.50]}"#;
+
+        let masked = mask(&["café \"horse\""]).apply_to_json(json);
+
+        assert_eq!(String::from_utf8(masked).unwrap(), r#"{"z": "a ***\\", "a": [1.50]}"#);
     }
 
     #[test]

@@ -64,7 +64,7 @@ pub use project::{
     ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,
     StackLease, SystemPath, path_within,
 };
-pub use protocol::{is_callers_mistake, is_reserved};
+pub use protocol::{MethodDescription, is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};
 pub use relation::{Dependency, GroupStrategy, Handoff, OnLoss, PartitionClass, SupervisionGroup};
 pub use replacement::{Replacement, ReplacementStage, ReplacementStep};

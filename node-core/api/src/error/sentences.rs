@@ -120,9 +120,9 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             why: sentence(reason),
             next: "Send fewer requests at once, or try again in a moment.",
         },
-        ErrorCode::AgentError { message, rpc_code, .. } => Sentences {
+        ErrorCode::AgentError { remote } => Sentences {
             what: "The agent returned an error.",
-            why: format!("Its message is {message:?} (code {rpc_code})."),
+            why: format!("Its message is {:?} (code {}).", remote.message, remote.code),
             next: "Check the method and its parameters, and the agent's logs.",
         },
         ErrorCode::Interrupted { name, node } => Sentences {

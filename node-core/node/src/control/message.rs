@@ -9,6 +9,7 @@ mod topic;
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use covey_api::RemoteError;
 use covey_types::{
     DurationExt as _, Name, NodeId,
     agent::{AgentSpec, is_reserved},
@@ -285,7 +286,7 @@ fn to_call_answer(reply: &CallReply) -> ApiResult<CallAnswer> {
     // is not JSON.
     let value = serde_json::from_slice(text).map_err(|error| {
         let message = format!("an answer that is no JSON: {error}");
-        ErrorCode::AgentError { rpc_code: PARSE_ERROR, message, data: None }
+        ErrorCode::AgentError { remote: RemoteError { code: PARSE_ERROR, message, data: None } }
     })?;
 
     Ok(CallAnswer { value, node: reply.node, duration_us: reply.took.saturating_micros() })

@@ -69,6 +69,11 @@ impl InstanceLog {
         self.mask.apply(text)
     }
 
+    /// Masks secrets in the strings of a JSON text of the agent.
+    pub(crate) fn masked_json(&self, json: &[u8]) -> Vec<u8> {
+        self.mask.apply_to_json(json)
+    }
+
     /// Appends a line; a repetition of the last line only increments its count.
     pub(crate) fn write(&self, stream: LogStream, text: String) {
         let is_terminated = true;

@@ -16,7 +16,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_types::agent::{AgentState, Builtin, ExitReason, LogStream};
+use covey_types::agent::{AgentState, Builtin, ExitReason, LogStream, MethodDescription};
 use serde::Deserialize;
 use tokio::time::{self, MissedTickBehavior};
 
@@ -65,6 +65,30 @@ impl Builtins {
             Builtin::Ticker => Self::Ticker(AtomicU64::new(0)),
             Builtin::Bidder => Self::Bidder(Bidder::default()),
             Builtin::Delegate => Self::Delegate,
+        }
+    }
+
+    /// Describes the methods that callers may use.
+    pub(crate) fn methods(&self) -> Vec<MethodDescription> {
+        match self {
+            Self::Echo => vec![
+                // Any JSON is valid, so there is no schema.
+                MethodDescription {
+                    params: String::new(),
+                    ..describe("echo", "Returns its parameters.", &[])
+                },
+                describe("sleep", "Answers after this many milliseconds.", &[("ms", "integer")]),
+            ],
+            Self::Counter(_) => vec![
+                describe("add", "Adds a number, and returns the new count.", &[("by", "integer")]),
+                describe("get", "Returns the count.", &[]),
+            ],
+            Self::Ticker(_) => vec![describe("get", "Returns the seconds counted so far.", &[])],
+            Self::Bidder(_) => {
+                let params = [("lot", "string"), ("credits", "integer")];
+                vec![describe("value", "Sets the most that the agent bids for a lot.", &params)]
+            }
+            Self::Delegate => Vec::new(),
         }
     }
 
@@ -143,6 +167,27 @@ impl Builtins {
                 }
             }
         }
+    }
+}
+
+/// Describes a method. `params` has the name and the JSON type of each required parameter.
+fn describe(name: &str, description: &str, params: &[(&str, &str)]) -> MethodDescription {
+    // The schema is built as text, so that the properties keep their order.
+    let mut properties = Vec::new();
+    let mut required = Vec::new();
+    for (param, json_type) in params {
+        properties.push(format!(r#""{param}":{{"type":"{json_type}"}}"#));
+        required.push(format!(r#""{param}""#));
+    }
+
+    MethodDescription {
+        name: name.to_owned(),
+        description: description.to_owned(),
+        params: format!(
+            r#"{{"type":"object","properties":{{{}}},"required":[{}]}}"#,
+            properties.join(","),
+            required.join(",")
+        ),
     }
 }
 

@@ -17,7 +17,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_types::{
-    agent::{AgentLimits, AgentState, MessageQueue, MessageRank, TaskPriority},
+    agent::{AgentLimits, AgentState, MessageQueue, MessageRank, MethodDescription, TaskPriority},
     trace::TraceContext,
 };
 use parking_lot::Mutex;
@@ -62,6 +62,8 @@ struct MailboxState {
     open: bool,
     /// Messages that the program has not begun.
     queue: MessageQueue<QueuedMessage>,
+    /// Methods that the program has described.
+    methods: Vec<MethodDescription>,
     /// Id of the latest request that was sent to the program.
     last_id: u64,
     /// Calls in progress by id, and thus the oldest first.
@@ -136,7 +138,8 @@ impl Mailbox {
             lines: Some(lines),
             receiver: Some(receiver),
             open: false,
-            queue: MessageQueue::new(limits.concurrency),
+            queue: MessageQueue::new(limits.concurrency.unwrap_or(1)),
+            methods: Vec::new(),
             last_id: json_rpc::INITIALIZE,
             in_progress: BTreeMap::new(),
             unmatched: UnmatchedAnswers::default(),
@@ -354,6 +357,18 @@ impl Mailbox {
         self.0.lock().receiver.take()
     }
 
+    /// Records what the program has announced in its response to `initialize`.
+    pub(crate) fn announce(&self, concurrency: u32, methods: Vec<MethodDescription>) {
+        let mut state = self.0.lock();
+        state.queue.set_concurrency(concurrency);
+        state.methods = methods;
+    }
+
+    /// Returns the methods that the program has described.
+    pub(crate) fn methods(&self) -> Vec<MethodDescription> {
+        self.0.lock().methods.clone()
+    }
+
     /// Marks the program as ready for messages.
     pub(crate) fn open(&self) {
         let mut state = self.0.lock();
@@ -385,13 +400,14 @@ impl Mailbox {
         }
     }
 
-    /// Returns the trace context of the oldest call in progress.
+    /// Returns the trace context of the call that causes the program's requests. We can tell which
+    /// call that is only if the program handles one call at a time.
     pub(crate) fn trace(&self) -> Option<TraceContext> {
-        self.0
-            .lock()
-            .in_progress
-            .first_key_value()
-            .and_then(|(_, call)| call.trace)
+        let state = self.0.lock();
+        if state.queue.concurrency() > 1 {
+            return None;
+        }
+        state.in_progress.values().next()?.trace
     }
 
     /// Returns `true` if no call is in progress.

@@ -5,10 +5,11 @@
 //!
 //! Each program starts through the [guard](crate::process_guard) in a separate process group and
 //! folder. The first request is `initialize`; after its response the program receives messages, up
-//! to the concurrency limit of the specification. [`run`] runs the program until its end.
+//! to its concurrency limit. [`run`] runs the program until its end.
 //!
 //! The folder `windows` has the modules that differ on Windows.
 
+mod announcement;
 #[cfg_attr(windows, path = "program/windows/confinement.rs")]
 mod confinement;
 #[cfg_attr(windows, path = "program/windows/environment.rs")]

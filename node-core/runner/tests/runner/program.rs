@@ -183,7 +183,7 @@ async fn answer_without_a_usable_id_fails_its_call_while_others_are_answered() {
                   echo '{\"id\":3,\"result\":3}'; echo '{\"id\":1,\"result\":1}'\n\
                   read line; echo '{\"id\":4,\"result\":4}'; read line";
     let mut spec = program("parser", &["sh", "-c", script], &[]);
-    spec.limits.concurrency = 3;
+    spec.limits.concurrency = Some(3);
     world.run(&spec).await;
 
     let results = join_all((0..3).map(|_| world.call("parser", "parse", ""))).await;
@@ -511,7 +511,7 @@ async fn calls_reach_the_agent_in_order() {
 async fn answers_of_a_concurrent_program_may_come_in_any_order() {
     let mut world = World::new();
     let mut spec = python("greeter");
-    spec.limits.concurrency = 3;
+    spec.limits.concurrency = Some(3);
     world.run(&spec).await;
     let later = |params: &'static str| call(&world.host, "greeter", "later", params);
     let mut first = Box::pin(later(r#"{"ms": 60000}"#));
@@ -527,7 +527,7 @@ async fn answers_of_a_concurrent_program_may_come_in_any_order() {
 async fn busy_agent_refuses_and_delays_no_other() {
     let mut world = World::new();
     let mut spec = python("slow");
-    (spec.limits.mailbox, spec.limits.concurrency) = (3, 3);
+    (spec.limits.mailbox, spec.limits.concurrency) = (3, Some(3));
     world.run(&spec).await;
     world.run(&python("quick")).await;
 

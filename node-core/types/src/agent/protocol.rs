@@ -1,4 +1,18 @@
-//! JSON-RPC 2.0 between nodes and agents: reserved methods and error codes.
+//! JSON-RPC 2.0 between nodes and agents: described and reserved methods, and error codes.
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// Method that an agent offers to its callers, as the agent describes it when it starts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct MethodDescription {
+    pub name: String,
+    /// Explanation for people; may be empty.
+    pub description: String,
+    /// JSON Schema of the parameters; empty if unknown. It stays text, so that its properties keep
+    /// their order.
+    pub params: String,
+}
 
 /// Returns `true` if only nodes may send `method` to agents: a caller with access to such a method
 /// could impersonate a node.

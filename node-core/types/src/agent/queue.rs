@@ -37,6 +37,17 @@ impl<T> MessageQueue<T> {
         Self { concurrency, in_progress: 0, push_count: 0, waiting: BTreeMap::new() }
     }
 
+    /// Returns the concurrency limit.
+    #[must_use]
+    pub fn concurrency(&self) -> u32 {
+        self.concurrency
+    }
+
+    /// Changes the concurrency limit for the messages that have not begun.
+    pub fn set_concurrency(&mut self, concurrency: u32) {
+        self.concurrency = concurrency;
+    }
+
     /// Adds a message behind those of equal priority, and returns its rank for [`Self::withdraw`].
     ///
     /// The message counts towards the concurrency limit only if `expects_response` is `true`.

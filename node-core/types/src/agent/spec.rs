@@ -88,7 +88,10 @@ pub struct AgentLimits {
     /// Maximum number of queued messages; further messages are rejected as busy.
     pub mailbox: u32,
     /// Messages that a program handles concurrently; further messages wait in the mailbox.
-    pub concurrency: u32,
+    /// `None`: the number that the program announces when it starts, or else one.
+    #[serde(with = "zero_if_none")]
+    #[ts(as = "Option<u32>")]
+    pub concurrency: Option<u32>,
     /// Maximum number of tokens that the models of a server process in a day (UTC), prompts
     /// included; `None`: no limit.
     #[ts(optional = nullable)]
@@ -100,6 +103,32 @@ pub struct AgentLimits {
     /// CPU time in percent of one CPU, to which the agent is throttled; `None`: no limit.
     #[ts(optional = nullable)]
     pub cpu_percent: Option<u32>,
+}
+
+/// Encodes an optional positive number as a plain number on the wire, with zero for `None`.
+mod zero_if_none {
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(
+        number: &(impl Copy + Into<Option<u32>>),
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        let number: Option<u32> = (*number).into();
+        if serializer.is_human_readable() {
+            return number.serialize(serializer);
+        }
+        number.unwrap_or(0).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<u32>, D::Error> {
+        if deserializer.is_human_readable() {
+            return Option::deserialize(deserializer);
+        }
+        let number = u32::deserialize(deserializer)?;
+        Ok(if number == 0 { None } else { Some(number) })
+    }
 }
 
 impl AgentLimits {
@@ -121,7 +150,7 @@ impl Default for AgentLimits {
             handle_ms: 60_000,
             start_ms: 10_000,
             mailbox: 1_024,
-            concurrency: 1,
+            concurrency: None,
             tokens_per_day: None,
             stop_ms: None,
             cpu_percent: None,
@@ -273,7 +302,8 @@ impl AgentSpec {
 
     /// Rejects options that would have no effect on this agent.
     fn check_applicable_options(&self) -> Result<(), SpecError> {
-        if self.limits.concurrency != 1 && self.runtime.kind() == RuntimeKind::Builtin {
+        let is_concurrent = self.limits.concurrency.is_some_and(|limit| limit != 1);
+        if is_concurrent && self.runtime.kind() == RuntimeKind::Builtin {
             let needs = "a program: builtin agents handle any number of messages at a time";
             return Err(SpecError::Needs { field: "limits.concurrency", needs });
         }
@@ -302,7 +332,7 @@ impl AgentSpec {
         check_range("limits.start_ms", limits.start_ms, 1..=3_600_000)?;
         check_range("limits.stop_ms", limits.stop_ms.unwrap_or(0), 0..=self.max_stop_ms())?;
         check_range("limits.mailbox", limits.mailbox.into(), 1..=65_536)?;
-        check_range("limits.concurrency", limits.concurrency.into(), 1..=65_536)?;
+        check_range("limits.concurrency", limits.concurrency.unwrap_or(1).into(), 1..=65_536)?;
 
         check_range("restart.max_restarts", restart.max_restarts.into(), 0..=1_000)?;
         check_range("restart.window_ms", restart.window_ms, 1_000..=86_400_000)?;
@@ -535,13 +565,17 @@ impl AgentSpec {
         self.runtime.stdio() != Stdio::Log
     }
 
-    /// Returns the concurrency limit; `None` if unlimited.
+    /// Returns the number of tasks that the agent is assigned at a time; `None` if unlimited.
+    ///
+    /// A concurrency that the program announces does not count. It says how many calls may overlap
+    /// safely, not how much work gets done, and an agent that started first would take tasks that
+    /// idle agents could run.
     #[must_use]
     pub fn concurrency_limit(&self) -> Option<u32> {
         if self.runtime.kind() == RuntimeKind::Builtin {
             return None;
         }
-        Some(self.limits.concurrency)
+        Some(self.limits.concurrency.unwrap_or(1))
     }
 
     /// Returns the number of replicas, clamped to the range that this version of Covey supports.

@@ -239,7 +239,7 @@ export function toUnlinkedSpec(draft: Draft): SpecDraft {
       handle_ms: 60_000,
       start_ms: draft.startMs,
       mailbox: 1_024,
-      concurrency: 1,
+      concurrency: null,
       ...(draft.stopMs === null ? {} : { stop_ms: draft.stopMs }),
       ...(draft.cpuPercent === null ? {} : { cpu_percent: draft.cpuPercent }),
     },

@@ -1,5 +1,7 @@
 // Generated from the tables of commands. Do not edit; run `cargo xtask bindings`.
 
+export type RemoteError = { code: number, message: string, data: unknown, };
+
 /**
  * Accepts a join request.
  */
@@ -431,7 +433,7 @@ mailbox: number,
 /**
  * Messages that a program handles concurrently; further messages wait in the mailbox.
  */
-concurrency: number, 
+concurrency: number | null, 
 /**
  * Maximum number of tokens that the models of a server process in a day (UTC), prompts
  * included; `None`: no limit.
@@ -851,11 +853,7 @@ title: string, } | { "code": "agent_exists", name: string, } | { "code": "unknow
 /**
  * Violated constraints, as sentences.
  */
-reasons: Array<string>, } | { "code": "not_running", name: string, } | { "code": "busy", name: string, } | { "code": "agent_error", 
-/**
- * Error code of the agent, as in JSON-RPC 2.0.
- */
-rpc_code: number, message: string, data: unknown, } | { "code": "interrupted", name: string | null, 
+reasons: Array<string>, } | { "code": "not_running", name: string, } | { "code": "busy", name: string, } | { "code": "agent_error", remote: RemoteError, } | { "code": "interrupted", name: string | null, 
 /**
  * Node that received the call.
  */

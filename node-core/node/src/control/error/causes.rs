@@ -5,6 +5,7 @@
 
 use std::io;
 
+use covey_api::RemoteError;
 use covey_blobs::ContentError;
 use covey_cluster_logic::{
     call_limits::{GuardError, QuotaError},
@@ -297,11 +298,10 @@ impl From<AgentCallError> for ApiError {
             AgentCallError::Refused => ErrorCode::Forbidden { required_role: Role::Worker },
             AgentCallError::TooBig => ErrorCode::MessageTooLarge,
             AgentCallError::AnswerTooBig => ErrorCode::AnswerTooLarge,
-            AgentCallError::Agent { code, message, data } => ErrorCode::AgentError {
-                rpc_code: code,
-                message,
-                data: serde_json::from_slice(&data).unwrap_or(None),
-            },
+            AgentCallError::Agent { code, message, data } => {
+                let data = serde_json::from_slice(&data).unwrap_or(None);
+                ErrorCode::AgentError { remote: RemoteError { code, message, data } }
+            }
             AgentCallError::NotJson | AgentCallError::BadKey => {
                 ErrorCode::BadArguments { reason: error.to_string() }
             }

@@ -46,13 +46,7 @@ impl NodeRequests {
 
         let instance = Arc::clone(&self.instance);
         let agent_api = Arc::clone(&self.agent_api);
-        // The request should join the trace of the call that caused it. We can tell which call that
-        // is only if the agent handles one call at a time.
-        let trace = if instance.limits.concurrency == 1 {
-            mailbox.trace()
-        } else {
-            None
-        };
+        let trace = mailbox.trace();
 
         self.tasks.spawn(async move {
             let result = agent_api.request(instance.identity(), &method, params, trace).await;

@@ -13,7 +13,7 @@ use tokio::{
     sync::mpsc,
 };
 
-use super::node_requests::NodeRequests;
+use super::{announcement, node_requests::NodeRequests};
 use crate::{
     call::LocalCall,
     log::InstanceLog,
@@ -88,7 +88,13 @@ pub(crate) async fn read(
         match json_rpc::parse(&line) {
             // A response without an id must belong to `initialize`, because no other request has
             // been sent yet.
-            ProgramMessage::Answer { id: None | Some(json_rpc::INITIALIZE), .. } if !is_ready => {
+            ProgramMessage::Answer { id: None | Some(json_rpc::INITIALIZE), result }
+                if !is_ready =>
+            {
+                if let Ok(result) = result {
+                    announcement::apply(&result, &instance, &mailbox, &log);
+                }
+
                 is_ready = true;
                 if signals.send(Signal::Ready).await.is_err() {
                     return;

@@ -1,0 +1,74 @@
+//! What a program announces in its response to `initialize`: its concurrency and its methods.
+//!
+//! Both are optional, and a program may answer with anything. A mistake in the announcement
+//! therefore goes to the agent's log, and does not fail the start.
+
+use std::num::NonZeroU32;
+
+use covey_types::agent::{LogStream, MethodDescription, is_reserved};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+
+use crate::{
+    log::InstanceLog,
+    runtime::{instance::Instance, mailbox::Mailbox},
+};
+
+/// Maximum size in bytes: room for hundreds of methods, which still fit in a message to a node.
+const MAX_LEN: usize = 256 << 10;
+
+#[derive(Deserialize)]
+struct Announcement {
+    concurrency: Option<NonZeroU32>,
+    methods: Option<Vec<AnnouncedMethod>>,
+}
+
+#[derive(Deserialize)]
+struct AnnouncedMethod {
+    name: String,
+    description: Option<String>,
+    params: Option<Box<RawValue>>,
+}
+
+/// Passes the announcement in the `result` of `initialize` to the mailbox.
+pub(super) fn apply(result: &[u8], instance: &Instance, mailbox: &Mailbox, log: &InstanceLog) {
+    if !result.starts_with(b"{") {
+        return;
+    }
+
+    // The default value of a parameter may be a secret.
+    let announcement: Announcement = match serde_json::from_slice(&log.masked_json(result)) {
+        Ok(announcement) => announcement,
+        Err(error) => {
+            log.write(LogStream::Host, format!("the result of `initialize` is ignored: {error}"));
+            return;
+        }
+    };
+
+    let methods = if result.len() > MAX_LEN {
+        let text = format!("its methods are not listed: they take more than {MAX_LEN} bytes");
+        log.write(LogStream::Host, text);
+        Vec::new()
+    } else {
+        describe(announcement.methods.unwrap_or_default())
+    };
+
+    let announced_concurrency = announcement.concurrency.map_or(1, NonZeroU32::get);
+    mailbox.announce(instance.limits.concurrency.unwrap_or(announced_concurrency), methods);
+}
+
+/// Describes the methods that callers may use.
+fn describe(methods: Vec<AnnouncedMethod>) -> Vec<MethodDescription> {
+    methods
+        .into_iter()
+        .filter(|method| !is_reserved(&method.name))
+        .map(|method| MethodDescription {
+            name: method.name,
+            description: method.description.unwrap_or_default(),
+            params: method
+                .params
+                .map(|schema| schema.get().to_owned())
+                .unwrap_or_default(),
+        })
+        .collect()
+}
