@@ -59,6 +59,12 @@ pub struct TaskCall {
     pub timeout_ms: u64,
     /// Trace context of the submission.
     pub trace: Option<TraceContext>,
+    /// Submitting node.
+    pub by: NodeId,
+    /// Agent, job or client session that submitted the task.
+    pub session: Option<Name>,
+    /// `true` if the task fails once this attempt is lost or late.
+    pub is_last_attempt: bool,
 }
 
 /// What the steward has to do after one round of dispatching.
@@ -452,5 +458,8 @@ fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
         priority: task.spec.priority,
         timeout_ms: task.spec.timeout_ms,
         trace: task.spec.trace,
+        by: task.by,
+        session: task.spec.session.clone(),
+        is_last_attempt: task.failures.saturating_add(1) >= task.spec.attempts,
     })
 }

@@ -20,7 +20,7 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Calls the agent, and returns the result of the attempt. Returns `None` if this node stops,
 /// because the node that takes over the queue resumes the call.
 pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settlement> {
-    let TaskCall { task, attempt, agent, key, method, params, priority, timeout_ms, trace } =
+    let TaskCall { task, attempt, agent, key, method, params, priority, timeout_ms, trace, .. } =
         task_call;
 
     let call = RpcCall {
