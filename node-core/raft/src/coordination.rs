@@ -91,10 +91,14 @@ impl Primitives {
         Self { agent: Some(agent), ..self.clone() }
     }
 
-    /// Returns the holder for a request: the agent, or a session of this node's user.
+    /// Returns the holder for a request: a session of the agent, or of this node's user. The
+    /// session with the agent's own name stands for the agent as a whole.
     pub(super) fn holder(&self, session: Name) -> LeaseHolder {
         match &self.agent {
-            Some(agent) => LeaseHolder::agent(self.me, agent.clone()),
+            Some(agent) => LeaseHolder {
+                agent_session: Some(session).filter(|session| session != agent),
+                ..LeaseHolder::agent(self.me, agent.clone())
+            },
             None => LeaseHolder::session(self.me, session),
         }
     }

@@ -60,33 +60,40 @@ pub struct LeaseHolder {
     /// `true` if the holder is an agent. An agent and a session of the same name are different
     /// holders.
     pub agent: bool,
+    /// Session within the agent. Each is a holder of its own, so that the concurrent calls of one
+    /// agent exclude each other. Absent if the agent as a whole is the holder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub agent_session: Option<Name>,
 }
 
 impl LeaseHolder {
     /// Creates the holder for a session of a person, a program or the node itself.
     #[must_use]
     pub fn session(node: NodeId, session: Name) -> Self {
-        Self { node, session, agent: false }
+        Self { node, session, agent: false, agent_session: None }
     }
 
     /// Creates the holder for an agent that runs on `node`.
     #[must_use]
     pub fn agent(node: NodeId, name: Name) -> Self {
-        Self { node, session: name, agent: true }
+        Self { node, session: name, agent: true, agent_session: None }
+    }
+
+    /// Returns the name of the agent; `None` if the holder is not an agent.
+    #[must_use]
+    pub fn agent_name(&self) -> Option<&Name> {
+        self.agent.then_some(&self.session)
     }
 
     /// Returns `true` if a caller on `node` may act for this holder. `agent` is the calling agent,
     /// or `None` for a session.
     ///
     /// Any session of a node may act for any other, because all of them belong to one user; the
-    /// fencing token tells their leases apart.
+    /// fencing token tells their leases apart. The same holds for the sessions within one agent.
     #[must_use]
     pub fn permits_caller(&self, node: NodeId, agent: Option<&Name>) -> bool {
-        let is_same_caller = match agent {
-            Some(name) => self.agent && self.session == *name,
-            None => !self.agent,
-        };
-        self.node == node && is_same_caller
+        self.node == node && self.agent_name() == agent
     }
 }
 

@@ -125,18 +125,15 @@ impl Caller {
 
     /// Returns the session that holds a lease or waits at a barrier; `None` for a new session.
     ///
-    /// Unlike in [`Self::acting_name`], a program may choose any session, as a person can. A script
-    /// may run several `covey` commands in parallel. If they all used the program's name, they
-    /// would count as one holder, and would all get the same lock at once.
-    ///
-    /// # Errors
-    ///
-    /// See [`Self::acting_name`].
-    pub(super) fn holder_name(&self, requested_name: Option<Name>) -> ApiResult<Option<Name>> {
+    /// Every caller may choose its session, and an agent's leases carry its name all the same.
+    /// Without a choice, a request on an agent's standard output stands for the whole agent. A
+    /// program gets a new session instead: a script may run several `covey` commands in parallel,
+    /// which as one holder would all get the same lock at once.
+    pub(super) fn holder_name(&self, requested_name: Option<Name>) -> Option<Name> {
         if self.program.is_some() {
-            Ok(requested_name)
+            requested_name
         } else {
-            self.acting_name(requested_name)
+            requested_name.or_else(|| self.name())
         }
     }
 

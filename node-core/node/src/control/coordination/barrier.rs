@@ -52,7 +52,7 @@ pub(crate) async fn wait_at_barrier(
     request: WaitAtBarrier,
 ) -> ApiResult<BarrierPassed> {
     let WaitAtBarrier { barrier, parties, .. } = request;
-    let session = session(caller.holder_name(request.session)?, request.key.as_ref())?;
+    let session = session(caller.holder_name(request.session), request.key.as_ref())?;
     let wait = check_wait(Some(request.wait_ms))?;
     let key = key(request.key)?;
 

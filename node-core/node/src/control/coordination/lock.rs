@@ -24,8 +24,9 @@ pub struct AcquireLease {
     /// Maximum number of concurrent holders; default 1. Only a semaphore may have more, and all of
     /// its clients must pass the same number.
     pub permits: Option<u32>,
-    /// Session that identifies the holder on this node; default: a new session. A repeated request
-    /// of one session is granted once.
+    /// Session that identifies the holder on this node, or within the calling agent. A repeated
+    /// request of one session is granted once. Default: a new session, or on an agent's standard
+    /// output the agent as a whole.
     pub session: Option<Name>,
     /// Duration of the lease without renewal, in milliseconds, from 1,000 to 43,200,000; default
     /// `locks.lease`.
@@ -101,7 +102,7 @@ pub struct LockRead {
 pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult<LeaseHeld> {
     let acquire = Acquire {
         lock: request.lock,
-        session: session(caller.holder_name(request.session)?, request.key.as_ref())?,
+        session: session(caller.holder_name(request.session), request.key.as_ref())?,
         permits: request.permits.unwrap_or(1),
         lease: request
             .lease_ms

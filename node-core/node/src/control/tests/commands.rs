@@ -101,8 +101,8 @@ async fn agents_act_under_their_own_names_and_as_workers() {
         let result = dispatch_for(&agent, entry.name, json!({ "no_such": 1 })).await;
         assert!(result == Ok(None) || entry.role <= Role::Worker, "{}: {result:?}", entry.name);
     }
-    let lock = json!({ "lock": door_lock(), "session": "you" });
-    let refusal = dispatch_for(&agent, "lease.acquire", lock).await.unwrap_err();
+    let call = json!({ "name": "other", "method": "greet", "session": "you" });
+    let refusal = dispatch_for(&agent, "agent.call", call).await.unwrap_err();
     assert!(refusal.why.contains("its own name, me"), "{refusal}");
     let opening = json!({ "amount": 5, "nonce": "" });
     let bid = json!({ "auction": 1, "commitment": "", "opening": opening });
