@@ -250,7 +250,7 @@ fn mask(value: &mut Value) {
 
 /// Returns the call statistics for each method of a local agent.
 fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
-    host.methods(name)
+    host.measure_methods(name)
         .into_iter()
         .map(|measure| MethodProfile {
             method: measure.method.to_string(),

@@ -92,7 +92,7 @@ impl Host {
     /// Returns the calls of each method of an agent on this node; empty if this node does not run
     /// the agent.
     #[must_use]
-    pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
+    pub fn measure_methods(&self, name: &Name) -> Vec<MethodMeasure> {
         self.table
             .latest(name)
             .map(|agent| agent.instance.meter.methods.all())
