@@ -28,8 +28,9 @@ const START: &str = "start";
 /// Option that installs comparable programs of other projects, and measures them alternately with
 /// Covey.
 const PEERS: &str = "--peers";
-/// Python package of `LiteLLM`, with which the model gateway is compared.
-const LITELLM: &str = "litellm[proxy]==1.108.22";
+/// Peers that pip installs: the area, the name of the virtual environment, and the package.
+const PYTHON_PEERS: [(&str, &str, &str); 2] =
+    [("agents", "ray", "ray==2.61.0"), ("models", "litellm", "litellm[proxy]==1.108.22")];
 
 /// Measures the given areas, or all.
 ///
@@ -42,28 +43,32 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
         .map(String::as_str)
         .filter(|argument| !argument.starts_with("--"))
         .collect();
-    let wants_all = areas.is_empty();
 
-    if wants_all || areas.contains(&SCALE) {
+    if is_selected(&areas, SCALE) {
         measure_scale(arguments)?;
     }
-    if wants_all || areas.iter().any(|area| *area != SCALE) {
-        measure_release(arguments, wants_all || areas.contains(&START))?;
+    if areas.is_empty() || areas.iter().any(|area| *area != SCALE) {
+        measure_release(arguments, &areas)?;
     }
 
     Ok(())
 }
 
+/// Returns `true` if `area` is measured. An empty list selects all areas.
+fn is_selected(areas: &[&str], area: &str) -> bool {
+    areas.is_empty() || areas.contains(&area)
+}
+
 /// Builds a release, and measures the areas other than `scale` with it.
-fn measure_release(arguments: &[String], needs_app: bool) -> Result<(), Failure> {
+fn measure_release(arguments: &[String], areas: &[&str]) -> Result<(), Failure> {
     packages::ensure(&[WINDOW, NETWORKS, PYTHON, BROWSER, DISPLAY].concat())?;
     let with_peers = arguments.iter().any(|argument| argument == PEERS);
-    let peers = if with_peers { Some(install_peers()?) } else { None };
+    let peers = if with_peers { Some(install_peers(areas)?) } else { None };
 
     panel::build()?;
     javascript::install("tests/panel")?;
     print_line("a release build takes half an hour or more on two cores");
-    let bench = build(needs_app)?.join("covey-bench");
+    let bench = build(is_selected(areas, START))?.join("covey-bench");
 
     let mut bench_arguments = arguments.to_vec();
     bench_arguments.retain(|argument| argument != SCALE && argument != PEERS);
@@ -93,17 +98,30 @@ fn build(needs_app: bool) -> Result<PathBuf, Failure> {
     Ok(programs)
 }
 
-/// Installs the programs of other projects. Returns the virtual environment of `LiteLLM`.
-fn install_peers() -> Result<PathBuf, Failure> {
-    packages::ensure(packages::PEERS)?;
+/// Installs the programs of other projects with which `areas` compare Covey. Returns the folder
+/// that contains their virtual environments.
+fn install_peers(areas: &[&str]) -> Result<PathBuf, Failure> {
+    let needs: Vec<_> = packages::PEERS
+        .iter()
+        .filter(|(area, _)| is_selected(areas, area))
+        .map(|(_, need)| *need)
+        .collect();
+    packages::ensure(&needs)?;
 
-    let folder = places::target().join("litellm");
-    cmd("python3").words("-m venv").arg(&folder).run()?;
-    cmd(&folder.join("bin/pip").to_string_lossy())
-        .words("install --quiet")
-        .arg(LITELLM)
-        .run()?;
-    Ok(folder)
+    for (area, name, package) in PYTHON_PEERS {
+        if !is_selected(areas, area) {
+            continue;
+        }
+
+        let folder = places::target().join(name);
+        cmd("python3").words("-m venv").arg(&folder).run()?;
+        cmd(&folder.join("bin/pip").to_string_lossy())
+            .words("install --quiet")
+            .arg(package)
+            .run()?;
+    }
+
+    Ok(places::target())
 }
 
 /// Simulates clusters of ten to a thousand nodes.

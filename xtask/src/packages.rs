@@ -204,15 +204,17 @@ pub(crate) const STORAGE: &[Need] = &[
 /// Needs of the tests with real model servers, which install the servers themselves.
 pub(crate) const MODELS: &[Need] = &[VENV];
 
-/// Programs that the benchmark compares with Covey. `LiteLLM` is installed with pip.
-pub(crate) const PEERS: &[Need] = &[
-    program("caddy", "caddy"),
-    program("keepalived", "keepalived"),
-    program("nginx", "nginx"),
-    program("openssl", "openssl"),
-    program("parallel", "parallel"),
-    program("restic", "restic"),
-    VENV,
+/// Needs for comparing Covey with other programs, each with its area of the benchmark.
+pub(crate) const PEERS: &[(&str, Need)] = &[
+    ("address", program("keepalived", "keepalived")),
+    ("agents", VENV),
+    ("backup", program("restic", "restic")),
+    ("data", program("restic", "restic")),
+    ("gateway", program("caddy", "caddy")),
+    ("gateway", program("nginx", "nginx")),
+    ("gateway", program("openssl", "openssl")),
+    ("jobs", program("parallel", "parallel")),
+    ("models", VENV),
 ];
 
 /// Needs for rendering the icons.

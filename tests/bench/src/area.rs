@@ -1,6 +1,7 @@
 //! Areas of the benchmark.
 
 mod address;
+mod agents;
 mod backup;
 mod balancer;
 mod comms;
@@ -50,6 +51,8 @@ pub(crate) enum Area {
     Registry,
     /// Agent calls, local and remote
     Comms,
+    /// Python agents: time and rate of calls, and recovery from the loss of a node, beside Ray
+    Agents,
     /// Fail-over of agents after the loss of a node
     Supervision,
     /// Consensus of three voters: throughput, and time to recover from the loss of the leader
@@ -87,12 +90,13 @@ pub(crate) enum Area {
 }
 
 impl Area {
-    pub(crate) const ALL: [Self; 22] = [
+    pub(crate) const ALL: [Self; 23] = [
         Self::Start,
         Self::Idle,
         Self::Join,
         Self::Registry,
         Self::Comms,
+        Self::Agents,
         Self::Supervision,
         Self::Consensus,
         Self::Events,
@@ -119,6 +123,7 @@ impl Area {
             Self::Join => "join",
             Self::Registry => "registry",
             Self::Comms => "comms",
+            Self::Agents => "agents",
             Self::Supervision => "supervision",
             Self::Consensus => "consensus",
             Self::Events => "events",
@@ -139,8 +144,8 @@ impl Area {
 
     /// Measures the area. `private` is `true` if no other process uses the loopback interface.
     ///
-    /// `peers` is `Some` if other programs are measured for comparison, and holds the folder in
-    /// which `LiteLLM` is installed.
+    /// `peers` is `Some` if other programs are measured for comparison, and holds the folder with
+    /// the virtual environments of those written in Python.
     pub(crate) async fn measure(
         self,
         report: &mut Report,
@@ -153,6 +158,7 @@ impl Area {
             Self::Join => join::measure(report, private).await,
             Self::Registry => Box::pin(registry::measure(report, private)).await,
             Self::Comms => comms::measure(report).await,
+            Self::Agents => agents::measure(report, private, peers).await,
             Self::Supervision => supervision::measure(report, private).await,
             Self::Consensus => consensus::measure(report).await,
             Self::Events => Box::pin(events::measure(report)).await,

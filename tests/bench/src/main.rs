@@ -50,7 +50,7 @@ struct Arguments {
     #[arg(long)]
     json: bool,
     /// Also measure comparable tools (such as nginx, keepalived and `LiteLLM`), alternating with
-    /// Covey. FOLDER is the Python virtual environment in which `LiteLLM` is installed
+    /// Covey. FOLDER contains the Python virtual environments `litellm` and `ray`
     #[arg(long, value_name = "FOLDER")]
     peers: Option<PathBuf>,
     /// Loopback is used by this run only

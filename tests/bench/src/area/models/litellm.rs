@@ -27,7 +27,7 @@ pub(super) fn start(
     let write_result = fs::write(&path, settings.to_string());
     write_result.map_err(BenchError::io("write the settings of LiteLLM"))?;
     let workers = available_parallelism().map_or(1, NonZero::get).to_string();
-    let mut litellm = Command::new(folder.join("bin/litellm"));
+    let mut litellm = Command::new(folder.join("litellm/bin/litellm"));
     litellm
         .current_dir(site.path())
         .arg("--config")
