@@ -126,7 +126,11 @@ impl Scene {
         let admin = self.node("admin");
         admin.request(&CreateAuthority { domains: Vec::new(), replace: false });
         // Without an open pairing the panel is off, and its refusals would prove little.
-        admin.request(&PairDevice { name: named("phone"), role: DeviceRole::Operator });
+        admin.request(&PairDevice {
+            name: named("phone"),
+            role: DeviceRole::Operator,
+            person: None,
+        });
     }
 
     /// Starts the probe as an agent; returns `false` if the system cannot confine programs.

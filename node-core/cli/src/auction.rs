@@ -26,7 +26,7 @@ use super::{
     CliError, CliResult,
     args::{AccountArg, AuctionVerb, CreateArgs},
     client::Client,
-    find_node::member,
+    find_node::computer_of,
     node,
     out::Out,
     text,
@@ -160,7 +160,7 @@ async fn show(client: &Client, out: &Out, auction: u64) -> CliResult<()> {
 pub(super) async fn resolve_account(client: &Client, argument: AccountArg) -> CliResult<Account> {
     match argument {
         AccountArg::Full(account) => Ok(account),
-        AccountArg::OwnerOf(node) => Ok(Account::Owner(member(client, &node).await?)),
+        AccountArg::OwnerOf(node) => Ok(Account::Owner(computer_of(client, &node).await?)),
     }
 }
 

@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn line_has_the_sentence_with_repeats_or_body() {
         let origin = NodeId([1; 32]);
-        let names = NodeNameTable([(origin, "attic".to_owned())].into());
+        let names = NodeNameTable::with_name(origin, "attic");
         let line_of = |json| {
             let kind = EventKind::from_json(json).unwrap();
             let stamp = Stamp { wall: Wall(60_000), counter: 0, node: origin };

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use covey_node::control::ListNodes;
-use covey_node_logic::node::NodeView;
+use covey_node_logic::node::{NodeView, People};
 use covey_types::{NodeId, audience::Audience};
 
 use super::{CliError, CliResult, client::Client};
@@ -53,6 +53,30 @@ pub(super) fn named(nodes: &[NodeView]) -> Vec<(NodeId, &str)> {
 pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
     let nodes = client.request(&ListNodes {}).await?;
     node(text, &named(&nodes))
+}
+
+/// Like [`member`], but also accepts the name of a person who uses exactly one computer.
+pub(super) async fn computer_of(client: &Client, text: &str) -> CliResult<NodeId> {
+    let mut nodes = client.request(&ListNodes {}).await?;
+    let error = match node(text, &named(&nodes)) {
+        Ok(id) => return Ok(id),
+        Err(error) => error,
+    };
+
+    nodes.retain(|node| {
+        node.person
+            .as_ref()
+            .is_some_and(|name| People::is_same_name(name, text))
+    });
+    match nodes.as_slice() {
+        [] => Err(error),
+        [node] => Ok(node.id),
+        several => {
+            let names: Vec<&str> = several.iter().map(|node| node.name.as_str()).collect();
+            let names = names.join(", ");
+            Err(CliError::Failed(format!("{text} uses several computers: choose one of {names}")))
+        }
+    }
 }
 
 /// Resolves `texts` to an audience, the members that are trusted with a secret or with data.

@@ -13,7 +13,7 @@ use std::{
 use covey_node::{
     control::{
         AddCertificate, CreateAuthority, DeviceLink, DeviceView, GetHttps, HttpsView, ListDevices,
-        OwnCertificateView, PairDevice, RemoveAuthority, RevokeDevice,
+        NamePerson, OwnCertificateView, PairDevice, RemoveAuthority, RevokeDevice,
     },
     https::DeviceRole,
 };
@@ -66,9 +66,15 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<HttpsVerb>) -> 
 
 pub(super) async fn run_device(client: &Client, out: &Out, verb: DeviceVerb) -> CliResult<()> {
     match verb {
-        DeviceVerb::Pair { name, role } => {
+        DeviceVerb::Pair { name, role, person } => {
             client
-                .show(out, &PairDevice { name, role: role.into() }, describe_link)
+                .show(out, &PairDevice { name, role: role.into(), person }, describe_link)
+                .await
+        }
+        DeviceVerb::Person { device, name, none: _ } => {
+            let text = text::person_named(name.as_deref(), device.as_str());
+            client
+                .change(out, &NamePerson { name, node: None, device: Some(device) }, &text)
                 .await
         }
         DeviceVerb::Ls => {
@@ -167,10 +173,11 @@ fn device_table(devices: &[DeviceView]) -> String {
             Some(fault) => format!("{} (pair it again: {fault})", device.url),
             None => device.url.clone(),
         };
-        rows.push(vec![device.name.to_string(), role.to_owned(), paired, panel]);
+        let person = text::or_dash(device.person.as_ref());
+        rows.push(vec![device.name.to_string(), role.to_owned(), paired, person, panel]);
     }
 
-    table(&["NAME", "ROLE", ">PAIRED", "PANEL"], &rows)
+    table(&["NAME", "ROLE", ">PAIRED", "PERSON", "PANEL"], &rows)
 }
 
 /// Returns `link`, preceded by its QR code if the output is a terminal.

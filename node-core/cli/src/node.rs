@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use covey_backup::GetBackup;
 use covey_node::control::{
-    FreezePlacement, GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken,
-    RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
+    FreezePlacement, GetStatus, LabelNode, ListNodes, NamePerson, ReadNodeLog, RenameNode,
+    ReplaceToken, RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
 };
 use covey_node_logic::{
     node::{FreezeView, NetworkView, NodeView, StatusView},
@@ -83,6 +83,9 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
             set_home(&selector.client()?, out, SetHome { home: !forget }).await
         }
         NodeVerb::Rename { name } => rename(&selector.client()?, out, name).await,
+        NodeVerb::Person { name, at, none: _ } => {
+            name_person(&selector.client()?, out, name, at.as_deref()).await
+        }
         NodeVerb::Label { labels, none: _ } => set_labels(&selector.client()?, out, labels).await,
         NodeVerb::Cordon { node } => {
             let is_cordoned = true;
@@ -231,6 +234,7 @@ async fn show(client: &Client, out: &Out, member: Option<&str>) -> CliResult<()>
 
     out.result(node, || {
         let mut lines = vec![node_table(std::slice::from_ref(node))];
+        lines.extend(node.person.as_ref().map(|person| format!("used by {person}")));
         lines.extend(sensors::lines(node));
         lines.join("\n")
     });
@@ -317,7 +321,7 @@ pub(super) fn thousandths(amount: u64) -> String {
 /// Fetches the names of all members.
 pub(super) async fn names(client: &Client) -> CliResult<NodeNameTable> {
     let nodes = client.request(&ListNodes {}).await?;
-    Ok(NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect()))
+    Ok(NodeNameTable::new(nodes))
 }
 
 /// Fetches the names of all members, except with `--json`, whose output contains ids instead.
@@ -332,6 +336,23 @@ pub(super) async fn names_for(client: &Client, out: &Out) -> CliResult<NodeNameT
 async fn rename(client: &Client, out: &Out, name: String) -> CliResult<()> {
     let text = format!("renamed this computer to {name}");
     client.change(out, &RenameNode { name }, &text).await
+}
+
+async fn name_person(
+    client: &Client,
+    out: &Out,
+    name: Option<String>,
+    computer: Option<&str>,
+) -> CliResult<()> {
+    let node = match computer {
+        Some(computer) => Some(find_node::member(client, computer).await?),
+        None => None,
+    };
+
+    let text = text::person_named(name.as_deref(), computer.unwrap_or("this computer"));
+    client
+        .change(out, &NamePerson { name, node, device: None }, &text)
+        .await
 }
 
 async fn set_labels(client: &Client, out: &Out, labels: Vec<(String, String)>) -> CliResult<()> {
@@ -422,7 +443,7 @@ async fn what_if(client: &Client, out: &Out, member: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let node = find_node::node(member, &find_node::named(&nodes))?;
     let targets = client.request(&WhatIfLost { node }).await?;
-    let names = NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect());
+    let names = NodeNameTable::new(nodes);
 
     out.result(&targets, || {
         if targets.is_empty() {

@@ -48,7 +48,7 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     };
 
     let node = match to {
-        Some(to) => Some(find_node::member(client, &to).await?),
+        Some(to) => Some(find_node::computer_of(client, &to).await?),
         None => None,
     };
     let request = AskPerson {
@@ -143,7 +143,7 @@ fn question_row(question: &QuestionView, names: &NodeNameTable) -> Vec<String> {
     };
     let asked_by = match &question.agent {
         Some(agent) => agent.to_string(),
-        None => names.of(question.by),
+        None => names.person(question.by),
     };
 
     let answer = match (&question.answer, question.state) {
@@ -153,10 +153,9 @@ fn question_row(question: &QuestionView, names: &NodeNameTable) -> Vec<String> {
             "none".to_owned()
         }
     };
-    let answered_by = match (question.answered_by, &question.answered_on) {
-        (Some(node), Some(device)) => format!("{device}, through {}", names.of(node)),
-        (Some(node), None) => names.of(node),
-        (None, _) => String::new(),
+    let answered_by = match question.answered_by {
+        Some(node) => names.people().name_or_you(node, question.answered_on.as_ref()),
+        None => String::new(),
     };
 
     vec![

@@ -31,9 +31,9 @@ pub(crate) fn status_line(view: &ReservationView, names: &NodeNameTable) -> Stri
     parts.join(", ")
 }
 
-/// Returns the holder and the time of a reservation: `for attic until 18:00`.
+/// Returns the holder and the time of a reservation: `for Ann until 18:00`.
 pub(crate) fn holder_text(view: &ReservationView, names: &NodeNameTable) -> String {
-    format!("for {} {}", names.of(view.holder), time_text(view))
+    format!("for {} {}", names.person(view.holder), time_text(view))
 }
 
 pub(crate) fn span_text(terms: &ReservationTerms) -> String {

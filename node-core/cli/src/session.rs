@@ -10,8 +10,8 @@ mod subject;
 use std::time::Duration;
 
 use covey_cluster_logic::sessions::{
-    FailurePolicy, NoteKind, NoteView, ParticipantState, ProtocolView, SessionRow, SessionState,
-    SessionView, TextResult,
+    FailurePolicy, NoteKind, NoteView, ParticipantKind, ParticipantState, ParticipantView,
+    ProtocolView, SessionRow, SessionState, SessionView, TextResult,
 };
 use covey_node::control::{
     AnswerInSession, AskModels, AssessParticipant, CancelSession, GetSession, GetSessionSubject,
@@ -236,7 +236,7 @@ fn response_table(view: &SessionView, heading: &str, names: &NodeNameTable) -> S
             None => participant.remark.replace('\n', " "),
         };
         let node = participant.node.map(|node| names.of(node)).unwrap_or_default();
-        rows.push(vec![participant.label(), node, response]);
+        rows.push(vec![participant_label(participant, names), node, response]);
     }
 
     table(&[heading, "COMPUTER", "ANSWER"], &rows)
@@ -304,13 +304,17 @@ fn session_row(row: &SessionRow) -> Vec<String> {
 fn session_details(view: &SessionView, names: &NodeNameTable) -> String {
     let mut summary = headline(&view.row);
     if let Some(result) = &view.text {
-        summary.push_str(&text_result_summary(view, result));
+        summary.push_str(&text_result_summary(view, result, names));
     }
 
     let mut participants = Vec::new();
     for participant in &view.participants {
         let node = participant.node.map(|node| names.of(node)).unwrap_or_default();
-        participants.push(vec![participant.label(), node, participant.remark.clone()]);
+        participants.push(vec![
+            participant_label(participant, names),
+            node,
+            participant.remark.clone(),
+        ]);
     }
 
     let journal: Vec<_> = view
@@ -360,10 +364,12 @@ fn tally_table(view: &SessionView) -> String {
 }
 
 /// Describes the result of a session that produces a text: that text, any objections, and the cost.
-fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
+fn text_result_summary(view: &SessionView, result: &TextResult, names: &NodeNameTable) -> String {
     let mut objections = String::new();
     for (agent, objection) in &result.dissent {
-        objections.push_str(&format!("\n{} objects: {objection}", label_of(view, agent)));
+        let critic = label_of(view, agent, names);
+        let objects = text::verb_for(&critic, "object");
+        objections.push_str(&format!("\n{critic} {objects}: {objection}"));
     }
 
     let mut costs = vec![format!("{} messages", view.messages)];
@@ -379,15 +385,26 @@ fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
 }
 
 /// Returns the label under which the participant `name` is shown.
-fn label_of(view: &SessionView, name: &str) -> String {
+fn label_of(view: &SessionView, name: &str, names: &NodeNameTable) -> String {
     match view
         .participants
         .iter()
         .find(|participant| participant.agent.as_str() == name)
     {
-        Some(participant) => participant.label(),
+        Some(participant) => participant_label(participant, names),
         None => name.to_owned(),
     }
+}
+
+/// Names a participant. A person is the one who answered, or else the one who is asked.
+fn participant_label(participant: &ParticipantView, names: &NodeNameTable) -> String {
+    if let Some(ParticipantKind::Person { node: asked, .. }) = &participant.kind
+        && let Some(node) = participant.node.or(*asked)
+        && names.contains(node)
+    {
+        return names.people().name_or_you(node, participant.device.as_ref());
+    }
+    participant.label()
 }
 
 fn journal_row(view: &SessionView, note: &NoteView, names: &NodeNameTable) -> Vec<String> {
@@ -400,7 +417,7 @@ fn journal_row(view: &SessionView, note: &NoteView, names: &NodeNameTable) -> Ve
     };
 
     let concerned = note.agent.iter().chain(&note.participants);
-    let labels: Vec<String> = concerned.map(|name| label_of(view, name.as_str())).collect();
+    let labels: Vec<String> = concerned.map(|name| label_of(view, name.as_str(), names)).collect();
 
     vec![
         text::span(Duration::from_micros(note.after_us)),

@@ -4,10 +4,10 @@ use std::{collections::BTreeMap, fmt::Display, time::Duration};
 
 use covey_cluster_logic::settings;
 use covey_node::observe::event_text::Sentence;
-pub(super) use covey_node::observe::event_text::format_time;
+pub(super) use covey_node::observe::event_text::{capitalized, format_time};
 use covey_node_logic::{
     message::DiscoveryMethod,
-    node::{AgentHealth, AgentView, NodeState},
+    node::{AgentHealth, AgentView, NodeState, NodeView, People},
 };
 use covey_types::{
     Name, NodeId, Wall,
@@ -17,24 +17,47 @@ use covey_types::{
     name_claim::NameBackend,
 };
 
-/// Names of nodes; nodes without an entry are shown by short id.
+/// Names of nodes and of their people; nodes without an entry are shown by short id.
 #[derive(Debug, Default)]
-pub(super) struct NodeNameTable(pub(super) BTreeMap<NodeId, String>);
+pub(super) struct NodeNameTable {
+    names: BTreeMap<NodeId, String>,
+    members: Vec<NodeView>,
+}
 
 impl NodeNameTable {
+    pub(super) fn new(members: Vec<NodeView>) -> Self {
+        let names = members.iter().map(|node| (node.id, node.name.clone())).collect();
+        Self { names, members }
+    }
+
+    /// Creates a table with one name, and no people.
+    #[cfg(test)]
+    pub(super) fn with_name(node: NodeId, name: &str) -> Self {
+        Self { names: [(node, name.to_owned())].into(), members: Vec::new() }
+    }
+
+    pub(super) fn people(&self) -> People<'_> {
+        People::new(&self.members)
+    }
+
+    /// Returns "you" or the name of the person at `node`.
+    pub(super) fn person(&self, node: NodeId) -> String {
+        self.people().name_or_you(node, None)
+    }
+
     /// Returns the name of `node`, or else its short id.
     pub(super) fn of(&self, node: NodeId) -> String {
-        self.0.get(&node).cloned().unwrap_or_else(|| node.short())
+        self.names.get(&node).cloned().unwrap_or_else(|| node.short())
     }
 
     /// Returns `true` if the name of `node` is known.
     pub(super) fn contains(&self, node: NodeId) -> bool {
-        self.0.contains_key(&node)
+        self.names.contains_key(&node)
     }
 
     /// Renders the description of an event, with names in place of its node ids.
     pub(super) fn render(&self, sentence: &Sentence) -> String {
-        sentence.to_text(|node| self.of(node))
+        sentence.to_text(self.people(), |node| self.of(node))
     }
 }
 
@@ -116,9 +139,26 @@ pub(super) fn discovery_method(by: DiscoveryMethod) -> &'static str {
 /// Names an account for people.
 pub(super) fn account(account: &Account, names: &NodeNameTable) -> String {
     match account {
-        Account::Owner(node) => names.of(*node),
+        Account::Owner(node) => names.person(*node),
         Account::Agent(name) => name.to_string(),
         Account::Issue | Account::Fees | Account::Escrow => account.to_string(),
+    }
+}
+
+/// Confirms that the person of a computer or a device has got, or lost, a name.
+pub(super) fn person_named(name: Option<&str>, used: &str) -> String {
+    match name {
+        Some(name) => format!("{} uses {used}", name.trim()),
+        None => format!("removed the name of the person who uses {used}"),
+    }
+}
+
+/// Puts a regular verb in the present tense for `subject`: "you pay", but "Ann pays".
+pub(super) fn verb_for(subject: &str, verb: &str) -> String {
+    if subject == "you" {
+        verb.to_owned()
+    } else {
+        format!("{verb}s")
     }
 }
 

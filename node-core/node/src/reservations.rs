@@ -7,7 +7,10 @@
 use chrono::{DateTime, NaiveDateTime, Timelike as _};
 use chrono_tz::Tz;
 use covey_cluster_logic::market::reservation::{ActiveReservation, ReservationTarget};
-use covey_node_logic::{Node, node::NodeView};
+use covey_node_logic::{
+    Node,
+    node::{NodeView, People},
+};
 use covey_os::clock;
 use covey_raft::ConsensusHandle;
 use covey_types::{NodeId, Wall};
@@ -40,14 +43,11 @@ pub(crate) fn held_by_other(
         .find(|it| it.target == target && it.holder != user)
 }
 
-/// Describes a reservation: `studio is reserved for attic until 18:00`.
+/// Describes a reservation: `studio is reserved for Ann at attic until 18:00`. The computer is
+/// named because Ann is turned away too if she uses another one.
 pub(crate) fn describe(reservation: &ActiveReservation, nodes: &[NodeView]) -> String {
     let target = target_name(&reservation.target, nodes);
-    let holder = if reservation.target == ReservationTarget::Computer(reservation.holder) {
-        "its own user".to_owned()
-    } else {
-        member_name(reservation.holder, nodes)
-    };
+    let holder = People::new(nodes).name_with_computer(reservation.holder);
 
     format!("{target} is reserved for {holder} until {}", format_local_time(reservation.end))
 }

@@ -295,7 +295,19 @@ pub enum EventKind {
     /// A question to people ended, either by the answer of a person or, with `in_time` set to
     /// `false`, at its deadline or by its withdrawal. `answer` is the effective answer; the answer
     /// to a form is omitted.
-    PersonAnswered { question: u64, answer: Option<Excerpt>, in_time: bool },
+    PersonAnswered {
+        question: u64,
+        answer: Option<Excerpt>,
+        in_time: bool,
+        /// Node of the person who answered.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        by: Option<NodeId>,
+        /// Paired device on which that person answered.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        device: Option<Name>,
+    },
     /// All steps of a workflow have ended.
     WorkflowDone { workflow: Name },
     /// A workflow failed or was cancelled, and has undone its effects; `reason` lists the steps

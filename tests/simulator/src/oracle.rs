@@ -245,6 +245,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::ModelKey(_)
         | Command::Domain(_)
         | Command::Device(_)
+        | Command::NamePerson { .. }
         | Command::Report { .. }
         | Command::Register { .. }
         | Command::Deregister { .. }

@@ -150,7 +150,7 @@ fn remove_means_the_address_and_not_the_domain() {
 }
 
 fn overview_of(status: &AddressStatus) -> String {
-    overview::text(status, &NodeNameTable([(DESK, "desk".to_owned())].into()), NOW)
+    overview::text(status, &NodeNameTable::with_name(DESK, "desk"), NOW)
 }
 
 fn status(addresses: Vec<AddressView>, domain: Option<DomainView>) -> AddressStatus {

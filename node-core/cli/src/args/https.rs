@@ -47,6 +47,20 @@ pub(crate) enum DeviceVerb {
         /// What the device may do
         #[arg(long, value_enum, default_value = "responder")]
         role: DeviceRoleChoice,
+        /// Name of the person who uses the device
+        #[arg(long, value_name = "NAME")]
+        person: Option<String>,
+    },
+    /// Name the person who uses a device
+    Person {
+        /// Name of the device
+        device: Name,
+        /// The person's name, 1 to 40 characters
+        #[arg(required_unless_present = "none")]
+        name: Option<String>,
+        /// Remove the name
+        #[arg(long, conflicts_with = "name")]
+        none: bool,
     },
     /// List the paired devices
     Ls,

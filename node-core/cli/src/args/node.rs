@@ -235,6 +235,18 @@ pub(crate) enum NodeVerb {
         /// New name, 1 to 40 characters
         name: String,
     },
+    /// Name the person who uses this computer. Others see the name in votes and auctions
+    Person {
+        /// The person's name, 1 to 40 characters
+        #[arg(required_unless_present = "none")]
+        name: Option<String>,
+        /// Remove the name
+        #[arg(long, conflicts_with = "name")]
+        none: bool,
+        /// Name the person at another computer. Only an admin can
+        #[arg(long, value_name = "NODE")]
+        at: Option<String>,
+    },
     /// Replace this computer's labels. You can use labels to choose where agents run
     Label {
         /// Labels as `key=value`

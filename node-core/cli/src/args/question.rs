@@ -43,7 +43,7 @@ pub(crate) struct QuestionArgs {
     /// How long to wait for an answer
     #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = parse_span)]
     pub(crate) timeout: Duration,
-    /// Computer whose user may answer. Default: any computer
+    /// Person who may answer, by name or by computer. Default: anyone
     #[arg(long, value_name = "NODE")]
     pub(crate) to: Option<String>,
     /// Lowest role that may answer. Default: operator, or worker with `--to`

@@ -93,7 +93,8 @@ pub(crate) struct SessionArgs {
     pub(crate) about: String,
     #[command(flatten)]
     pub(crate) input: SubjectArgs,
-    /// Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`. A
+    /// Participants: the name of an agent, `model:NAME`, `person:NAME`, `person:COMPUTER` or
+    /// `person:anyone`. A
     /// model may be listed several times
     #[arg(
         long,

@@ -15,7 +15,7 @@ use covey_cluster_logic::{
 use covey_node::control::{
     GetStatus, ListReservations, ReleaseReservation, Reserve, format_local_time,
 };
-use covey_types::{Credits, NodeId, account::Account};
+use covey_types::{Credits, account::Account};
 
 use crate::{
     CliError, CliResult,
@@ -25,7 +25,7 @@ use crate::{
     node,
     out::{Out, table},
     reserved::{span_text, target_name, time_text},
-    text::{NodeNameTable, millis},
+    text::{NodeNameTable, capitalized, millis},
 };
 
 pub(crate) async fn run(client: &Client, out: &Out, verb: ReservationVerb) -> CliResult<()> {
@@ -61,7 +61,6 @@ pub(crate) async fn reserve(client: &Client, out: &Out, args: ReserveArgs) -> Cl
     };
 
     let names = node::names_for(client, out).await?;
-    let me = client.request(&GetStatus {}).await?.node;
     let name = target_name(&target, &names);
 
     let reply = client
@@ -71,7 +70,7 @@ pub(crate) async fn reserve(client: &Client, out: &Out, args: ReserveArgs) -> Cl
     let mut lines: Vec<_> = reply
         .auctions
         .iter()
-        .filter_map(|view| contest_text(view, me, &names))
+        .filter_map(|view| contest_text(view, &names))
         .collect();
     for reservation in &reply.reservations {
         lines.push(format!("{name} is yours {}", time_text(reservation)));
@@ -80,8 +79,8 @@ pub(crate) async fn reserve(client: &Client, out: &Out, args: ReserveArgs) -> Cl
     Ok(())
 }
 
-/// Tells the user of node `me` who leads a contest; `None` unless the auction is a running contest.
-fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option<String> {
+/// Tells the user who leads a contest; `None` unless the auction is a running contest.
+fn contest_text(view: &AuctionView, names: &NodeNameTable) -> Option<String> {
     let lot = view.reservation.as_ref()?;
     let Some(Account::Owner(leader)) = view.leader else {
         return None;
@@ -93,10 +92,10 @@ fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option
 
     let target = target_name(&lot.target, names);
     let remaining = write_span(Duration::from_secs(view.remaining_ms?.div_ceil(1_000)));
-    let standing = if leader == me {
+    let standing = if names.people().is_reader(leader, None) {
         format!("Your bid of {price} leads. To follow: covey auction show {number}")
     } else {
-        let leader = names.of(leader);
+        let leader = capitalized(&names.person(leader));
         format!("{leader} leads with {price}. To raise: covey auction bid {number} {min_bid}")
     };
 
@@ -158,7 +157,7 @@ fn list(reservations: &[ReservationView], names: &NodeNameTable) -> String {
             format_local_time(view.terms.start),
             format_local_time(view.terms.end),
             state.to_owned(),
-            names.of(view.holder),
+            names.person(view.holder),
             price,
             view.refund.map(|refund| refund.to_string()).unwrap_or_default(),
         ]);

@@ -1,7 +1,7 @@
 //! Text output of `covey auction` and `covey ledger`.
 //!
 //! Each function turns a reply of the node into tables and sentences. A user's account is
-//! identified by a node id, which a `NodeNameTable` replaces with the node's name.
+//! identified by a node id, which a `NodeNameTable` replaces with the person's name.
 //!
 //! The *lot* is what an auction sells, and the *reserve* is the lowest price that the seller
 //! accepts. In the ledger, a *posting* moves credits between accounts, and a *hold* sets credits
@@ -24,7 +24,7 @@ use covey_types::account::Account;
 
 use crate::{
     out::table,
-    text::{NodeNameTable, account, format_time},
+    text::{NodeNameTable, account, capitalized, format_time, verb_for},
 };
 
 /// Formats the table of `covey auction ls`.
@@ -174,7 +174,12 @@ fn bids_table(bids: &[BidRow], names: &NodeNameTable) -> String {
 fn outcome_text(outcome: &AuctionOutcome, names: &NodeNameTable) -> String {
     let summary = match &outcome.sale {
         Some(sale) => {
-            format!("{} bid {} and pays {}.", account(&sale.winner, names), sale.bid, sale.price)
+            let mut winner = account(&sale.winner, names);
+            let pays = verb_for(&winner, "pay");
+            if matches!(sale.winner, Account::Owner(_)) {
+                winner = capitalized(&winner);
+            }
+            format!("{winner} bid {} and {pays} {}.", sale.bid, sale.price)
         }
         None => "Not sold.".to_owned(),
     };
@@ -260,12 +265,11 @@ pub(super) fn accounts(accounts: &[AccountView], names: &NodeNameTable) -> Strin
             Account::Agent(_) => view.node.map(|node| names.of(node)).unwrap_or_default(),
             Account::Issue | Account::Fees | Account::Escrow => String::new(),
         };
-        rows.push(vec![
-            view.account.to_string(),
-            node_name,
-            view.balance.to_string(),
-            view.held.to_string(),
-        ]);
+        let holder = match &view.account {
+            Account::Owner(node) if names.contains(*node) => names.person(*node),
+            other => other.to_string(),
+        };
+        rows.push(vec![holder, node_name, view.balance.to_string(), view.held.to_string()]);
     }
 
     table(&["ACCOUNT", "COMPUTER", "CREDITS", "HELD"], &rows)

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use covey_node::control::{ChangeSettings, GetCoordination, Invite, Join};
+use covey_node::control::{ChangeSettings, GetCoordination, Invite, Join, NamePerson};
 use covey_raft::RaftRole;
 use covey_types::NodeId;
 use futures::future::{join_all, try_join_all};
@@ -30,6 +30,9 @@ const SETTINGS: [(&str, &str); 5] = [
     ("alerts.memory", "0"),
     ("alerts.disk", "0"),
 ];
+
+/// People at desk, attic and studio. The user sees the one at their own computer as "you".
+const PEOPLE: [&str; 3] = ["Sam", "Ann", "Omar"];
 
 #[derive(Debug)]
 pub(super) struct Cluster {
@@ -114,6 +117,10 @@ impl Cluster {
                 computer.call::<Join>(json!({ "link": invite.link })).await
             })
             .await?;
+        }
+
+        for (computer, name) in self.computers().into_iter().zip(PEOPLE) {
+            retry(SETUP_TIMEOUT, || computer.call::<NamePerson>(json!({ "name": name }))).await?;
         }
 
         retry(SETUP_TIMEOUT, || self.check_voters()).await

@@ -177,7 +177,12 @@ impl Questions {
             .ok_or(QuestionError::Unknown { question })?;
         debug_assert!(entry.end.is_none(), "Q1: question {question} ends twice");
 
-        let in_time = matches!(end, QuestionEnd::Answered { .. });
+        let (by, device) = match &end {
+            QuestionEnd::Answered { by, device, .. } => (Some(*by), device.clone()),
+            QuestionEnd::Expired | QuestionEnd::Withdrawn => (None, None),
+        };
+        let in_time = by.is_some();
+
         // The details were only needed for answering, and can be large.
         let plan = QuestionPlan { details: None, ..entry.plan };
         let entry = PersonQuestion { plan, end: Some(end), ..entry };
@@ -190,7 +195,7 @@ impl Questions {
         } else {
             None
         };
-        events.push(EventKind::PersonAnswered { question, answer, in_time });
+        events.push(EventKind::PersonAnswered { question, answer, in_time, by, device });
 
         self.ended.push_back(entry);
         if self.ended.len() > Self::MAX_ENDED {

@@ -99,14 +99,19 @@ fn answer_after_the_end_is_refused_and_the_first_answer_or_default_counts() {
     assert_eq!(log.answer(ATTIC, expired_id, "true"), late_answer);
     assert_eq!(log.question(answered_id).answer(), Some("true"));
     assert_eq!(log.question(expired_id).answer(), Some("false"), "the default");
-    let answered_event = |question, answer, in_time| EventKind::PersonAnswered {
+    let answered_event = |question, answer, by: Option<NodeId>| EventKind::PersonAnswered {
         question,
         answer: Some(Excerpt::new(answer)),
-        in_time,
+        in_time: by.is_some(),
+        by,
+        device: None,
     };
     assert_eq!(
         log.events()[2..],
-        [answered_event(answered_id, "true", true), answered_event(expired_id, "false", false)]
+        [
+            answered_event(answered_id, "true", Some(KITCHEN)),
+            answered_event(expired_id, "false", None)
+        ]
     );
 }
 

@@ -62,6 +62,7 @@ impl Session {
             instance: *instance,
             state: ParticipantState::Idle,
             answered: false,
+            device: None,
         });
         let mut session = Self {
             id,

@@ -95,10 +95,11 @@ impl PersonTurns {
         });
     }
 
-    /// Removes the first turn whose question has ended, and returns it with its outcome.
+    /// Removes the first turn whose question has ended, and returns it with its outcome. Notes the
+    /// device of an answer in the session.
     fn take_ended(
         &mut self,
-        sessions: &BTreeMap<u64, Session>,
+        sessions: &mut BTreeMap<u64, Session>,
         questions: &Questions,
     ) -> Option<(PersonTurn, ParticipantAnswer)> {
         let (question, end) = self.0.keys().find_map(|&question| {
@@ -107,10 +108,17 @@ impl PersonTurns {
         })?;
         let turn = self.0.remove(&question)?;
 
-        let outcome = if let QuestionEnd::Answered { by, answer, .. } = end
-            && let Some(request) = sessions.get(&turn.session).and_then(Session::request)
+        let outcome = if let QuestionEnd::Answered { by, answer, device, .. } = end
+            && let Some(session) = sessions.get_mut(&turn.session)
+            && let Some(request) = session.request()
         {
             let response = response_of(&request, answer).to_string();
+            for participant in &mut session.participants {
+                if participant.agent == turn.person {
+                    participant.device.clone_from(device);
+                }
+            }
+
             // The epoch is a placeholder, because only agents have epochs. No signature is needed,
             // because no other node has relayed the answer.
             ParticipantAnswer::Answered { epoch: Epoch(0), node: *by, response, signature: None }
@@ -176,7 +184,7 @@ impl PersonTurn {
 
 /// Returns the question of the current round to a participant; `None` unless that is a person.
 fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<QuestionPlan> {
-    let Some(&ParticipantKind::Person { node }) = session.plan.kinds.get(participant) else {
+    let Some(&ParticipantKind::Person { node, .. }) = session.plan.kinds.get(participant) else {
         return None;
     };
     let request = session.request()?;

@@ -65,15 +65,19 @@ pub enum ParticipantKind {
     Person {
         /// Node of the person; `None`: any operator.
         node: Option<NodeId>,
+        /// Name of that person at the start, for the texts that the session stores.
+        #[serde(default)]
+        name: Option<String>,
     },
 }
 
-/// Returns how a participant is called in a sentence: "the person at attic" for the person
-/// `person/attic`, and simply the name for a model or an agent.
+/// Returns how a participant is called in a sentence: "Ann" or "the person at attic" for the
+/// person `person/attic`, and simply the name for a model or an agent.
 pub(super) fn participant_label(name: &Name, kind: Option<&ParticipantKind>) -> String {
     match kind {
-        Some(ParticipantKind::Person { node: None }) => "a person".to_owned(),
-        Some(ParticipantKind::Person { node: Some(_) }) => {
+        Some(ParticipantKind::Person { name: Some(name), .. }) => name.clone(),
+        Some(ParticipantKind::Person { node: None, .. }) => "a person".to_owned(),
+        Some(ParticipantKind::Person { node: Some(_), .. }) => {
             format!("the person at {}", name.as_str().trim_start_matches("person/"))
         }
         Some(ParticipantKind::Model { .. }) | None => name.to_string(),
@@ -289,15 +293,16 @@ impl SessionPlan {
         Ok(())
     }
 
-    /// Checks that each model and person is a participant, and that no model has too long a name.
+    /// Checks that each model and person is a participant, and that none has too long a name.
     fn check_kinds(&self) -> Result<(), SessionError> {
         for (name, kind) in &self.kinds {
             if self.participants.iter().all(|(participant, _)| participant != name) {
                 let option = "participants".to_owned();
                 return Err(SessionError::Option { option, problem: InvalidOption::Unknown });
             }
-            if let ParticipantKind::Model { model } = kind
-                && model.len() > Self::MAX_MODEL_BYTES
+            if let ParticipantKind::Model { model: label }
+            | ParticipantKind::Person { name: Some(label), .. } = kind
+                && label.len() > Self::MAX_MODEL_BYTES
             {
                 return Err(SessionError::TooLong);
             }

@@ -73,6 +73,9 @@ pub struct Participant {
     pub state: ParticipantState,
     /// `true` if the participant has answered in any round.
     pub answered: bool,
+    /// Paired device on which a person gave the latest answer.
+    #[serde(default)]
+    pub device: Option<Name>,
 }
 
 /// Identifies one instance of an agent. A newer instance has a higher epoch.

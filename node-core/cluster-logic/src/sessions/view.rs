@@ -125,6 +125,10 @@ pub struct ParticipantView {
     pub kind: Option<ParticipantKind>,
     /// `true` if the response is advice for the people, and is not counted.
     pub advises: bool,
+    /// Device, paired with `node`, on which a person answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub device: Option<Name>,
 }
 
 impl ParticipantView {
@@ -271,6 +275,7 @@ impl Session {
                     assessed: self.assessed.get(&participant.agent).copied(),
                     kind: self.plan.kinds.get(&participant.agent).cloned(),
                     advises: self.run.is_adviser(index),
+                    device: participant.device.clone(),
                 });
 
         SessionView {

@@ -308,6 +308,10 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::AgentBackup(_)
         | SharedKey::FormerBackup(_) => Role::Admin,
 
+        // Every member names its own people.
+        SharedKey::PersonName(subject, _) if *subject == node => Role::Observer,
+        SharedKey::PersonName(..) => Role::Admin,
+
         // Only an admin writes a secret, or chooses its readers, in the name of another owner.
         SharedKey::Secret(_) => match value {
             SharedValue::Secret(secret) if secret.owner != node => Role::Admin,

@@ -100,6 +100,7 @@ impl Command {
             | Self::LeaveCluster
             | Self::Retire
             | Self::Rename { .. }
+            | Self::NamePerson { .. }
             | Self::SetLabels { .. }
             | Self::SetPrograms { .. }
             | Self::SetPortable { .. }
@@ -330,6 +331,9 @@ impl Node {
             }
 
             Command::Rename { name } => self.rename(now, &name)?,
+            Command::NamePerson { node, device, name } => {
+                self.name_person(node, device, name.as_deref())?;
+            }
             Command::SetLabels { labels } => self.set_labels(now, labels)?,
             Command::SetPrograms { programs } => self.set_programs(now, programs),
             Command::SetPortable { portable } => {

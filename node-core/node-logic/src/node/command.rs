@@ -167,6 +167,8 @@ pub enum Command {
         /// New name, 1 to 40 characters.
         name: String,
     },
+    /// Names the person who uses a member, or one of its devices; `None` removes the name.
+    NamePerson { node: NodeId, device: Option<Name>, name: Option<String> },
     /// Labels this node.
     SetLabels {
         /// Complete set of labels.

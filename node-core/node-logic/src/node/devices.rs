@@ -159,7 +159,7 @@ impl Node {
         self.gossip.share(now, SharedKey::Device(id), value, &mut self.out);
     }
 
-    fn unrevoked_devices(&self) -> impl Iterator<Item = DomainDevice> {
+    pub(super) fn unrevoked_devices(&self) -> impl Iterator<Item = DomainDevice> {
         let revoked = self.revoked_devices();
         self.device_records()
             .filter(move |(id, _)| !revoked.contains(id))

@@ -34,7 +34,7 @@ use crate::{
     name_registry::{NamespaceView, Registry},
     node::{
         AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, Node,
-        NodeState, NodeView, PeerOpinionView, PlacementView, SlowdownView, StatusView,
+        NodeState, NodeView, PeerOpinionView, People, PlacementView, SlowdownView, StatusView,
         machine::local_view,
     },
     pairing::PairingView,
@@ -191,7 +191,8 @@ impl Node {
             .iter()
             .filter(|agent| agent.phase == Some(AgentPhase::Running))
             .count();
-        let problems = self.problems_with(nodes);
+        let mut problems = self.problems_with(nodes);
+        People::new(nodes).address(&mut problems);
 
         StatusView {
             node: self.me,
@@ -306,6 +307,8 @@ impl Node {
             disk_used_mib: sensors.disk_used_mib,
             network_bytes_per_s: sensors.network_bytes_per_s,
             gpus: sensors.gpus.into_iter().map(Into::into).collect(),
+            person: self.person_name(id, None),
+            device_people: self.device_people(id),
         }
     }
 

@@ -177,6 +177,14 @@ pub struct NodeView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<GpuView>>")]
     pub gpus: Vec<GpuView>,
+    /// Name of the person who uses the computer. It grants no rights.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub person: Option<String>,
+    /// Names of the people who open the computer's panel on a paired device, by device.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(optional, as = "Option<BTreeMap<String, String>>")]
+    pub device_people: BTreeMap<Name, String>,
 }
 
 /// GPU of a member. Values that are not measured are absent, as while the GPU is suspended.

@@ -88,16 +88,6 @@ impl Remedy {
         Self::open("Bid", &line, &format!("auctions/{auction}"))
     }
 
-    /// Shows an auction.
-    #[must_use]
-    pub fn view_auction(auction: u64) -> Self {
-        Self::open(
-            "View auction",
-            &format!("auction show {auction}"),
-            &format!("auctions/{auction}"),
-        )
-    }
-
     /// Shows a member.
     #[must_use]
     pub fn view_node(node: NodeId, name: &str) -> Self {

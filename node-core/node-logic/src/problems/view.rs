@@ -39,6 +39,23 @@ pub struct ProblemView {
     /// Member whose absence causes the problem.
     #[serde(skip)]
     pub waits_for: Option<NodeId>,
+    /// Both forms of `text`, if the problem concerns the person at the computer `subject`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub personal: Option<PersonalText>,
+    /// Member whose person causes the state on purpose, and therefore does not see it as a problem.
+    #[serde(skip)]
+    pub wanted_by: Option<NodeId>,
+}
+
+/// Sentence about a person. A paired device chooses the form itself, because it may belong to
+/// another person than its computer does.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct PersonalText {
+    /// Form for that person, with "you".
+    pub own: String,
+    /// Form for all others, with the name.
+    pub others: String,
 }
 
 impl ProblemView {
@@ -58,6 +75,8 @@ impl ProblemView {
             dismissed: false,
             affects: Vec::new(),
             waits_for: None,
+            personal: None,
+            wanted_by: None,
         }
     }
 

@@ -298,6 +298,8 @@ pub enum SharedKey {
     Address(AddressUse),
     /// Clients and port of a service under the domain.
     ServiceAccess(Name),
+    /// Name of the person who uses a node, or a device that was paired through that node.
+    PersonName(NodeId, Option<Name>),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -449,6 +451,8 @@ pub enum SharedValue {
     Address(Arc<VirtualAddress>),
     /// Clients and port of a service under the domain.
     ServiceAccess(Arc<ServiceAccessRecord>),
+    /// Name of a person.
+    PersonName(String),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

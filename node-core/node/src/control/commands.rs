@@ -782,6 +782,9 @@ crate::commands! {
     "person.answer" person::answer: AnswerQuestion => (),
         Worker T0 "Answer a question" "Answer a question of an agent or a program; the first answer \
         counts." ["approve", "reject", "choose", "form"];
+    "person.name" person::name: NamePerson => (),
+        Observer T0 "Name a person" "Set or remove the name of the person who uses a computer or a \
+        paired device." ["user", "owner", "people", "who"];
     "person.questions" person::questions: ListQuestions => Vec<QuestionView>,
         Observer Read "List questions to people" "List open and recent questions with their answers."
         ["approval", "waiting", "human"];

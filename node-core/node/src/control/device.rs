@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use covey_node_logic::{
     Command, CommandError, Node,
-    node::{DeviceCommand, DomainDevice},
+    node::{DeviceCommand, DomainDevice, People},
     outbox::Entrance,
     records::DeviceRecord,
 };
@@ -71,6 +71,9 @@ pub struct PairDevice {
     /// Name of the device, unique among those that this node lists.
     pub name: Name,
     pub role: DeviceRole,
+    /// Name of the person who uses the device; default: none.
+    #[ts(optional)]
+    pub person: Option<String>,
 }
 
 /// Revokes a device, or its unused link; its open requests and subscriptions end.
@@ -102,6 +105,10 @@ pub struct DeviceView {
     pub url: String,
     /// Reason why the device has to be paired again; `None` if its key is valid.
     pub fault: Option<String>,
+    /// Name of the person who uses the device.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub person: Option<String>,
 }
 
 /// Result of a revocation.
@@ -121,7 +128,13 @@ pub(super) async fn list(control: &Control, _: ListDevices) -> ApiResult<Vec<Dev
             paired: key.created,
             url: own_panel_url(control),
             fault: None,
+            person: None,
         });
+    }
+
+    let people = control.node.read(|node| node.device_people(node.id())).await?;
+    for view in &mut views {
+        view.person = people.get(&view.name).cloned();
     }
 
     views.sort_by(|left, right| left.name.cmp(&right.name));
@@ -141,12 +154,14 @@ fn domain_device_views(node: &Node) -> Vec<DeviceView> {
             paired: record.created,
             url: format!("https://{}.{}", Entrance::PANEL_LABEL, record.domain),
             fault: fault.map(|fault| fault.to_string()),
+            person: None,
         })
         .collect()
 }
 
 pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<DeviceLink> {
-    let PairDevice { name, role } = request;
+    let PairDevice { name, role, person } = request;
+    check_person_name(person.as_deref())?;
     let (panel, url) = best_panel(control).await?;
 
     let devices = list(control, ListDevices {}).await?;
@@ -159,12 +174,33 @@ pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<De
 
     // The pairing replaces an unused link or an invalid key with this name.
     revoke_all(control, &name).await?;
-    let code = panel.begin_pairing(control, name, role).await?;
+    let code = panel.begin_pairing(control, name.clone(), role).await?;
+    if person.is_some() {
+        label_device(control, name, person).await?;
+    }
+
     Ok(DeviceLink {
         link: format!("{url}/#pair={code}"),
         needs_certificate: panel == DevicePanel::Computer,
         expires: clock::wall() + DeviceRecord::PAIRING_TIME,
     })
+}
+
+/// Checks the name of a person, with an error that states the rules.
+pub(super) fn check_person_name(name: Option<&str>) -> ApiResult<()> {
+    if name.is_none_or(|name| People::valid_name(name).is_some()) {
+        return Ok(());
+    }
+
+    let max = Node::MAX_NAME_LEN;
+    let reason = format!("a person's name has 1 to {max} characters, and isn't `you` or `anyone`");
+    Err(ErrorCode::BadArguments { reason }.into())
+}
+
+async fn label_device(control: &Control, device: Name, name: Option<String>) -> ApiResult<()> {
+    control
+        .execute(Command::NamePerson { node: control.node.id(), device: Some(device), name })
+        .await
 }
 
 /// Returns the panel for a device that is paired on this node now, and its address.
@@ -226,6 +262,11 @@ pub(super) async fn revoke(
 
 /// Revokes the keys and codes with this name that this node may revoke; `true` if there was one.
 async fn revoke_all(control: &Control, name: &Name) -> ApiResult<bool> {
+    // The next device with this name may be someone else's. A failure must not keep a key valid.
+    if let Err(error) = label_device(control, name.clone(), None).await {
+        tracing::debug!(?error, "name of the person of a device was not removed");
+    }
+
     let device = name.clone();
     let admins = control
         .node

@@ -1,4 +1,4 @@
-//! Commands about questions to people.
+//! Commands about people: their names, and questions to them.
 //!
 //! A program can ask people for an approval, a choice or a filled-in form. The question is stored
 //! in the Raft log, so that it can be answered on any computer and only the first answer counts.
@@ -14,16 +14,30 @@ use covey_cluster_logic::{
     },
     request_key::IdempotencyKey,
 };
+use covey_node_logic::Command;
 use covey_os::clock;
 use covey_raft::{PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup};
-use covey_types::{ClusterId, NodeId, certificate::Role, time::Wall};
+use covey_types::{ClusterId, Name, NodeId, certificate::Role, time::Wall};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::sleep;
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, caller::Caller, dispatch::key};
+use super::{ApiResult, Control, ErrorCode, ListDevices, caller::Caller, device, dispatch::key};
 use crate::questions::form::Form;
+
+/// Names the person who uses a computer or a paired device. A name grants no rights.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct NamePerson {
+    /// Name of 1 to 40 characters; without it, the name is removed.
+    pub name: Option<String>,
+    /// Computer of the person; default: this one. Another computer needs the role `admin`.
+    pub node: Option<NodeId>,
+    /// Device of the person, among those that this node lists; excludes `node`.
+    pub device: Option<Name>,
+}
 
 /// Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer
 /// is `true` to approve, or `false` to reject.
@@ -80,6 +94,27 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Time for which the submission of an answer is retried. It outlasts several elections, so that a
 /// person need not answer twice after the loss of the leader.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) async fn name(control: &Control, request: NamePerson) -> ApiResult<()> {
+    let NamePerson { name, node, device } = request;
+    device::check_person_name(name.as_deref())?;
+
+    if let Some(device) = &device {
+        if node.is_some() {
+            let reason = "either a computer or a device".to_owned();
+            return Err(ErrorCode::BadArguments { reason }.into());
+        }
+
+        let devices = device::list(control, ListDevices {}).await?;
+        if devices.iter().all(|paired| paired.name != *device) {
+            let reason = format!("no device called {device} is paired with this computer");
+            return Err(ErrorCode::BadArguments { reason }.into());
+        }
+    }
+
+    let node = node.unwrap_or_else(|| control.node.id());
+    control.execute(Command::NamePerson { node, device, name }).await
+}
 
 pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
     let key = key(request.key.clone())?;

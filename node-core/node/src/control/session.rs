@@ -50,7 +50,8 @@ pub struct StartSession {
     #[serde(default)]
     #[ts(optional, as = "Option<BTreeMap<String, String>>")]
     pub options: BTreeMap<String, String>,
-    /// Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`. A
+    /// Participants: the name of an agent, `model:NAME`, `person:NAME`, `person:COMPUTER` or
+    /// `person:anyone`. A
     /// model may be listed several times.
     pub participants: Option<Vec<String>>,
     /// Capabilities: selects the agents that have all of them.
@@ -376,7 +377,11 @@ async fn find_participants(
             if texts.iter().any(|text| text.starts_with(participants::PERSON)) {
                 let views = caller.view_now().await?;
                 let workers = views.nodes.iter().filter(|node| node.role >= Role::Worker);
-                members.extend(workers.map(|node| (node.id, node.name.clone())));
+                members.extend(workers.map(|node| participants::Member {
+                    id: node.id,
+                    name: node.name.clone(),
+                    person: node.person.clone(),
+                }));
             }
 
             participants::resolve(&texts, &members).map_err(bad_arguments)

@@ -7,6 +7,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use covey_cluster_logic::questions::QuestionView;
 use covey_node_logic::{
     Node,
+    node::People,
     problems::{NotificationContent, ProblemKey, ProblemSeverity},
 };
 use covey_types::{Wall, alert::Subject};
@@ -174,11 +175,23 @@ impl OutgoingMessage {
             Some(addressee) => format!(" on {}", node.subject_name(&Subject::Node(addressee))),
             None => String::new(),
         };
-        let detail = format!("Asked {asker}. Open Covey{on_computer} to answer.");
+        let nodes = node.nodes();
+        let addressee = question
+            .node
+            .and_then(|addressee| People::new(&nodes).label(addressee, None));
+
+        // Several people may read a receiver, so the message names the person and never says "you".
+        let for_person = addressee.map(|name| format!("For {name}. ")).unwrap_or_default();
+        let mut detail = format!("{for_person}Asked {asker}. Open Covey{on_computer} to answer.");
+
+        let link = panels.question_link(question, |member| node.role_of(member));
+        if link.is_none() {
+            detail.push_str(" To answer from a phone, pair it in Covey's settings.");
+        }
 
         let id = format!("question/{}/{}", question.id, question.at.0);
         let message = Self::new(id, MessageLevel::Question, &question.text, &detail);
-        Self { link: panels.question_link(question, |member| node.role_of(member)), ..message }
+        Self { link, ..message }
     }
 
     fn new(id: String, level: MessageLevel, text: &str, detail: &str) -> Self {

@@ -15,6 +15,7 @@ mod event;
 mod tests;
 
 use chrono::{DateTime, Utc};
+use covey_node_logic::node::People;
 use covey_types::{Name, NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -31,6 +32,9 @@ pub struct Sentence(Vec<SentencePart>);
 pub enum SentencePart {
     /// Node, shown by its current name.
     Node(NodeId),
+    /// Person at a node or on one of its paired devices, shown by name or as "you". The words
+    /// around it fit both.
+    Person { node: NodeId, device: Option<Name> },
     /// Agent.
     Agent(Name),
     /// Schedule.
@@ -49,11 +53,16 @@ pub enum SentencePart {
 impl Sentence {
     /// Renders the sentence as plain text, with times in UTC.
     #[must_use]
-    pub fn to_text(&self, node_name: impl Fn(NodeId) -> String) -> String {
+    pub fn to_text(&self, people: People<'_>, node_name: impl Fn(NodeId) -> String) -> String {
         self.0
             .iter()
-            .map(|part| match part {
+            .enumerate()
+            .map(|(index, part)| match part {
                 SentencePart::Node(node) => node_name(*node),
+                SentencePart::Person { node, device } => {
+                    let name = people.name_or_you(*node, device.as_ref());
+                    if index == 0 { capitalized(&name) } else { name }
+                }
                 SentencePart::Agent(name) | SentencePart::Schedule(name) => name.to_string(),
                 SentencePart::Session(number) | SentencePart::Auction(number) => number.to_string(),
                 SentencePart::Time(wall) => format_time(*wall),
@@ -117,6 +126,16 @@ pub fn format_time(wall: Wall) -> String {
 
     // Unlike `Display`, the `Debug` form of a time follows RFC 3339.
     format!("{time:?}")
+}
+
+/// Returns `words` as the beginning of a sentence.
+#[must_use]
+pub fn capitalized(words: &str) -> String {
+    let mut letters = words.chars();
+    match letters.next() {
+        Some(first) => first.to_uppercase().chain(letters).collect(),
+        None => String::new(),
+    }
 }
 
 fn agent(name: &Name) -> SentencePart {

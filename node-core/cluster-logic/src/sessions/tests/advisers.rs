@@ -151,7 +151,7 @@ fn scores_of_a_person_replace_those_of_other_judges() {
 }
 
 fn with_people(protocol: &str, people: usize, options: &[(&str, &str)]) -> SessionPlan {
-    let person = |person| (name(person), ParticipantKind::Person { node: Some(OTHER) });
+    let person = |person| (name(person), ParticipantKind::Person { node: Some(OTHER), name: None });
     let kinds = agents(3 + people).skip(3).map(person).collect();
     SessionPlan { kinds, ..plan(protocol, 3 + people, options) }
 }

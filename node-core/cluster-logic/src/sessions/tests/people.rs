@@ -86,7 +86,7 @@ fn sessions_keep_to_the_limit_of_open_questions() {
 
 /// Starts a session in which the participant `person` is the user of the node `OTHER`.
 fn start(state: &mut ClusterState, protocol: &str, participants: usize, person: &str) -> u64 {
-    let kinds = [(name(person), ParticipantKind::Person { node: Some(OTHER) })].into();
+    let kinds = [(name(person), ParticipantKind::Person { node: Some(OTHER), name: None })].into();
     let subject = "Deploy?".to_owned();
     let plan = SessionPlan { subject, kinds, ..plan(protocol, participants, &[]) };
     let response = apply(state, STEWARD, SessionCommand::Start(Box::new(plan)));

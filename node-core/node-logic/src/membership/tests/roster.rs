@@ -93,6 +93,18 @@ fn only_an_admin_writes_a_key_for_the_account_of_another_owner() {
     assert!(!roster.permits(&key, stamp_of(peer(1)), &value));
 }
 
+#[test]
+fn only_an_admin_names_the_person_at_another_computer() {
+    let mut roster = roster_of(1);
+    let ann = SharedValue::PersonName("Ann".to_owned());
+    let stamp_of = |node| Stamp { wall: Wall(4), counter: 0, node };
+    let person_at = |node| SharedKey::PersonName(node, None);
+
+    assert!(roster.permits(&person_at(peer(1)), stamp_of(peer(1)), &ann));
+    assert!(roster.permits(&person_at(peer(1)), stamp_of(ME), &ann));
+    assert!(!roster.permits(&person_at(ME), stamp_of(peer(1)), &ann));
+}
+
 fn roster_of(peers: u8) -> Roster {
     let key = SigningKey::from_bytes(&[7; 32]);
     let own_certificate = Certificate::for_founder(&key, ME, Wall(1));

@@ -12,7 +12,7 @@ use covey_types::{
 use super::thresholds::is_symptom;
 use crate::{
     metrics::AlertThresholds,
-    node::{AgentHealth, Node},
+    node::{AgentHealth, Node, People},
     problems::{ProblemKey, ProblemKind, ProblemView, rule_title},
     records::PeerState,
     supervision::name_of,
@@ -65,7 +65,8 @@ impl Node {
             return Some(format!("{name} is no longer in the cluster"));
         }
         if rule == AlertRule::Problem(ProblemKind::ReservationContested) {
-            return Some(format!("No auction is waiting for a bid from {name} any more"));
+            let holder = People::new(&self.nodes()).name(node, None);
+            return Some(format!("No auction is waiting for a bid from {holder} any more"));
         }
 
         // Nothing is known about the problems of a member that does not answer.

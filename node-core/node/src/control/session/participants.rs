@@ -1,9 +1,10 @@
-//! Parses participants as people write them: `NAME`, `model:NAME` and `person:COMPUTER`.
+//! Parses participants as people write them: `NAME`, `model:NAME` and `person:NAME`.
 //!
 //! Within a session, every participant needs a distinct `Name`. An agent has one already. Models
 //! and people get a derived name, such as `model/qwen3-8b` or `person/attic`.
 
 use covey_cluster_logic::sessions::ParticipantKind;
+use covey_node_logic::node::People;
 use covey_types::{Name, NodeId};
 
 /// Prefix of a model.
@@ -16,6 +17,13 @@ const ANYONE: &str = "anyone";
 /// such as `.2`.
 const MAX_SLUG_LEN: usize = 48;
 
+/// Computer whose person may answer.
+pub(super) struct Member {
+    pub(super) id: NodeId,
+    pub(super) name: String,
+    pub(super) person: Option<String>,
+}
+
 /// Participant with the name that it has in the session.
 pub(super) struct NamedParticipant {
     pub(super) name: Name,
@@ -27,18 +35,18 @@ impl NamedParticipant {
     /// Returns `true` if the person at `node` could also answer as this participant. `None` stands
     /// for anyone.
     fn overlaps_person(&self, node: Option<NodeId>) -> bool {
-        let Some(ParticipantKind::Person { node: own_node }) = &self.kind else {
+        let Some(ParticipantKind::Person { node: own_node, .. }) = &self.kind else {
             return false;
         };
         own_node.is_none() || node.is_none() || *own_node == node
     }
 }
 
-/// Resolves participants; `members` lists the ids and names of the nodes that may answer. A model
-/// may be listed several times, and then gets the names `model/NAME`, `model/NAME.2`, and so on.
+/// Resolves participants. A model may be listed several times, and then gets the names
+/// `model/NAME`, `model/NAME.2`, and so on.
 pub(super) fn resolve(
     texts: &[String],
-    members: &[(NodeId, String)],
+    members: &[Member],
 ) -> Result<Vec<NamedParticipant>, String> {
     let mut participants: Vec<NamedParticipant> = Vec::new();
     for text in texts {
@@ -49,13 +57,16 @@ pub(super) fn resolve(
 
             let label = model.strip_suffix(":latest").unwrap_or(model);
             (format!("model/{}", slug(label)), ParticipantKind::Model { model: model.to_owned() })
-        } else if let Some(computer) = text.strip_prefix(PERSON) {
-            let (node, label) = find_person(computer, members)?;
+        } else if let Some(person) = text.strip_prefix(PERSON) {
+            let member = find_person(person, members)?;
+            let node = member.map(|member| member.id);
             if participants.iter().any(|other| other.overlaps_person(node)) {
                 return Err(format!("with {text}, one person could answer twice"));
             }
 
-            (format!("person/{}", slug(label)), ParticipantKind::Person { node })
+            let label = member.map_or(ANYONE, |member| member.name.as_str());
+            let name = member.and_then(|member| member.person.clone());
+            (format!("person/{}", slug(label)), ParticipantKind::Person { node, name })
         } else {
             let name = Name::new(text).map_err(|error| format!("participant {text:?}: {error}"))?;
             participants.push(NamedParticipant { name, kind: None });
@@ -88,23 +99,40 @@ fn free_name(stem: &str, max_number: usize, taken: &[NamedParticipant]) -> Optio
     None
 }
 
-/// Returns the node and the name of a computer that is given by name or id. The node is `None` for
-/// `anyone`.
-fn find_person<'a>(
-    computer: &str,
-    members: &'a [(NodeId, String)],
-) -> Result<(Option<NodeId>, &'a str), String> {
-    if computer == ANYONE {
-        return Ok((None, ANYONE));
+/// Returns the computer that is given by its name, its id or its person; `None` for `anyone`.
+fn find_person<'a>(text: &str, members: &'a [Member]) -> Result<Option<&'a Member>, String> {
+    if text == ANYONE {
+        return Ok(None);
     }
 
-    let mut matches = members.iter().filter(|(id, name)| {
-        name.eq_ignore_ascii_case(computer) || Name::from_node_id(*id).as_str() == computer
+    // Computers come first, so that no name of a person diverts a question from its computer.
+    let mut matches = members.iter().filter(|member| {
+        member.name.eq_ignore_ascii_case(text) || Name::from_node_id(member.id).as_str() == text
     });
     match (matches.next(), matches.next()) {
-        (Some((id, name)), None) => Ok((Some(*id), name.as_str())),
-        (Some(_), Some(_)) => Err(format!("several computers are called {computer}: use the id")),
-        (None, _) => Err(format!("no computer called {computer} may answer in sessions")),
+        (Some(member), None) => return Ok(Some(member)),
+        (Some(_), Some(_)) => {
+            return Err(format!("several computers are called {text}: use the id"));
+        }
+        (None, _) => {}
+    }
+
+    let computers: Vec<&Member> = members
+        .iter()
+        .filter(|member| {
+            member
+                .person
+                .as_ref()
+                .is_some_and(|name| People::is_same_name(name, text))
+        })
+        .collect();
+    match computers.as_slice() {
+        [] => Err(format!("no person and no computer called {text} may answer in sessions")),
+        [member] => Ok(Some(*member)),
+        several => {
+            let names: Vec<&str> = several.iter().map(|member| member.name.as_str()).collect();
+            Err(format!("{text} uses several computers: choose one of {}", names.join(", ")))
+        }
     }
 }
 
@@ -146,9 +174,23 @@ mod tests {
         assert!(names_of(&["person:cellar"]).is_err());
     }
 
+    #[test]
+    fn name_of_a_person_selects_a_computer_only_if_it_is_unique() {
+        assert_eq!(names_of(&["person:ann"]).unwrap(), "person/attic");
+        assert!(names_of(&["person:Ann", "person:attic"]).is_err());
+        assert!(names_of(&["person:Ben"]).unwrap_err().contains("desk, laptop"));
+    }
+
     fn names_of(texts: &[&str]) -> Result<String, String> {
         let texts: Vec<String> = texts.iter().map(|text| (*text).to_owned()).collect();
-        let participants = resolve(&texts, &[(NodeId([1; 32]), "Attic".to_owned())])?;
+        let members =
+            [(1, "Attic", "Ann"), (2, "desk", "Ben"), (3, "laptop", "Ben"), (4, "shed", "attic")]
+                .map(|(byte, name, person)| Member {
+                    id: NodeId([byte; 32]),
+                    name: name.to_owned(),
+                    person: Some(person.to_owned()),
+                });
+        let participants = resolve(&texts, &members)?;
         Ok(participants
             .iter()
             .map(|named| named.name.as_str())

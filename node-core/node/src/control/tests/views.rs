@@ -118,6 +118,8 @@ pub(super) fn node(id: NodeId, name: &str) -> NodeView {
         disk_used_mib: None,
         network_bytes_per_s: None,
         gpus: Vec::new(),
+        person: None,
+        device_people: BTreeMap::new(),
     }
 }
 

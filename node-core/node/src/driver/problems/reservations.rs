@@ -7,11 +7,15 @@
 use covey_cluster_logic::market::MarketState;
 use covey_node_logic::{
     Node,
-    problems::{ProblemKind, ProblemView, Remedy},
+    node::People,
+    problems::{PersonalText, ProblemKind, ProblemView, Remedy},
 };
 use covey_types::{NodeId, alert::Subject};
 
-use crate::reservations::{format_local_time, member_name, target_name};
+use crate::{
+    observe::event_text::capitalized,
+    reservations::{format_local_time, target_name},
+};
 
 /// Returns one problem for each holder who is outbid. A holder who is losing several contests is
 /// told only about the oldest.
@@ -38,32 +42,36 @@ fn contest_problem(
 ) -> Option<ProblemView> {
     let auction = market_state.auctions().get(number)?;
     let top_bidder = auction.leading_user()?;
-    if top_bidder == holder {
+    if top_bidder == holder || node.role_of(holder).is_none() {
         return None;
     }
 
-    let nodes = node.nodes();
-    let member = nodes.iter().find(|member| member.id == holder)?;
     let with_details = false;
     let view = auction.view(number, auction.opened, with_details);
     let lot = view.reservation?;
     let min_bid = view.min_bid?.get();
 
-    // The top bidder sees the problem on their own node too, but has no reason to bid again.
-    let is_leading = nodes.iter().any(|member| member.this && member.id == top_bidder);
-    let remedy = if is_leading {
-        Remedy::view_auction(number)
-    } else {
-        Remedy::bid(number, min_bid)
-    };
+    let nodes = node.nodes();
+    let people = People::new(&nodes);
+    let holder_name = people.name(holder, None);
+    let mut rival = people.name(top_bidder, None);
+    if People::is_same_name(&rival, &holder_name) {
+        rival = people.name_with_computer(top_bidder);
+    }
 
-    let rival = member_name(top_bidder, &nodes);
-    let target = target_name(&lot.target, &nodes);
-    let text = format!("{rival} bids for the time that {} holds on {target}", member.name);
+    let bid =
+        format!("{} bids for time on {}", capitalized(&rival), target_name(&lot.target, &nodes));
+    let text = format!("{bid} that {holder_name} has reserved");
+    let personal =
+        PersonalText { own: format!("{bid} that you have reserved"), others: text.clone() };
+
     let start = format_local_time(lot.start);
     let end = format_local_time(lot.end);
     let detail = format!("Without a higher bid, {rival} gets it from {start} to {end}.");
 
-    let problem = ProblemView::new(ProblemKind::ReservationContested, Subject::Node(holder), text);
-    Some(problem.detail(detail).since(view.at).remedy(remedy))
+    let problem = ProblemView::new(ProblemKind::ReservationContested, Subject::Node(holder), text)
+        .detail(detail)
+        .since(view.at)
+        .remedy(Remedy::bid(number, min_bid));
+    Some(ProblemView { personal: Some(personal), wanted_by: Some(top_bidder), ..problem })
 }

@@ -130,9 +130,9 @@ async fn pair(
     Ok(Json(json!({ "key": key })))
 }
 
-/// Tells a device its role.
+/// Tells a device its name and its role.
 async fn describe(Extension(device): Extension<AdmittedDevice>) -> Json<Value> {
-    Json(json!({ "role": device.role }))
+    Json(json!({ "name": device.name, "role": device.role }))
 }
 
 /// Executes a command with the rights of the device.

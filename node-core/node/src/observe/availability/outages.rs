@@ -16,6 +16,7 @@ use super::{
     history::{Interval, Note, NoteKind},
     report::Lifetime,
 };
+use crate::observe::event_text::capitalized;
 
 /// How far an event may lie outside an outage and still explain it. Outages are found by sampling,
 /// so their bounds are not exact.
@@ -292,14 +293,6 @@ impl Narrator<'_> {
 /// Returns how far `time` lies before or after an outage; zero during the outage.
 fn distance(outage: &Outage, time: Wall) -> Duration {
     outage.from.since(time).max(time.since(outage.to))
-}
-
-fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    let Some(initial) = letters.next() else {
-        return String::new();
-    };
-    format!("{}{}", initial.to_ascii_uppercase(), letters.as_str())
 }
 
 /// Returns how well an interval explains its outage; a greater weight is a better explanation.

@@ -638,6 +638,8 @@ fn node(id: NodeId, name: &str) -> NodeView {
         disk_used_mib: None,
         network_bytes_per_s: None,
         gpus: Vec::new(),
+        person: None,
+        device_people: std::collections::BTreeMap::new(),
     }
 }
 

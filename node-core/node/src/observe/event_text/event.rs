@@ -25,7 +25,7 @@ use covey_types::{
 
 use super::{
     Sentence,
-    SentencePart::{Auction, Schedule, Session},
+    SentencePart::{Auction, Person, Schedule, Session},
     agent, count_noun, duration,
 };
 
@@ -515,14 +515,19 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             let action = format!(" asked people, question {question}");
             sentence![program(asker), action, detail(text.as_str())]
         }
-        EventKind::PersonAnswered { question, answer, in_time } => {
+        EventKind::PersonAnswered { question, answer, in_time, by, device } => {
             let outcome = if *in_time { "answered" } else { "not answered in time" };
             let answer = match answer.as_ref().map_or("", Excerpt::as_str) {
                 "true" => "yes",
                 "false" => "no",
                 other => other,
             };
-            sentence![format!("Question {question} {outcome}"), detail(answer)]
+            let person = by.map(|node| sentence![" by ", Person { node, device: device.clone() }]);
+            sentence![
+                format!("Question {question} {outcome}"),
+                person.unwrap_or_default(),
+                detail(answer)
+            ]
         }
 
         // Schedules and workflows.
@@ -545,10 +550,10 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![text.as_str().to_owned()]
         }
         EventKind::ProblemDismissed { text, .. } => {
-            sentence![origin, format!(" dismissed “{}”", text.as_str())]
+            sentence![format!("“{}” was dismissed on ", text.as_str()), origin]
         }
         EventKind::ProblemRestored { text, .. } => {
-            sentence![origin, format!(" no longer dismisses “{}”", text.as_str())]
+            sentence![format!("The dismissal of “{}” was undone on ", text.as_str()), origin]
         }
 
         // Events of applications and of later versions.
@@ -668,7 +673,7 @@ fn session_on_node(holder: &LeaseHolder) -> Sentence {
 
 fn account(account: &Account) -> Sentence {
     match account {
-        Account::Owner(node) => node.into(),
+        Account::Owner(node) => Person { node: *node, device: None }.into(),
         Account::Agent(name) => agent(name).into(),
         Account::Issue | Account::Fees | Account::Escrow => account.to_string().into(),
     }

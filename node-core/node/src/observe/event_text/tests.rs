@@ -21,7 +21,7 @@ fn references_are_objects_between_plain_text() {
 
     let parts = json!([
         "Auction ", { "auction": 4 }, ": ", { "agent": "trader" },
-        " bought GPU hour for 30 credits from ", { "node": ORIGIN },
+        " bought GPU hour for 30 credits from ", { "person": { "node": ORIGIN, "device": null } },
     ]);
     assert_eq!(json!(sentence), parts);
     assert_eq!(serde_json::from_value::<Sentence>(parts).unwrap(), sentence);
@@ -44,6 +44,16 @@ fn approval_is_answered_with_yes_or_no() {
 
         assert_eq!(text(&answered), format!("Question 1 answered: {shown}"));
     }
+}
+
+#[test]
+fn answer_on_a_phone_is_not_attributed_to_the_person_at_its_computer() {
+    let answered = json!({
+        "kind": "person_answered", "question": 1, "answer": "true", "in_time": true,
+        "by": ORIGIN, "device": "tablet",
+    });
+
+    assert_eq!(text(&answered), "Question 1 answered by someone on tablet: yes");
 }
 
 #[test]
@@ -92,7 +102,7 @@ fn move_names_its_cause_first_and_only_a_measured_downtime() {
                 studio(node)
             }
         };
-        describe_event(&moved).to_text(name)
+        describe_event(&moved).to_text(People::new(&[]), name)
     };
 
     assert_eq!(story("lost", Some(2_440)), "laptop was lost; hello moved to studio in 2.4 s");
@@ -137,7 +147,7 @@ fn event(kind: &Value) -> EventRecord {
 }
 
 fn text(kind: &Value) -> String {
-    describe_event(&event(kind)).to_text(studio)
+    describe_event(&event(kind)).to_text(People::new(&[]), studio)
 }
 
 fn studio(_: NodeId) -> String {

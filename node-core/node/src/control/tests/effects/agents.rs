@@ -199,6 +199,9 @@ pub(super) async fn schedules(person: &Person<'_>) {
 }
 
 pub(super) async fn people(person: &Person<'_>) {
+    person.run("person.name", json!({ "name": "Ann" })).await;
+    person.await_row("node.list", "person", "Ann").await;
+
     let ask = person.run("person.ask", json!({ "question": "Deploy?" }));
     let approve = async {
         let question = person.await_row("person.questions", "text", "Deploy?").await;
