@@ -21,6 +21,7 @@ const EXCLUDED_PAGES: &[(&str, &str)] = &[
     (PAIRING_PAGE, "it has run already"),
     ("tutorials/demo.md", "the tests of the demo run it"),
     ("tutorials/cooperating-agents.md", "it has its own test, on the demo"),
+    ("how-to/edit-and-watch.md", "it runs until Ctrl-C; `watch.rs` tests its promises"),
     ("tutorials/compose.md", "the test of the tutorials has its images"),
     ("tutorials/backup.md", "the test of the tutorials has its stack"),
     ("how-to/autostart.md", REASON_INSTALLS),

@@ -207,6 +207,8 @@ mod updates;
 #[cfg(test)]
 mod versions;
 #[cfg(test)]
+mod watch;
+#[cfg(test)]
 mod witness;
 #[cfg(test)]
 mod workflows;

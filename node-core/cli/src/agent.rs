@@ -7,6 +7,7 @@
 //! An agent with replicas is listed once per replica (`web.1`, `web.2`), and its name (`web`)
 //! stands for all of them. A *service* is one container of a compose stack.
 
+mod edits;
 mod fields;
 mod images;
 mod lifecycle;
@@ -20,6 +21,7 @@ mod show;
 mod traffic;
 mod update;
 mod uptime;
+mod watch;
 
 use std::{
     collections::BTreeSet,
@@ -30,7 +32,7 @@ use std::{
 
 use covey_node::control::{
     ExplainAgent, GetAgentSpec, GetStatus, ListAgents, PreviewAgent, RemoveAgent, ResumeAgent,
-    StartAgent, Topic,
+    Sources, StartAgent, Topic,
 };
 use covey_node_logic::{
     node::{AgentHealth, AgentView, CandidateView, PlacementView},
@@ -38,7 +40,7 @@ use covey_node_logic::{
 };
 use covey_os::clock;
 use covey_types::{
-    Name, Wall,
+    Name, NodeId, Wall,
     agent::{AgentKind, AgentPhase, AgentSpec, Port, Runtime, ServiceAction},
     alert::{ProblemSeverity, Subject},
 };
@@ -95,6 +97,7 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
                     .await
             }
             (Some(name), None) => resume(client, out, name, args.wait()).await,
+            (None, _) if args.watch => Box::pin(watch::run(client, out, &args)).await,
             (None, _) => start(client, out, &args).await,
         },
         EverydayVerb::Stop { names, service: Some(service), .. } => {
@@ -201,6 +204,7 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
 
     let spec = client.request(&GetAgentSpec { name: name.clone() }).await?;
     client.request(&ResumeAgent { name: name.clone() }).await?;
+    edits::warn_if_unsent(client, out, name).await;
 
     // The agent may still be stopping, so the default wait includes its stop timeout.
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
@@ -447,23 +451,18 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
 
 /// Starts an agent and waits until it runs.
 async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
-    let spec = prepare_spec(client, out, args).await?;
+    let mut sources = Sources::default();
+    let mut spec = spec::read(args, &mut sources)?;
+    spec::describe(&spec, args).iter().for_each(|line| out.note(line));
+    complete_spec(client, args, &mut spec).await?;
+
     let needs_crash_check = lacks_readiness_check(&spec);
     let agent_name = spec.name.clone();
     let is_on_lan = Port::is_any_on_lan(&spec.ports);
     let start_time =
         Duration::from_millis(spec.limits.start_ms) + REPLICA_MARGIN * (spec.replica_count() - 1);
 
-    // The node on which the agent should run; `None` lets the cluster choose.
-    let pin = match &args.on {
-        Some(text) => Some(find_node::member(client, text).await?),
-        // Ports that the container engine publishes are open only on the computer that runs the
-        // container. Users expect them on the computer where they typed the command.
-        None if !args.replace && spec.runtime.has_standalone_bindings() => {
-            Some(client.request(&GetStatus {}).await?.node)
-        }
-        None => None,
-    };
+    let pin = choose_pin(client, args, &spec).await?;
     if args.place.dry_run {
         print_placement(out, &client.request(&PreviewAgent { spec, pin }).await?);
         return Ok(());
@@ -484,16 +483,9 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         data::start(client, spec, pin, folder).await?;
         unprotected::print_uncopied(client, out, &agent_name).await?;
     } else {
-        let request = StartAgent {
-            spec,
-            pin,
-            replace: Some(args.replace),
-            wait_for_quorum_ms: Some(text::millis(args.wait_for_quorum)),
-        };
-        client
-            .request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum)
-            .await?;
+        submit(client, args, spec, pin).await?;
     }
+    edits::record(client, &agent_name, sources).await;
 
     let warn_of_lan = || {
         if is_on_lan {
@@ -529,24 +521,49 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// Builds the specification from the arguments, and uploads its folders and large files.
-async fn prepare_spec(client: &Client, out: &Out, args: &StartArgs) -> CliResult<AgentSpec> {
-    let mut spec = spec::from_args(args)?;
+/// Adds the parts of a specification that need the node: its keepers, folders and large files.
+async fn complete_spec(client: &Client, args: &StartArgs, spec: &mut AgentSpec) -> CliResult<()> {
     if let Some(keepers) = find_node::audience(client, &args.place.keepers).await? {
         spec.placement.keepers = keepers;
     }
 
-    spec::describe_files(&spec).iter().for_each(|line| out.note(line));
-    spec::container::describe_volumes(&spec)
-        .iter()
-        .for_each(|line| out.note(line));
-    spec::ports::describe_bindings(&spec)
-        .iter()
-        .for_each(|line| out.note(line));
+    spec::folders::send(client, spec, &args.file).await?;
+    spec::store_large_files(client, spec).await
+}
 
-    spec::folders::send(client, out, &mut spec, &args.file).await?;
-    spec::store_large_files(client, &mut spec).await?;
-    Ok(spec)
+/// Returns the node on which the agent should run; `None` lets the cluster choose.
+async fn choose_pin(
+    client: &Client,
+    args: &StartArgs,
+    spec: &AgentSpec,
+) -> CliResult<Option<NodeId>> {
+    match &args.on {
+        Some(text) => Ok(Some(find_node::member(client, text).await?)),
+        // Ports that the container engine publishes are open only on the computer that runs the
+        // container. Users expect them on the computer where they typed the command.
+        None if !args.replaces() && spec.runtime.has_standalone_bindings() => {
+            Ok(Some(client.request(&GetStatus {}).await?.node))
+        }
+        None => Ok(None),
+    }
+}
+
+/// Requests the start of an agent, without waiting for it.
+async fn submit(
+    client: &Client,
+    args: &StartArgs,
+    spec: AgentSpec,
+    pin: Option<NodeId>,
+) -> CliResult<()> {
+    let request = StartAgent {
+        spec,
+        pin,
+        replace: Some(args.replaces()),
+        wait_for_quorum_ms: Some(text::millis(args.wait_for_quorum)),
+    };
+    client
+        .request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum)
+        .await
 }
 
 /// Prints the node and the addresses of an instance that runs.
@@ -704,10 +721,7 @@ fn rating(candidate: &CandidateView) -> String {
 
 #[cfg(test)]
 mod tests {
-    use covey_types::{
-        NodeId,
-        agent::{AgentExit, ExitReason},
-    };
+    use covey_types::agent::{AgentExit, ExitReason};
 
     use super::*;
 

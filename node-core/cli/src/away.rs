@@ -19,7 +19,7 @@ use super::{
 /// Returns the existing agents that a command changes.
 pub(super) fn changed_agents(verb: &EverydayVerb) -> &[Name] {
     match verb {
-        EverydayVerb::Start(args) if args.replace || args.existing_agent().is_some() => {
+        EverydayVerb::Start(args) if args.replaces() || args.existing_agent().is_some() => {
             args.name().map(slice::from_ref).unwrap_or_default()
         }
         EverydayVerb::Stop { names, .. }

@@ -7,6 +7,7 @@
 pub(crate) mod container;
 pub(crate) mod folders;
 pub(crate) mod ports;
+mod python;
 
 use std::{
     fs, mem,
@@ -15,6 +16,7 @@ use std::{
 
 use covey_blobs::append_files;
 use covey_import::SERVER_START_MS;
+use covey_node::control::Sources;
 use covey_types::agent::{
     AgentLimits, AgentSpec, McpOptions, Program, ProjectService, Runtime, SpecError, SpecFile,
     Stdio, relative_program,
@@ -25,16 +27,18 @@ use super::{CliError, CliResult, args::StartArgs, client::Client, text};
 
 /// Returns the specification that `args` describe, including the contents of its files. The result
 /// may exceed the size limit; `store_large_files` then moves the files out.
-pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
+///
+/// Each file is added to `sources` before it is read, so they are also known after an error.
+pub(super) fn read(args: &StartArgs, sources: &mut Sources) -> CliResult<AgentSpec> {
     let mut spec = if let Some(path) = &args.spec {
-        from_file(path, args)?
+        from_file(path, args, sources)?
     } else if let Some(builtin) = args.builtin {
         new_spec(args, Runtime::Builtin { agent: builtin })?
     } else if let Some(url) = &args.url {
         // An endpoint is a server that runs already. One that is reached by URL has no local port.
         new_spec(args, Runtime::Endpoint { port: 0, url: Some(url.clone()) })?
     } else {
-        program_spec(args)?
+        program_spec(args, sources)?
     };
 
     // A program with `--folder` finds its files there. Any other program needs them sent along.
@@ -42,7 +46,16 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
     // path).
     if let Runtime::Program(Program { command, files, folder: None, .. }) = &mut spec.runtime {
         let folder = args.spec.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
-        add_command_files(folder, command, files)?;
+        let python_script = command.iter().find(|word| word.ends_with(".py")).cloned();
+        add_command_files(folder, command, files, sources)?;
+
+        if let Some(script) = python_script
+            && !Path::new(&script).has_root()
+            && folder.join(&script).is_file()
+            && !files.is_empty()
+        {
+            python::add_imports(folder, &script, files, sources)?;
+        }
     }
 
     if let Some(confinement) = args.confinement.confinement() {
@@ -76,6 +89,21 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
         Ok(()) | Err(SpecError::TooBig { .. }) => Ok(spec),
         Err(error) => Err(CliError::Usage(error.to_string())),
     }
+}
+
+/// Returns the specification without its sources.
+#[cfg(test)]
+pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
+    read(args, &mut Sources::default())
+}
+
+/// Returns notes for the user about the files, volumes and ports of a specification.
+pub(super) fn describe(spec: &AgentSpec, args: &StartArgs) -> Vec<String> {
+    let mut lines = describe_files(spec);
+    lines.extend(container::describe_volumes(spec));
+    lines.extend(ports::describe_bindings(spec));
+    lines.extend(folders::describe(spec, &folders::only_folders(&args.file)));
+    lines
 }
 
 /// Overrides the limits that are given on the command line, and keeps the others.
@@ -133,8 +161,8 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
 }
 
 /// Returns the specification of a program or container that `args` name.
-fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
-    let mut spec = new_spec(args, program_runtime(args)?)?;
+fn program_spec(args: &StartArgs, sources: &mut Sources) -> CliResult<AgentSpec> {
+    let mut spec = new_spec(args, program_runtime(args, sources)?)?;
 
     // The default memory limit applies only to programs that are written for Covey's messages. For
     // other programs it is lifted: this maximum is more than any machine has.
@@ -154,12 +182,14 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
 }
 
 /// Returns the container of `--image`, or else the program of the command.
-fn program_runtime(args: &StartArgs) -> CliResult<Runtime> {
+fn program_runtime(args: &StartArgs, sources: &mut Sources) -> CliResult<Runtime> {
     // The folders among the values of `--file` are added later, by `folders::send`.
     let mut files = Vec::new();
     for argument in &args.file {
-        if !Path::new(argument).is_dir() {
-            files.push(named_file(argument)?);
+        if Path::new(argument).is_dir() {
+            sources.add(Path::new(argument));
+        } else {
+            files.push(named_file(argument, sources)?);
         }
     }
 
@@ -212,6 +242,7 @@ fn add_command_files(
     folder: &Path,
     command: &mut [String],
     files: &mut Vec<SpecFile>,
+    sources: &mut Sources,
 ) -> CliResult<()> {
     for (index, argument) in command.iter_mut().enumerate() {
         let is_program = index == 0;
@@ -254,9 +285,9 @@ fn add_command_files(
         if needs_rename && let Some(name) = from.file_name() {
             let name = name.to_string_lossy().into_owned();
             *argument = format!("{option}./{name}");
-            add_once(files, read_file(&from, name)?)?;
+            add_once(files, read_file(&from, name, sources)?)?;
         } else {
-            files.push(read_file(&from, path)?);
+            files.push(read_file(&from, path, sources)?);
         }
     }
 
@@ -293,7 +324,7 @@ fn value_start(argument: &str) -> usize {
 
 /// Lists the files that are sent with an agent, and warns of databases and of scripts with CRLF
 /// line ends among them.
-pub(super) fn describe_files(spec: &AgentSpec) -> Vec<String> {
+fn describe_files(spec: &AgentSpec) -> Vec<String> {
     let Runtime::Program(Program { files, folder, .. }) = &spec.runtime else {
         return Vec::new();
     };
@@ -343,7 +374,9 @@ fn file_warning(spec: &AgentSpec, file: &SpecFile) -> Option<String> {
 
 /// Reads the JSON file of `--spec`. An entry of its `runtime.files` may be a plain path, relative
 /// to that JSON file.
-fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
+fn from_file(path: &Path, args: &StartArgs, sources: &mut Sources) -> CliResult<AgentSpec> {
+    sources.add(path);
+
     let usage = |error: &dyn std::fmt::Display| {
         CliError::Usage(format!("{} is not a valid specification: {error}", path.display()))
     };
@@ -366,7 +399,7 @@ fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
     {
         for file in files {
             if let Some(relative_path) = file.as_str().map(str::to_owned) {
-                let spec_file = read_file(&folder.join(&relative_path), relative_path)?;
+                let spec_file = read_file(&folder.join(&relative_path), relative_path, sources)?;
                 *file = covey_node::control::to_json(&spec_file);
             }
         }
@@ -376,7 +409,7 @@ fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
 }
 
 /// Reads a file given as `FROM` or `FROM=NAME`.
-fn named_file(text: &str) -> CliResult<SpecFile> {
+fn named_file(text: &str, sources: &mut Sources) -> CliResult<SpecFile> {
     let (from, name) = match text.rsplit_once('=') {
         Some((from, name)) => (PathBuf::from(from), name.to_owned()),
         None => {
@@ -393,11 +426,13 @@ fn named_file(text: &str) -> CliResult<SpecFile> {
             from.display()
         )));
     }
-    read_file(&from, name)
+    read_file(&from, name, sources)
 }
 
 /// Reads the local file `from`, which the agent will find at `path`.
-fn read_file(from: &Path, path: String) -> CliResult<SpecFile> {
+fn read_file(from: &Path, path: String, sources: &mut Sources) -> CliResult<SpecFile> {
+    sources.add(from);
+
     let contents = fs::read(from).map_err(|error| {
         CliError::Usage(format!("cannot read the file {}: {error}", from.display()))
     })?;
@@ -438,7 +473,13 @@ mod tests {
         let mut program =
             Program { command: words.map(str::to_owned).into(), ..Program::default() };
 
-        add_command_files(folder.path(), &mut program.command, &mut program.files).unwrap();
+        add_command_files(
+            folder.path(),
+            &mut program.command,
+            &mut program.files,
+            &mut Sources::default(),
+        )
+        .unwrap();
 
         assert_eq!(program.command, words);
         let spec = AgentSpec::new(Name::new("a").unwrap(), Runtime::Program(program));

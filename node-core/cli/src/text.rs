@@ -239,6 +239,11 @@ pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentEx
     }
 }
 
+/// Advice for Python's `ModuleNotFoundError`.
+pub(super) const MISSING_MODULE_ADVICE: &str = "If the module is yours, send its file or folder \
+    with `--file`. Covey doesn't use an activated virtual environment: add `--folder .` to run the \
+    program in this folder, and name the environment's interpreter, such as `.venv/bin/python`.";
+
 /// Recognizes common beginner's mistakes by the exit code and the last log lines, and gives advice.
 fn exit_advice(exit: &AgentExit) -> Option<&'static str> {
     let mentions = |part: &str| exit.tail.iter().any(|line| line.contains(part));
@@ -249,11 +254,7 @@ fn exit_advice(exit: &AgentExit) -> Option<&'static str> {
              with `nginx -g 'daemon off;'`. For a command that finishes, use `covey run`.",
         )
     } else if mentions("ModuleNotFoundError") {
-        Some(
-            "Covey sends only the files that you name, and doesn't use an activated virtual \
-             environment. Add `--folder .` to run the program in this folder, and name the \
-             environment's interpreter, such as `.venv/bin/python`.",
-        )
+        Some(MISSING_MODULE_ADVICE)
     } else if (mentions("package.json") && mentions("ENOENT")) || mentions("MODULE_NOT_FOUND") {
         Some(
             "Covey sends only the files that you name. Add `--file .` to send this whole folder, \

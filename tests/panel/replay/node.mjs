@@ -88,6 +88,7 @@ export class ReplayNode {
         ? queryEvents(this.rows("events"), args)
         : this.replyTo(command, args);
     if (reply !== undefined) return { reply };
+    if (command === "agent.unsent_edits") return { reply: null };
     if (command === "leftover.list") return { reply: [] };
     if (command === "stack.list") return { reply: { stacks: [], error: null } };
     if (command === "stack.progress") return { reply: [] };

@@ -117,6 +117,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::spares::",
         "::stacks::network::stacks_that_share",
         "::sync_replication::variants::",
+        "::watch::variants::",
     ],
     needs: &[
         ("::address::privileges::agent_gains", DOMAIN),

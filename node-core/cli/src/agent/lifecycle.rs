@@ -10,7 +10,7 @@ use covey_node_logic::node::{AgentHealth, AgentView};
 use covey_types::{Name, agent::AgentPhase};
 
 use super::{
-    START_MARGIN, check_names, check_stays_up, instances, is_running, lacks_readiness_check,
+    START_MARGIN, check_names, check_stays_up, edits, instances, is_running, lacks_readiness_check,
     wait_for,
 };
 use crate::{
@@ -57,7 +57,10 @@ pub(super) async fn change(
         earlier_instances.push(instances(client, &name).await?);
         match change {
             Change::Stop => client.request(&StopAgent { name }).await?,
-            Change::Restart => client.request(&RestartAgent { name }).await?,
+            Change::Restart => {
+                client.request(&RestartAgent { name: name.clone() }).await?;
+                edits::warn_if_unsent(client, out, &name).await;
+            }
         }
     }
 
@@ -89,7 +92,7 @@ pub(super) async fn change(
 }
 
 /// Waits until the agent is no longer active, or no longer listed.
-async fn wait_for_stop(
+pub(super) async fn wait_for_stop(
     client: &Client,
     out: &Out,
     before: &AgentView,

@@ -126,7 +126,7 @@ pub(super) async fn version_to_replace(
     args: &StartArgs,
     name: &Name,
 ) -> Option<u32> {
-    if !args.replace {
+    if !args.replaces() {
         return None;
     }
 

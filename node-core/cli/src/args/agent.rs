@@ -56,7 +56,7 @@ pub(crate) enum EverydayVerb {
     /// Restart agents
     ///
     /// Volumes and data folders are kept. In-memory state is dropped, even if the program exported
-    /// it.
+    /// it. A program keeps the files that it was sent: `covey start --replace` sends your edits.
     Restart {
         /// Names of the agents
         #[arg(value_name = "AGENT", required = true)]
@@ -307,7 +307,13 @@ pub(crate) struct StartArgs {
     ///
     /// If the new version fails to start, Covey goes back to the old one.
     #[arg(long)]
-    pub(crate) replace: bool,
+    replace: bool,
+    /// Update the agent at each save, and show its log
+    ///
+    /// Starts or replaces the agent, and then sends its files whenever they change. After Ctrl-C,
+    /// the agent keeps running.
+    #[arg(long, conflicts_with_all = ["wait", "detach", "dry_run", "data_from", "service"])]
+    pub(crate) watch: bool,
     /// With `--class exclusive`: how long to wait if too few computers are online
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = parse_span)]
     pub(crate) wait_for_quorum: Duration,
@@ -323,6 +329,11 @@ pub(crate) struct StartArgs {
 impl StartArgs {
     pub(crate) fn name(&self) -> Option<&Name> {
         self.name.as_ref().or(self.name_option.as_ref())
+    }
+
+    /// Returns `true` if the start may update an agent that exists already.
+    pub(crate) fn replaces(&self) -> bool {
+        self.replace || self.watch
     }
 
     /// Returns the longest time to wait until the agent runs; `None` for the default.

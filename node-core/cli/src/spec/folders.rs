@@ -14,7 +14,7 @@ use covey_node::{
 };
 use covey_types::agent::{AgentSpec, Program, Runtime};
 
-use crate::{CliError, CliResult, client::Client, out::Out};
+use crate::{CliError, CliResult, client::Client};
 
 /// Entries of a folder that people rarely mean to send, each with the reason.
 const HAZARDS: [(&str, &str); 4] = [
@@ -25,13 +25,13 @@ const HAZARDS: [(&str, &str); 4] = [
 ];
 
 /// Returns the folders among the values of `--file`.
-fn only_folders(files: &[String]) -> Vec<PathBuf> {
+pub(super) fn only_folders(files: &[String]) -> Vec<PathBuf> {
     files.iter().map(PathBuf::from).filter(|path| path.is_dir()).collect()
 }
 
 /// Returns notes for the user: which folders are sent, which `HAZARDS` they contain, and which
 /// folders the command mentions although they are not sent.
-fn describe(spec: &AgentSpec, folders: &[PathBuf]) -> Vec<String> {
+pub(super) fn describe(spec: &AgentSpec, folders: &[PathBuf]) -> Vec<String> {
     let Runtime::Program(Program { command, folder: None, .. }) = &spec.runtime else {
         return Vec::new();
     };
@@ -71,19 +71,11 @@ fn is_unsent_folder(path: &Path, sent: &[PathBuf]) -> bool {
     !sent.iter().any(|folder| real_path.starts_with(folder))
 }
 
-/// Adds the folders among `paths` to a program's files, and tells the user. Small folders are
+/// Adds the folders among `paths` to a program's files. Small folders are
 /// embedded in the specification. Large ones are stored on the node, and `program.tree` has their
 /// id.
-pub(crate) async fn send(
-    client: &Client,
-    out: &Out,
-    spec: &mut AgentSpec,
-    paths: &[String],
-) -> CliResult<()> {
+pub(crate) async fn send(client: &Client, spec: &mut AgentSpec, paths: &[String]) -> CliResult<()> {
     let folders = only_folders(paths);
-    for line in describe(spec, &folders) {
-        out.note(&line);
-    }
     if folders.is_empty() {
         return Ok(());
     }

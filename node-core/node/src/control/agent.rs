@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use ts_rs::TS;
 
 use super::{
-    ApiError, ApiResult, Control, ErrorCode,
+    ApiError, ApiResult, Control, ErrorCode, agent_sources,
     dispatch::{up_to, wait_time},
     market::{check_unreserved, close_account},
     requests::requests_with,
@@ -236,7 +236,8 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
     for agent in &instances {
         close_account(control, &agent.id, agent.owner).await?;
     }
-    control.execute(Command::RemoveAgent { name }).await?;
+    control.execute(Command::RemoveAgent { name: name.clone() }).await?;
+    agent_sources::forget(control, &name).await;
 
     // Each instance takes a final snapshot of its data as it stops. A removed agent is no longer
     // listed, so the user could not tell that it is still saving. We delay the reply instead.

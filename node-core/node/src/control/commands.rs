@@ -55,6 +55,12 @@ crate::commands! {
     "agent.pack" agent_files::pack: PackAgentFiles => PackedFiles,
         Operator T0 "Pack the files of an agent" "Combine files and folders of this computer for \
         the specification of a program." ["upload", "folder", "files"];
+    "agent.record_sources" agent_sources::record: RecordAgentSources => (),
+        Operator T0 "Record the sources of an agent" "Remember from which files of this computer \
+        an agent was made." ["files", "origin"];
+    "agent.unsent_edits" agent_sources::unsent_edits: GetUnsentEdits => Option<UnsentEdits>,
+        Operator Read "List an agent's unsent edits" "List the files that have changed since this \
+        computer sent them." ["files", "changed", "outdated"];
     "agent.update" update::update: UpdateAgent => Vec<FieldChange>,
         Operator T1 "Update an agent" "Change the specification of an agent; the previous version \
         returns if the new one fails." ["set", "change", "upgrade", "scale"];

@@ -12323,6 +12323,8 @@ export type Commands = {
   "agent.start": { args: StartAgent; reply: null };
   "agent.preview": { args: PreviewAgent; reply: PlacementView };
   "agent.pack": { args: PackAgentFiles; reply: PackedFiles };
+  "agent.record_sources": { args: { name: string }; reply: null };
+  "agent.unsent_edits": { args: { name: string }; reply: { files: Array<string>, command: string, folder: string } | null };
   "agent.update": { args: UpdateAgent; reply: Array<FieldChange> };
   "agent.history": { args: GetAgentHistory; reply: Array<SpecVersionView> };
   "agent.rollback": { args: RollBackAgent; reply: Array<FieldChange> };
@@ -12650,6 +12652,8 @@ export const COMMANDS = [
   {"description":"Run a program, or one of the agents that come with Covey.","keywords":["run","create","new","deploy"],"name":"agent.start","role":"operator","tier":"t0","title":"Start an agent"},
   {"description":"Compare all computers as hosts of an agent that is not started yet.","keywords":["plan","dry run","candidates","placement"],"name":"agent.preview","role":"observer","tier":"read","title":"Preview the start of an agent"},
   {"description":"Combine files and folders of this computer for the specification of a program.","keywords":["upload","folder","files"],"name":"agent.pack","role":"operator","tier":"t0","title":"Pack the files of an agent"},
+  {"description":"Remember from which files of this computer an agent was made.","keywords":["files","origin"],"name":"agent.record_sources","role":"operator","tier":"t0","title":"Record the sources of an agent"},
+  {"description":"List the files that have changed since this computer sent them.","keywords":["files","changed","outdated"],"name":"agent.unsent_edits","role":"operator","tier":"read","title":"List an agent's unsent edits"},
   {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"operator","tier":"t1","title":"Update an agent"},
   {"description":"List the last ten specifications of an agent, with their differences.","keywords":["revisions","changes","diff"],"name":"agent.history","role":"observer","tier":"read","title":"List the versions of an agent"},
   {"description":"Return to an earlier version of an agent, with its present data or that from before the update.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},

@@ -28,6 +28,7 @@ import { parseRoute } from "./address";
 import { appearance } from "./appearance.svelte";
 import { awayQuestion } from "./away.svelte";
 import { cluster, replicasOf } from "./cluster.svelte";
+import { warnOfUnsentEdits } from "./edits";
 import { askToForce } from "./force.svelte";
 import { dismiss, notify, showProgress } from "./notices.svelte";
 import {
@@ -72,7 +73,11 @@ export async function tryCommand<Name extends CommandName>(
 
   const notice = progress === undefined ? undefined : showProgress(progress);
   try {
-    return { ok: true, value: await backend().call(name, args) };
+    const value = await backend().call(name, args);
+    if (name === "agent.restart" || name === "agent.resume") {
+      void warnOfUnsentEdits((args as Args<"agent.restart">).name);
+    }
+    return { ok: true, value };
   } catch (error) {
     const fault = CommandFault.from(error);
     // A read changes nothing, so the warning of an unknown outcome does not apply.

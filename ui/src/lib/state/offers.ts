@@ -234,6 +234,8 @@ export const WITHOUT_SCREEN: readonly CommandName[] = [
   // workflow.start_file.
   "job.run",
   "workflow.start",
+  // The command line records its own arguments, and the files that it has read.
+  "agent.record_sources",
   // The repair of a damaged Raft store discards state, and follows the guide about disks.
   "coordination.quarantine",
 ];

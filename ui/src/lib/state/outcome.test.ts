@@ -83,6 +83,14 @@ test.each([
   expect(await noticesAfter(1)).toBe("bad: The change to web failed and was rolled back: no port");
 });
 
+test("restart names the edits that the agent has not received", async () => {
+  replies["agent.unsent_edits"] = { files: ["web.py"], folder: "/srv", command: "covey start web" };
+
+  await restartAgent("web");
+
+  expect(await noticesAfter(1)).toMatch(/warn: .* changes to web\.py.* in \/srv: covey start web/);
+});
+
 test("stop replaces a start, and is done only when the program has ended", async () => {
   await resumeAgent("web");
   await stopAgent("web");

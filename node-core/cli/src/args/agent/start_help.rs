@@ -15,7 +15,7 @@ Examples:
   covey start web --image nginx -p 8081:80 -v site:/usr/share/nginx/html
   covey start app --port 0 -- node server.js      it listens on $PORT
   covey start journal --keep-data -- python3 journal.py
-  covey start greeter --messages -- python3 greeter.py
+  covey start greeter --watch --messages -- python3 greeter.py
   covey start hosted --url https://api.example.com/v1 --secret API_TOKEN
   covey start mail --mcp --approve 'delete_*' -- mail-mcp
   covey start adder --builtin counter
@@ -28,6 +28,7 @@ const HEADINGS: &[(&str, &[&str])] = &[
         &[
             "name",
             "service",
+            "watch",
             "restart",
             "start-timeout",
             "stop-timeout",

@@ -37,6 +37,7 @@ async fn every_command_has_its_documented_effect() {
     https::https(&otter).await;
     Box::pin(domain_service::domain_service(&person("lark").await)).await;
     agents::files(&otter).await;
+    agents::sources(&otter).await;
     agents::mounts(&otter).await;
     data::data(&otter).await;
     cluster_state::coordination(&otter).await;

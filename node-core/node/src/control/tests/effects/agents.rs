@@ -377,6 +377,25 @@ pub(super) async fn files(person: &Person<'_>) {
     assert!(small["tree"].is_null() && large["tree"].is_string(), "{small} {large}");
 }
 
+/// A source counts as edited for as long as its contents differ.
+pub(super) async fn sources(person: &Person<'_>) {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("adder.json");
+    let name = json!({ "name": "adder" });
+    fs::write(&file, "sent").unwrap();
+    let sources = json!({ "paths": [file], "script_folders": [] });
+    let record =
+        json!({ "name": "adder", "sources": sources, "command": "send", "folder": folder.path() });
+    person.run("agent.record_sources", record).await;
+
+    fs::write(&file, "edited").unwrap();
+    let edits = person.run("agent.unsent_edits", name.clone()).await;
+    assert_eq!(edits["files"], json!(["adder.json"]));
+
+    fs::write(&file, "sent").unwrap();
+    assert_eq!(person.run("agent.unsent_edits", name).await, Value::Null);
+}
+
 /// Only a stack has mounts.
 pub(super) async fn mounts(person: &Person<'_>) {
     assert_eq!(person.run("data.mounts", json!({ "name": "adder" })).await, json!([]));
