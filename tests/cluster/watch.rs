@@ -127,7 +127,10 @@ impl Watch {
         let file = File::options().append(true).open(output.path()).unwrap();
 
         let mut command = node.covey();
-        command.args(["start", "--watch"]).args(arguments.split(' ')).current_dir(folder);
+        command
+            .args(["start", "--watch"])
+            .args(arguments.split(' '))
+            .current_dir(folder);
         command.stdout(file.try_clone().unwrap()).stderr(file);
         let process = node.lan().inside(node.host(), || command.spawn()).unwrap();
         Self { process, output }
