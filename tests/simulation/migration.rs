@@ -249,16 +249,69 @@ fn state_of_the_losing_instance_is_offered_to_the_winner_once_for_every_seed() {
     });
 }
 
-/// A restart by a person discards the state.
 #[test]
-fn restart_by_a_user_discards_the_state() {
+fn state_outlasts_restarts_and_updates_until_the_agent_is_removed() {
     let (mut world, agent) = cluster_with_counter(1, 3);
-    world.run_for(Duration::from_millis(2_500));
+    let update = |spec| Command::StartAgent { spec: Box::new(spec), pin: None, replace: true };
 
     world.ask(1, Command::RestartAgent { name: agent.clone() });
-
     world.run_for(Duration::from_secs(3));
+    assert_eq!(world.call(0, &agent), Some(101));
+
+    for spec in [workload::spec(agent.clone()), stateful(&agent)] {
+        world.ask(0, update(spec));
+        world.run_for(Duration::from_secs(10));
+    }
+    assert_eq!(world.count(&agent), Some(101));
+
+    world.ask(host_of(&world, &agent), Command::RemoveAgent { name: agent.clone() });
+    world.run_for(Duration::from_millis(600));
+    start(&mut world, stateful(&agent));
     assert_eq!(world.count(&agent), Some(0));
+}
+
+/// The state that a target could not restore must not hide the later snapshots of the source.
+#[test]
+fn restart_after_a_failed_hand_off_restores_the_newest_state() {
+    each_seed("migration::restart_after_a_failed_hand_off", 0..100, |seed| {
+        let (mut world, agent) = cluster_with_counter(seed, 3);
+        let to = Some(world.id((host_of(&world, &agent) + 1) % 3));
+        world.bad_states = 500;
+        world.ask(0, Command::MoveAgent { name: agent.clone(), to });
+        world.run_for(Duration::from_secs(3));
+        world.bad_states = 0;
+        assert_eq!(world.call(0, &agent), Some(101), "seed {seed}");
+        world.run_for(Duration::from_secs(3));
+
+        world.ask(0, Command::RestartAgent { name: agent.clone() });
+
+        world.run_for(Duration::from_secs(5));
+        check_count_at_least(&world, &agent, 101)
+    });
+}
+
+#[test]
+fn agent_waits_for_the_computers_that_have_its_state() {
+    for is_power_cut in [false, true] {
+        let (mut world, agent) = cluster_with_counter(1, 3);
+        world.run_for(Duration::from_mins(10));
+        let has_copy = |index: &usize| world.machine(*index).disk.snapshots.contains_key(&agent);
+        let (holders, others): (Vec<usize>, Vec<usize>) = (0..3).partition(has_copy);
+
+        for index in holders {
+            world.kill(index);
+        }
+        if is_power_cut {
+            world.power_off(others[0]);
+            world.boot(others[0]);
+        }
+        world.run_for(Duration::from_secs(200));
+        assert_eq!(running_count(&world, &agent), 0);
+
+        world.boot_all();
+        settle(&mut world, Duration::from_secs(20)).unwrap();
+        assert_eq!(world.count(&agent), Some(100));
+    }
 }
 
 /// Quick agents leave before slow ones, no agent runs twice, and every node reports the progress.

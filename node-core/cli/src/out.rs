@@ -216,6 +216,14 @@ pub(super) fn failure(error: &CliError) -> String {
         return clean_lines(&format!("covey: {}", refusal.why));
     }
 
+    if let CliError::Refused(refusal) = error
+        && let ErrorCode::AgentError { remote } = &refusal.cause
+        && let Some(traceback) = remote.traceback()
+    {
+        let text = format!("covey: The agent failed with {}\n\n{traceback}", remote.message);
+        return clean_lines(text.trim_end());
+    }
+
     let mut text = format!("covey: {error}");
     let mut source = error.source();
     while let Some(cause) = source {
@@ -330,6 +338,16 @@ fn escape(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn traceback_of_an_agent_keeps_its_lines() {
+        let data = Some(serde_json::json!({ "traceback": "Traceback:\n  sell\u{1b}\n" }));
+        let remote = covey_api::RemoteError { code: 1, message: "KeyError: 7".to_owned(), data };
+        let error = CliError::Refused(Box::new(ErrorCode::AgentError { remote }.into()));
+
+        let expected = "covey: The agent failed with KeyError: 7\n\nTraceback:\n  sell\u{fffd}";
+        assert_eq!(failure(&error), expected);
+    }
 
     #[test]
     fn output_of_a_job_cannot_drive_a_terminal() {

@@ -65,6 +65,14 @@ pub(super) fn read(args: &StartArgs, sources: &mut Sources) -> CliResult<AgentSp
         program.confinement = Some(confinement);
     }
 
+    if args.keep_state {
+        if spec.accepts_no_messages() {
+            let text = "`--keep-state` needs `--messages`; to keep files, use `--keep-data`";
+            return Err(CliError::Usage(text.to_owned()));
+        }
+        spec.handoff.state = true;
+    }
+
     apply_limits(&mut spec.limits, args);
     add_data(&mut spec, args)?;
     spec.capabilities.extend(args.cap.iter().cloned());

@@ -128,6 +128,7 @@ pub(crate) use stack_lease::{lease_hold, primary_loss};
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use stopped_services::{record_first_stopped, stopped_services};
+pub(crate) use takeover::published_snapshot;
 pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off, sites};
 pub use update::{TRIAL_TIME, needs_restart};
 pub(crate) use update::{Update, is_data_final};

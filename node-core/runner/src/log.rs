@@ -79,6 +79,13 @@ impl AgentLogStore {
 
     /// Opens the log for a new instance; lines of earlier instances stay.
     pub(super) fn open(&self, name: &Name) -> InstanceLog {
+        let log = self.reopen(name);
+        log.ring.lock().begin_instance();
+        log
+    }
+
+    /// Returns another writer to the log of the current instance. It masks no secrets.
+    pub(super) fn reopen(&self, name: &Name) -> InstanceLog {
         let mut logs = self.logs.lock();
         logs.opened.retain(|opened_name| opened_name != name);
         logs.opened.push_back(name.clone());
@@ -91,7 +98,6 @@ impl AgentLogStore {
         logs.shrink();
         drop(logs);
 
-        ring.lock().begin_instance();
         InstanceLog {
             name: name.clone(),
             node: self.node,

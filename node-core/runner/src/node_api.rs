@@ -156,7 +156,7 @@ pub struct NodeApiError {
 
 impl NodeApiError {
     /// Maximum number of concurrent requests of one agent.
-    pub const MAX_CONCURRENT: usize = 64;
+    pub const MAX_CONCURRENT: usize = 1_024;
     /// Code of a failed request, from the range that JSON-RPC leaves to the server.
     pub const FAILED: i64 = -32_000;
 

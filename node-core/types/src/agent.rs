@@ -97,7 +97,8 @@ pub struct Intent {
     /// Node whose user started the agent. The stored value cannot be trusted, because any operator
     /// can write an intent. Readers replace it with the node that signed the specification.
     pub owner: NodeId,
-    /// Random id of the agent's data; zero for an agent that cannot have a data folder.
+    /// Random id of the agent's data or state; zero for an agent that cannot have a data folder,
+    /// and was created without a state.
     pub data_set: DataSetId,
     /// `true` if the agent was created with existing data, as by a restore. Other nodes then wait
     /// for the owner's node to report that data, instead of starting the agent with an empty

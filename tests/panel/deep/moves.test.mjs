@@ -202,7 +202,7 @@ test("more options are validated as they are typed, and sent", async () => {
     await page.getByLabel("Spread by label").fill("room");
     await page.getByLabel("Group").fill("pipeline");
     await page.getByLabel("Depends on").fill("echo-0");
-    await page.getByLabel("State when moved").selectOption("yes");
+    await page.getByLabel("Keep state").selectOption("yes");
     await page.getByRole("button", { name: "Start worker" }).click();
     await page.getByRole("dialog").waitFor({ state: "detached" });
     // The replicas have a page of their own, and one row in the list.

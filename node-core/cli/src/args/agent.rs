@@ -265,6 +265,10 @@ pub(crate) struct StartArgs {
     /// Let the program receive calls, as JSON-RPC 2.0 lines on its standard input and output
     #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) messages: bool,
+    /// Keep what the agent holds in memory through restarts, updates, moves and failovers. A
+    /// program needs `--messages` for this
+    #[arg(long, conflicts_with_all = ["image", "url", "keep_data"])]
+    pub(crate) keep_state: bool,
     /// Memory limit in MiB. Default: 512 with `--messages`, otherwise unlimited
     #[arg(long, value_name = "MIB", conflicts_with = "builtin")]
     pub(crate) memory: Option<u32>,

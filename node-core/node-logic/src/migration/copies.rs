@@ -4,8 +4,8 @@
 //! A *state* is the bytes that an agent exports in order to continue elsewhere; data folders are
 //! handled by `data_folders`. Each node publishes the versions of the snapshots on its disk. That
 //! tells the agent's node that its backup is complete, and tells a new instance where to fetch the
-//! newest state. An *epoch* identifies one instance of an agent, and a new *serial number* begins
-//! when the agent is deliberately restarted without its state.
+//! newest state. An *epoch* identifies one instance of an agent. The state outlasts all
+//! instances and versions, until the agent is removed.
 
 mod fetch;
 mod sweep;
@@ -16,14 +16,13 @@ use std::{
 };
 
 use covey_types::{
-    agent::AgentState,
+    agent::{AgentPhase, AgentState, DataSetId, replica::base_of},
     ids::{Epoch, Name, NodeId, Ticket},
     limits::TIMER_SLACK,
     time::{Instant, Now},
 };
 
 use crate::{
-    gossip::GossipState,
     message::{MigrationMessage, TransferId},
     migration::{
         backup_nodes::BackupNodes,
@@ -31,7 +30,7 @@ use crate::{
     },
     outbox::{InternalEvent, Outbox, StoreRecord},
     records::{NodeRecord, NodeRecordKey, Snapshot, SnapshotVersion},
-    supervision::{LocalView, desired_state, status_of},
+    supervision::{LocalView, desired_state, published_snapshot, status_of, stored_agent},
 };
 
 /// Snapshots that this node stores, sends, receives or requests.
@@ -39,6 +38,8 @@ use crate::{
 pub(super) struct SnapshotCopies {
     me: NodeId,
     snapshots: BTreeMap<Name, Snapshot>,
+    /// Latest instance on this node of each agent that keeps a state.
+    instances: BTreeMap<Name, StatefulInstance>,
     /// Total size of the states in `snapshots`.
     bytes: usize,
     /// Snapshots stored while handling the current input. `on_append` moves them to `unsynced`.
@@ -57,6 +58,16 @@ pub(super) struct SnapshotCopies {
     fetching: BTreeMap<Name, SnapshotFetch>,
     /// Time of the next periodic check.
     sweep_at: Instant,
+}
+
+/// Instance on this node whose snapshots are stored.
+#[derive(Debug)]
+struct StatefulInstance {
+    epoch: Epoch,
+    /// Data set of the agent when the instance got its state.
+    data_set: Option<DataSetId>,
+    /// State from a hand-off, until the instance has restored it.
+    arrived_state: Option<AgentState>,
 }
 
 /// Transfer of a snapshot to its backup node.
@@ -116,6 +127,7 @@ impl SnapshotCopies {
         Self {
             me,
             snapshots: snapshots.into_iter().collect(),
+            instances: BTreeMap::new(),
             bytes,
             unwritten: Vec::new(),
             unsynced: BTreeMap::new(),
@@ -152,36 +164,78 @@ impl SnapshotCopies {
         let Some(status) = status_of(view.gossip, self.me, name) else {
             return;
         };
-        let keeps_state =
-            desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
+        let Some(instance) = self.instances.get(name) else {
+            return;
+        };
+        if status.epoch != epoch || instance.epoch != epoch {
+            return;
+        }
 
-        if status.epoch == epoch && keeps_state {
-            self.store_snapshot(name, epoch, status.serial, state, view, out);
+        // The last state of a removed agent must not pass to a new agent of the same name.
+        let is_removed =
+            status.phase == AgentPhase::Stopping && instance.data_set != data_set_of(name, view);
+        if !is_removed {
+            self.store_snapshot(name, epoch, state, view, out);
+        }
+    }
+
+    /// Holds the state from a hand-off until its instance runs.
+    ///
+    /// If the instance cannot restore it, the source continues under its lower epoch. A snapshot
+    /// with this epoch would then hide all later snapshots of the source.
+    pub(super) fn on_state_arrived(
+        &mut self,
+        name: Name,
+        epoch: Epoch,
+        state: AgentState,
+        view: LocalView<'_>,
+    ) {
+        // The state of an agent with a data folder is saved by the snapshots of that folder
+        // instead.
+        if desired_state(view.gossip, &name).is_some_and(|desired| desired.spec.data.is_some()) {
+            return;
+        }
+
+        let data_set = data_set_of(&name, view);
+        self.instances
+            .insert(name, StatefulInstance { epoch, data_set, arrived_state: Some(state) });
+    }
+
+    /// Stores the state that an instance has restored in a hand-off.
+    pub(super) fn on_instance_running(
+        &mut self,
+        name: &Name,
+        epoch: Epoch,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        if let Some(instance) = self.instances.get_mut(name)
+            && instance.epoch == epoch
+            && let Some(state) = instance.arrived_state.take()
+        {
+            self.store_snapshot(name, epoch, state, view, out);
         }
     }
 
     /// Stores the next snapshot of an instance on this node, and sends it to the backup node.
-    pub(super) fn store_snapshot(
+    fn store_snapshot(
         &mut self,
         name: &Name,
         epoch: Epoch,
-        serial: u64,
         state: AgentState,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        // The state of an agent with a data folder is saved by the snapshots of that folder
-        // instead.
-        if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.data.is_some()) {
+        let Some(data_set) = data_set_of(name, view) else {
             return;
-        }
+        };
 
         // The numbering restarts with each instance.
         let seq = match self.snapshots.get(name).map(|snapshot| snapshot.version) {
-            Some(last) if last.epoch == epoch && last.serial == serial => last.seq + 1,
+            Some(last) if last.epoch == epoch => last.seq + 1,
             _ => 1,
         };
-        let version = SnapshotVersion { serial, epoch, seq };
+        let version = SnapshotVersion { epoch, seq, data_set };
 
         // If there is no room, nothing needs undoing: only stored snapshots are published or sent.
         self.store(name, Snapshot { version, state }, out);
@@ -261,10 +315,12 @@ impl SnapshotCopies {
 
         let version = snapshot.version;
         let is_backed_up = published_snapshot(view.gossip, backup_node, name) >= Some(version);
-        let is_under_way = self
-            .uploads
-            .get(name)
-            .is_some_and(|upload| upload.version == version && upload.sending.to == backup_node);
+        // An older upload finishes first. Otherwise a large state that changes all the time would
+        // never arrive.
+        let is_under_way = self.uploads.get(name).is_some_and(|upload| {
+            upload.sending.to == backup_node
+                && (upload.version == version || !upload.sending.may_be_complete())
+        });
         if is_backed_up || is_under_way {
             return;
         }
@@ -424,9 +480,26 @@ impl SnapshotCopies {
     }
 
     /// Handles an acknowledgement of the receiver.
-    pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
-        if let Some(upload) = self.uploads.values_mut().find(|upload| upload.id == id) {
+    pub(super) fn on_ack(
+        &mut self,
+        from: NodeId,
+        id: TransferId,
+        bytes: u32,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        if let Some((name, upload)) = self.uploads.iter_mut().find(|(_, upload)| upload.id == id) {
             upload.sending.on_ack(bytes, out);
+
+            // A newer snapshot may have waited for this upload.
+            if self
+                .snapshots
+                .get(name)
+                .is_some_and(|snapshot| snapshot.version > upload.version)
+            {
+                let name = name.clone();
+                self.send_copy(&name, view, out);
+            }
         } else if let Some(mut sending) = self.serving.remove(&(from, id)) {
             sending.on_ack(bytes, out);
             self.keep_serving(id, sending);
@@ -511,23 +584,25 @@ pub(super) fn newest_snapshot(
 
 /// Returns the snapshots of `name` that members publish, whether those members are live or not.
 fn published_copies(name: &Name, view: LocalView<'_>) -> Vec<PublishedCopy> {
+    let data_set = data_set_of(name, view).unwrap_or_default();
+
     let mut copies = Vec::new();
     for (node, _) in view.roster.iter() {
-        if let Some(version) = published_snapshot(view.gossip, node, name) {
+        if let Some(version) = published_snapshot(view.gossip, node, name)
+            && version.data_set == data_set
+        {
             copies.push(PublishedCopy { version, node });
         }
     }
     copies
 }
 
-/// Returns the version of the snapshot of `name` that `node` has on its disk.
-fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option<SnapshotVersion> {
-    let value = gossip.record_of(node, &NodeRecordKey::Snapshot(name.clone()))?;
-    if let NodeRecord::Snapshot(version) = value {
-        Some(*version)
-    } else {
-        None
-    }
+/// Returns the data set of the agent that `name` belongs to; `None` once that agent is removed. A
+/// replica that an edit has dropped still belongs to its agent, because the edit may be undone.
+fn data_set_of(name: &Name, view: LocalView<'_>) -> Option<DataSetId> {
+    let (_, intent) =
+        stored_agent(view.gossip, name).or_else(|| stored_agent(view.gossip, &base_of(name)?))?;
+    Some(intent.data_set)
 }
 
 fn publish_version(name: &Name, version: Option<SnapshotVersion>, out: &mut Outbox) {
@@ -545,7 +620,7 @@ mod tests {
     fn served_snapshot_is_forgotten_once_it_is_sent() {
         let me = NodeId([0; 32]);
         let name = Name::new("counter").unwrap();
-        let version = SnapshotVersion { serial: 1, epoch: Epoch(1), seq: 1 };
+        let version = SnapshotVersion { epoch: Epoch(1), seq: 1, data_set: DataSetId::default() };
         let snapshot = Snapshot { version, state: AgentState(b"7".as_slice().into()) };
         let now = Now { at: Instant(0), wall: Wall(0) };
         let mut copies = SnapshotCopies::new(now, me, vec![(name.clone(), snapshot)]);

@@ -57,7 +57,6 @@ struct IncomingHandOff {
     name: Name,
     /// Epoch of the instance on this node.
     epoch: Epoch,
-    serial: u64,
     /// `false` for a service, which runs without a state.
     restores_state: bool,
     cause: MoveCause,
@@ -94,7 +93,6 @@ enum IncomingStage {
 pub(super) struct ReceivedState {
     pub(super) name: Name,
     pub(super) epoch: Epoch,
-    pub(super) serial: u64,
     pub(super) state: AgentState,
 }
 
@@ -226,7 +224,6 @@ impl IncomingHandOffs {
             restores_state: supports_hand_off(&name, context.view),
             name,
             epoch,
-            serial,
             cause,
             ready_at: None,
             stage: IncomingStage::Starting,
@@ -303,7 +300,7 @@ impl IncomingHandOffs {
         }
 
         out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: Some(state.clone()) });
-        ChunkOutcome::Restoring(ReceivedState { name, epoch, serial: incoming.serial, state })
+        ChunkOutcome::Restoring(ReceivedState { name, epoch, state })
     }
 
     /// Tells the source that the instance has started, and now waits for its state.

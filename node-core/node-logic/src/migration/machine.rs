@@ -169,6 +169,8 @@ impl Migration {
                 self.copies.on_instance_start(name, *epoch, view, out);
             }
             InternalEvent::AgentRunning(spec, epoch) => {
+                self.copies.on_instance_running(&spec.name, *epoch, view, out);
+
                 let version = view.gossip.agent_records_version(self.me);
                 self.incoming
                     .on_instance_running(now, &spec.name, *epoch, version, out);
@@ -429,7 +431,7 @@ impl Migration {
             }
             MigrationMessage::Fetch { id, name } => self.copies.on_fetch(from, id, &name, out),
             MigrationMessage::Ack { id, bytes } => {
-                self.copies.on_ack(from, id, bytes, out);
+                self.copies.on_ack(from, id, bytes, view, out);
                 self.state_conflicts.on_ack(from, id, bytes, out);
             }
             MigrationMessage::Merge { id, name, epoch } => {
@@ -464,8 +466,8 @@ impl Migration {
                 self.state_conflicts.on_chunk(from, id, chunk, view, out);
             }
             ChunkOutcome::Handled => {}
-            ChunkOutcome::Restoring(ReceivedState { name, epoch, serial, state }) => {
-                self.copies.store_snapshot(&name, epoch, serial, state, view, out);
+            ChunkOutcome::Restoring(ReceivedState { name, epoch, state }) => {
+                self.copies.on_state_arrived(name, epoch, state, view);
             }
         }
     }

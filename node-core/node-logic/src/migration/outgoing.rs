@@ -657,6 +657,10 @@ impl OutgoingHandOffs {
 
 /// Returns the reason why the data of an agent cannot leave `node`, if its snapshots fail there.
 pub(super) fn snapshot_failure(node: NodeId, name: &Name, view: LocalView<'_>) -> Option<String> {
+    if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state) {
+        return status_of(view.gossip, node, name)?.service_fault.clone();
+    }
+
     let failure = data_record(view.gossip, node, name)?.failure.as_ref()?;
     Some(format!("snapshots of its data fail: {failure}"))
 }

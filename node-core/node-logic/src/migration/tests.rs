@@ -77,7 +77,7 @@ fn only_hosts_read_and_write_the_state_of_an_agent() {
     let membership = Membership::new(NOW, ME, Incarnation(1));
     let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
     let (id, epoch) = (TransferId(1), Epoch(1));
-    let version = SnapshotVersion { serial: 1, epoch, seq: 2 };
+    let version = SnapshotVersion { epoch, seq: 2, data_set: DataSetId::default() };
 
     for message in [
         MigrationMessage::Fetch { id, name: name.clone() },
@@ -116,7 +116,7 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
     let membership = Membership::new(NOW, ME, Incarnation(1));
     let view = LocalView { now: NOW, gossip: &gossip, roster: &roster, membership: &membership };
     let (id, epoch) = (TransferId(1), Epoch(1));
-    let version = SnapshotVersion { serial: 1, epoch, seq: 2 };
+    let version = SnapshotVersion { epoch, seq: 2, data_set: DataSetId::default() };
 
     for message in [
         MigrationMessage::Fetch { id, name: name.clone() },
@@ -150,7 +150,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
     gossip.write_record(NOW, NodeRecordKey::Agent(name.clone()), Some(record), out);
     for provider in PROVIDERS {
         let key = NodeRecordKey::Snapshot(name.clone());
-        let version = SnapshotVersion { serial: 1, epoch: Epoch(1), seq: 1 };
+        let version = SnapshotVersion { epoch: Epoch(1), seq: 1, data_set: DataSetId::default() };
         let delta = ShardDelta {
             origin: provider,
             incarnation: Incarnation(1),

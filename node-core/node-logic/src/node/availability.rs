@@ -272,6 +272,9 @@ impl Node {
         if phase == AgentPhase::Running || serves_while_moving {
             let fault = if self.lacks_engine(desired.spec, host) {
                 "the container engine did not answer"
+            } else if desired.spec.handoff.state {
+                // An agent that cannot export its state still answers.
+                return None;
             } else {
                 service_fault(status)?
             };

@@ -66,7 +66,7 @@ pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState>
     if is_looping { Some(CrashState::Looping) } else { None }
 }
 
-/// Returns the lasting fault of one of a running agent's containers.
+/// Returns the lasting fault of one of a running agent's containers, or of its state's export.
 ///
 /// Faults during the start are ignored, because a container may well crash until its database is
 /// ready. A start that never succeeds is caught by the start timeout.
@@ -127,7 +127,12 @@ impl Node {
             return with_note(AgentHealth::Unhealthy, "has lost its container engine");
         }
         if service_fault(status).is_some() {
-            return with_note(AgentHealth::Unhealthy, "has a failing service");
+            let note = if desired.spec.handoff.state {
+                "cannot save its state"
+            } else {
+                "has a failing service"
+            };
+            return with_note(AgentHealth::Unhealthy, note);
         }
 
         if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {

@@ -323,13 +323,10 @@ impl Node {
         self.finish(now);
     }
 
-    /// Stores the state that an agent has exported. If a user has asked for a clean restart of that
-    /// instance, the state is dropped, because the next instance is meant to start without it.
+    /// Stores the state that an agent has exported.
     fn on_snapshot(&mut self, name: &Name, epoch: Epoch, state: AgentState) {
-        if !self.supervision.is_restart_requested(name, epoch) {
-            let view = local_view!(self);
-            self.migration.on_snapshot(name, epoch, state, view, &mut self.out);
-        }
+        let view = local_view!(self);
+        self.migration.on_snapshot(name, epoch, state, view, &mut self.out);
     }
 
     fn on_connected(&mut self, now: Now, peer: NodeId) {

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    agent::AgentState,
+    agent::{AgentState, DataSetId},
     event::{MoveCause, PlanPhase},
     ids::{Epoch, Name, NodeId},
     time::Wall,
@@ -17,12 +17,12 @@ use ts_rs::TS;
 /// Version of a snapshot; the greater is the newer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SnapshotVersion {
-    /// Serial number of the instance that exported the state; a clean restart begins a new one.
-    pub serial: u64,
     /// Epoch of the instance that exported the state.
     pub epoch: Epoch,
     /// Sequence number within the instance.
     pub seq: u64,
+    /// Tells the agent from a removed agent of the same name.
+    pub data_set: DataSetId,
 }
 
 /// Snapshot of an agent's state.

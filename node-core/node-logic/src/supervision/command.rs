@@ -141,7 +141,8 @@ impl Supervision {
         // new folder could overwrite the intent with a different id.
         let may_have_data =
             matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
-        if may_have_data && intent.data_set == DataSetId::default() {
+        let may_have_state = is_new && spec.handoff.state;
+        if (may_have_data || may_have_state) && intent.data_set == DataSetId::default() {
             intent.data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
 

@@ -216,16 +216,6 @@ impl Supervision {
         self.is_settled() && !self.partition.is_healing(view)
     }
 
-    /// Returns `true` if a user requested a clean restart of this instance, which discards its
-    /// state.
-    #[must_use]
-    pub fn is_restart_requested(&self, name: &Name, epoch: Epoch) -> bool {
-        let Some(hosted) = self.hosted.get(name) else {
-            return false;
-        };
-        hosted.status.epoch == epoch && hosted.restart_reason == Some(PlacementReason::Requested)
-    }
-
     /// Returns every member as a candidate for agents.
     #[must_use]
     pub fn candidates<'a>(&self, view: LocalView<'a>) -> Vec<PlacementCandidate<'a>> {

@@ -129,6 +129,11 @@ fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
         return None;
     }
 
+    // The fault of an agent with a state is a failing export, so a stop would lose that state.
+    if hosted.spec.handoff.state {
+        return None;
+    }
+
     // A service that was stopped by hand says nothing about this node.
     status
         .service_fault

@@ -122,6 +122,7 @@ impl DecisionInputs<'_> {
         // Before a takeover, the previous host must have had time to stop or to report its data.
         if self.host_of(&desired.name).is_none() {
             holds.extend(self.wait_for_containers(desired));
+            holds.extend(self.wait_for_state(desired));
             if desired.spec.data.is_some() {
                 holds.extend(self.missing_data(desired));
             } else if desired.spec.class == PartitionClass::Witnessed {

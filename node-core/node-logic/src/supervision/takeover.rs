@@ -9,11 +9,16 @@
 
 use std::time::Duration;
 
-use covey_types::{agent::AgentPhase, ids::NodeId, time::Wall};
+use covey_types::{
+    agent::{AgentPhase, PartitionClass},
+    ids::{Name, NodeId},
+    time::Wall,
+};
 
 use crate::{
+    gossip::GossipState,
     membership::{Loss, Membership},
-    records::{NodeRecord, NodeRecordKey, PeerState},
+    records::{NodeRecord, NodeRecordKey, PeerState, SnapshotVersion},
     supervision::{DecisionInputs, DesiredState, HoldReason, desired::intent_stamp, summary_of},
 };
 
@@ -21,6 +26,20 @@ use crate::{
 /// stationary computers need time to boot, but a laptop has kept running on its battery. If it does
 /// not answer promptly, it is asleep or away.
 const PORTABLE_RETURN_TIME: Duration = Duration::from_secs(10);
+
+/// Returns the version of the snapshot of an agent's state that `node` has on its disk.
+pub(crate) fn published_snapshot(
+    gossip: &GossipState,
+    node: NodeId,
+    name: &Name,
+) -> Option<SnapshotVersion> {
+    let value = gossip.record_of(node, &NodeRecordKey::Snapshot(name.clone()))?;
+    if let NodeRecord::Snapshot(version) = value {
+        Some(*version)
+    } else {
+        None
+    }
+}
 
 impl DecisionInputs<'_> {
     /// Returns what we know about how a member went offline; `None` while it is online.
@@ -76,6 +95,43 @@ impl DecisionInputs<'_> {
         }
 
         Some(wait)
+    }
+
+    /// Returns the reason to wait if only offline members may have the state of an agent. An
+    /// instance that started empty would replace that state with its own.
+    pub(super) fn wait_for_state(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+        if !desired.spec.handoff.state || desired.spec.class == PartitionClass::AnyPartition {
+            return None;
+        }
+
+        let membership = self.view.membership;
+        let mut offline_copies = Vec::new();
+        let mut unknown_members = Vec::new();
+        for (node, _) in self.view.roster.iter() {
+            let is_online = node == self.me || membership.is_present(node);
+            let copy = published_snapshot(self.view.gossip, node, &desired.name)
+                .filter(|version| version.data_set == desired.intent.data_set);
+
+            match copy {
+                Some(_) if is_online => return None,
+                Some(version) => offline_copies.push((version, node)),
+                None if summary_of(self.view.gossip, node).is_none() => unknown_members.push(node),
+                None => {}
+            }
+        }
+        if let Some((_, node)) = offline_copies.into_iter().max() {
+            return Some(HoldReason::DataAway(node));
+        }
+
+        // After a restart of all nodes, the records of those that are still off are unknown, and
+        // any two of them may have both copies. A user can overrule this guess by a restart.
+        let [first, _, ..] = *unknown_members.as_slice() else {
+            return None;
+        };
+        if self.is_recent_request(desired) {
+            return None;
+        }
+        Some(HoldReason::DataAway(first))
     }
 
     /// Returns the reason to wait for the return of an offline member; `None` once its time has

@@ -8,7 +8,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_types::agent::{AgentState, ExitReason};
+use covey_types::agent::{AgentState, ExitReason, LogStream};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::{
@@ -25,6 +25,9 @@ use crate::{
 
 /// Error text for an endpoint that is asked to export or restore a state.
 const NO_STATE: &str = "an endpoint has no state";
+
+/// Maximum length in bytes of the reason for a failed export, which is sent to all nodes.
+const MAX_FAULT_LEN: usize = 500;
 
 /// Result of offering a state to merge.
 enum MergeOfferResult {
@@ -86,11 +89,24 @@ pub(super) async fn suspend(host: Arc<HostInner>, agent: Arc<RunningAgent>) {
     }
 
     let Some(handoff) = &instance.handoff else { return };
-    if let Some(result) = hold_and_export(&agent, handoff).await {
-        let name = instance.name.clone();
-        let epoch = instance.epoch;
-        host.emit(HostEvent::Suspended { name, epoch, result }).await;
-    }
+
+    let result = match handoff.hold() {
+        Some(suspension) => {
+            let Some(result) = export_when_idle(&host, &agent, handoff).await else { return };
+            // The instance has resumed or begun to stop meanwhile.
+            if !handoff.is_current(suspension) {
+                return;
+            }
+
+            handoff.mark_reported(suspension);
+            result
+        }
+        None => Err("the agent accepts no calls".to_owned()),
+    };
+
+    let name = instance.name.clone();
+    let epoch = instance.epoch;
+    host.emit(HostEvent::Suspended { name, epoch, result }).await;
 }
 
 /// Asks an instance to merge the state of a duplicate: a second instance of the same agent, which
@@ -132,12 +148,17 @@ pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: 
     // fails, the instance stops without it.
     let deadline = Instant::now() + grace;
     if let Some(handoff) = &instance.handoff
-        && handoff.is_open()
-        && let Ok(Some(Ok(state))) = timeout_at(deadline, hold_and_export(&agent, handoff)).await
+        && handoff.needs_last_export()
     {
-        let name = instance.name.clone();
-        let epoch = instance.epoch;
-        host.emit(HostEvent::Snapshot { name, epoch, state }).await;
+        handoff.hold();
+        if let Ok(Some(Ok(state))) = timeout_at(deadline, export_when_idle(&host, &agent, handoff)).await {
+            let name = instance.name.clone();
+            let epoch = instance.epoch;
+            host.emit(HostEvent::Snapshot { name, epoch, state }).await;
+        } else {
+            let text = "stops without a last snapshot: the latest changes to its state are lost";
+            host.logs.reopen(&instance.name).write(LogStream::Host, text.to_owned());
+        }
     }
 
     instance.stop(deadline.saturating_duration_since(Instant::now()));
@@ -166,11 +187,14 @@ async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
 
     // `Warm` tells the node that the instance is ready for its state. The node then supplies
     // the state to begin with, if there is one.
-    if let Some(state) = handoff.wait_for_state().await
-        && let Err(error) = agent.restore(&state).await
-    {
-        let error = format!("its state could not be restored: {error}");
-        return instance.kill(ExitReason::NotStarted { error });
+    if let Some(state) = handoff.wait_for_state().await {
+        if let Err(error) = agent.restore(&state).await {
+            let error = format!("its state could not be restored: {error}");
+            return instance.kill(ExitReason::NotStarted { error });
+        }
+
+        // After a failover only one copy is left, so even an idle agent needs a checkpoint.
+        handoff.mark_changed();
     }
 
     // With its state restored, the instance may accept calls.
@@ -182,7 +206,7 @@ async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
     export_checkpoints(host, agent, handoff).await;
 }
 
-/// Exports the state after each interval in which the agent has handled a message. Never returns.
+/// Exports the state after each interval in which it may have changed. Never returns.
 async fn export_checkpoints(host: &HostInner, agent: &RunningAgent, handoff: &HandOffState) {
     let instance = &agent.instance;
     let name = &instance.name;
@@ -191,43 +215,34 @@ async fn export_checkpoints(host: &HostInner, agent: &RunningAgent, handoff: &Ha
 
     loop {
         sleep(handoff.checkpoint_interval).await;
-        let completed_count = handoff.completed_messages(|| instance.pending_messages());
-        if completed_count == checkpointed_count || !handoff.is_open() {
+        if !handoff.is_open() {
             continue;
         }
 
-        match agent.snapshot().await {
-            // The agent was suspended or stopped meanwhile. Both export a newer state, so this
-            // checkpoint is obsolete.
-            Ok(_) if !handoff.is_open() => continue,
-            Ok(state) if state.len() <= AgentState::MAX_LEN => {
-                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state })
-                    .await;
-            }
-            Ok(state) => {
-                let bytes = state.len();
-                tracing::warn!(agent = %name, bytes, "state is too large to be copied");
-            }
-            Err(error) => tracing::warn!(agent = %name, error, "agent exported no state"),
+        // Both are read before the export, so that a change during the export causes another one.
+        let completed_count = handoff.completed_messages(|| instance.pending_messages());
+        let has_changed = handoff.take_changed();
+        if completed_count == checkpointed_count && !has_changed {
+            continue;
         }
 
-        // A failed export is tried again only after the agent has handled another message.
-        checkpointed_count = completed_count;
+        match export(host, agent, handoff).await {
+            Ok(state) if handoff.is_open() => {
+                checkpointed_count = completed_count;
+                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
+            }
+            // The agent was suspended or stopped meanwhile. Both export a newer state, which this
+            // one must not replace. The checkpoint is due again if the agent resumes.
+            Ok(_) => handoff.mark_changed(),
+            Err(_reported) => {}
+        }
     }
 }
 
-/// Holds back new calls, lets those in progress finish, and exports the state; `None` if the agent
-/// resumed or ended meanwhile.
-async fn hold_and_export(
-    agent: &RunningAgent,
-    handoff: &HandOffState,
-) -> Option<Result<AgentState, String>> {
-    // The number identifies this suspension, so that its export is not taken for a later one's.
-    let Some(suspension) = handoff.hold() else {
-        return Some(Err("the agent accepts no calls".to_owned()));
-    };
-
-    let export_when_idle = async {
+/// Lets the calls in progress finish, and exports the state; `None` if the agent ended meanwhile.
+/// New calls must be held back.
+async fn export_when_idle(host: &HostInner, agent: &RunningAgent, handoff: &HandOffState) -> Option<Result<AgentState, String>> {
+    let wait_and_export = async {
         loop {
             // Subscribing before the check ensures that the end of the last call is not missed.
             let idle = handoff.idle.notified();
@@ -239,11 +254,35 @@ async fn hold_and_export(
             }
             idle.await;
         }
-        agent.snapshot().await
+        export(host, agent, handoff).await
     };
 
     tokio::select! {
-        state = export_when_idle => if handoff.is_current(suspension) { Some(state) } else { None },
+        state = wait_and_export => Some(state),
         () = agent.instance.ended() => None,
     }
+}
+
+/// Exports the state. A failure goes to the agent's log, and makes the agent unhealthy until one of
+/// the following checkpoints succeeds.
+async fn export(host: &HostInner, agent: &RunningAgent, handoff: &HandOffState) -> Result<AgentState, String> {
+    let error = match agent.snapshot().await {
+        Ok(state) if state.len() <= AgentState::MAX_LEN => {
+            handoff.record_export(None);
+            return Ok(state);
+        }
+        Ok(state) => format!("the state has {} bytes, and the limit is {}", state.len(), AgentState::MAX_LEN),
+        Err(error) => error,
+    };
+
+    let name = &agent.instance.name;
+    let mut fault = format!("its state cannot be saved: {error}");
+    fault.truncate(fault.floor_char_boundary(MAX_FAULT_LEN));
+    if handoff.record_export(Some(fault.clone())) {
+        tracing::warn!(agent = %name, fault, "agent exported no state");
+        host.logs.reopen(name).write(LogStream::Host, fault);
+    }
+
+    handoff.mark_changed();
+    Err(error)
 }

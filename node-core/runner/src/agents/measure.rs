@@ -99,7 +99,8 @@ impl Host {
             .unwrap_or_default()
     }
 
-    /// Returns the health of the stacks on this node, except those that are still being prepared.
+    /// Returns the health of the stacks on this node, except those that are still being prepared,
+    /// and of the agents that have failed to export their state.
     #[must_use]
     pub fn project_health(&self) -> Vec<HealthReport> {
         let mut projects = Vec::new();

@@ -6,12 +6,12 @@
 //! reflected in the exported state, or held back until the agent resumes.
 
 use std::{
-    sync::atomic::{AtomicU32, AtomicU64, Ordering},
+    sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering},
     time::Duration,
 };
 
-use covey_types::agent::{AgentSpec, AgentState};
-use parking_lot::RwLock;
+use covey_types::agent::{AgentSpec, AgentState, ProjectHealth};
+use parking_lot::{Mutex, RwLock};
 use tokio::{
     sync::{Notify, watch},
     time::{Instant, timeout_at},
@@ -57,6 +57,12 @@ pub(crate) struct HandOffState {
     pub(crate) idle: Notify,
     /// Number of messages that were delivered to the agent's mailbox.
     delivered: AtomicU64,
+    /// Set if the next checkpoint is due even without a further message.
+    has_changed: AtomicBool,
+    /// Number of the latest suspension that has reported its export.
+    reported_suspension: AtomicU64,
+    /// Outcome of the latest export; `None` while no export has ever failed.
+    health: Mutex<Option<ProjectHealth>>,
     /// How often the running agent is asked to export its state.
     pub(crate) checkpoint_interval: Duration,
 }
@@ -78,8 +84,60 @@ impl HandOffState {
             suspension: AtomicU64::new(0),
             idle: Notify::new(),
             delivered: AtomicU64::new(0),
+has_changed: AtomicBool::new(false),
+reported_suspension: AtomicU64::new(0),
+health: Mutex::default(),
             checkpoint_interval: Duration::from_millis(spec.handoff.checkpoint_ms),
         })
+    }
+
+    /// Makes the next checkpoint due.
+    pub(crate) fn mark_changed(&self) {
+        self.has_changed.store(true, Ordering::Release);
+    }
+
+    /// Returns `true` if [`Self::mark_changed`] was called since the last call.
+    pub(crate) fn take_changed(&self) -> bool {
+        self.has_changed.swap(false, Ordering::AcqRel)
+    }
+
+    /// Returns the outcome of the latest export; `None` while no export has ever failed.
+    pub(crate) fn health(&self) -> Option<ProjectHealth> {
+        self.health.lock().clone()
+    }
+
+    /// Records the `fault` of an export, or its success. Returns `true` for the first of a series
+    /// of failures.
+    pub(crate) fn record_export(&self, fault: Option<String>) -> bool {
+        let mut health = self.health.lock();
+        let was_failing = matches!(*health, Some(ProjectHealth::Failing(_)));
+
+        match fault {
+            Some(fault) if !was_failing => {
+                *health = Some(ProjectHealth::Failing(fault));
+                true
+            }
+            None if was_failing => {
+                *health = Some(ProjectHealth::Ready);
+                false
+            }
+            Some(_) | None => false,
+        }
+    }
+
+    /// Records that the node has the export of `suspension`.
+    pub(crate) fn mark_reported(&self, suspension: u64) {
+        self.reported_suspension.store(suspension, Ordering::Release);
+    }
+
+    /// Returns `true` if the instance has a state that no suspension has passed to the node.
+    pub(crate) fn needs_last_export(&self) -> bool {
+        let intake = *self.intake.borrow();
+        match intake {
+            CallIntake::Open => true,
+            CallIntake::Held => !self.is_current(self.reported_suspension.load(Ordering::Acquire)),
+            CallIntake::Waiting | CallIntake::Closed => false,
+        }
     }
 
     /// Rejects all further calls.

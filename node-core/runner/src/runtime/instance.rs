@@ -139,12 +139,13 @@ impl Instance {
         self.project.get()
     }
 
-    /// Returns the health of the project; `None` during its preparation, and for other agents.
+    /// Returns the health of the project; `None` during its preparation. Other agents report
+    /// their health only once an export of their state has failed.
     pub(crate) fn project_health(&self) -> Option<ProjectHealth> {
         if self.needs_data_folder.load(Ordering::Acquire) {
             return Some(ProjectHealth::NeedsDataFolder);
         }
-        self.project().map(|project| project.health())
+match self.project() { Some(project) => Some(project.health()), None => self.handoff.as_ref()?.health() }
     }
 
     /// Sets the processes or containers of the instance.

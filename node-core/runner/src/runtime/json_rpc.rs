@@ -8,7 +8,7 @@
 use std::{borrow::Cow, fmt, str::FromStr};
 
 use bytes::Bytes;
-use covey_types::Epoch;
+use covey_types::{Epoch, trace::TraceContext};
 use serde::{
     Deserialize, Deserializer as _,
     de::{MapAccess, Visitor},
@@ -34,6 +34,9 @@ pub(crate) const RESTORE: &str = "covey/restore";
 /// agent has run twice, as in a network partition, the surviving instance can merge the two states.
 pub(crate) const MERGE: &str = "covey/merge";
 
+/// Notification by which a program reports a change of its state outside of a call.
+pub(crate) const CHANGED: &str = "covey/changed";
+
 /// Parsed line of a program's output.
 #[derive(Debug)]
 pub(crate) enum ProgramMessage {
@@ -42,7 +45,7 @@ pub(crate) enum ProgramMessage {
     /// Text for the agent's log: a `log` notification, or a line that is not a message.
     Log(String),
     /// Request to the node. `id` and `params` are JSON text, exactly as the program wrote them.
-    Request { id: String, method: String, params: Bytes },
+    Request { id: String, method: String, params: Bytes, trace: Option<TraceContext> },
     /// Request that cannot be parsed, and the reason.
     Unreadable { id: String, reason: String },
     /// The process guard, which starts the program, could not execute it.
@@ -59,6 +62,7 @@ struct MessageMembers<'a> {
     id: Option<&'a RawValue>,
     method: Option<&'a RawValue>,
     params: Option<&'a RawValue>,
+    traceparent: Option<&'a RawValue>,
     result: Option<&'a RawValue>,
     error: Option<&'a RawValue>,
     code: Option<&'a RawValue>,
@@ -73,6 +77,7 @@ enum MessageMember {
     Id,
     Method,
     Params,
+    Traceparent,
     Result,
     Error,
     Code,
@@ -128,6 +133,7 @@ impl<'de> Visitor<'de> for &mut MessageMembers<'de> {
                 MessageMember::Id => self.id = value,
                 MessageMember::Method => self.method = value,
                 MessageMember::Params => self.params = value,
+MessageMember::Traceparent => self.traceparent = value,
                 MessageMember::Result => self.result = value,
                 MessageMember::Error => self.error = value,
                 MessageMember::Code => self.code = value,
@@ -177,6 +183,8 @@ pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
             id: id.get().to_owned(),
             method: string(method),
             params: members.params.map(bytes).unwrap_or_default(),
+// An invalid trace context is ignored, as the W3C recommends.
+trace: members.traceparent.and_then(|parent| string(parent).parse().ok()),
         },
         (Some(method), None) => notification(&string(method), members.params),
         (None, id) if members.is_answer() => {
@@ -372,12 +380,18 @@ pub(crate) fn finish(mut line: Vec<u8>, id: u64) -> Vec<u8> {
 }
 
 /// Encodes the first request to a program, which tells the program who and where it is.
-pub(crate) fn initialize(name: &str, epoch: Epoch, token: Option<u64>, node: &str) -> Vec<u8> {
+pub(crate) fn initialize(name: &str, epoch: Epoch, token: Option<u64>, node: &str, keeps_state: bool) -> Vec<u8> {
     let epoch = epoch.0.to_string();
     let params = match token {
-        None => json!({ "name": name, "epoch": epoch, "node": node }),
+        None => json!({ "name": name, "epoch": epoch, "node": node, "keeps_state": keeps_state }),
         Some(token) => {
-            json!({ "name": name, "epoch": epoch, "node": node, "token": token.to_string() })
+            json!({
+                "name": name,
+                "epoch": epoch,
+                "node": node,
+                "keeps_state": keeps_state,
+                "token": token.to_string(),
+            })
         }
     };
 
@@ -442,7 +456,7 @@ mod tests {
             format!("{{\"jsonrpc\":\"2.0\",\"method\":\"a\",{members}}}\n")
         );
         assert_eq!(text(shutdown()), "{\"jsonrpc\":\"2.0\",\"method\":\"shutdown\"}\n");
-        assert!(text(initialize("x", Epoch(1), None, "y")).ends_with("},\"id\":0}\n"));
+        assert!(text(initialize("x", Epoch(1), None, "y", false)).ends_with("},\"id\":0}\n"));
     }
 
     #[test]
@@ -479,6 +493,16 @@ mod tests {
             format!("{code} {message} {}", text(data)).trim_end().to_owned()
         };
         (id, result.map(text).map_err(error))
+    }
+
+    #[test]
+    fn request_continues_the_trace_that_it_names() {
+        let parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+
+        let message = read(&format!(r#"{{"id":1,"method":"a","traceparent":"{parent}"}}"#));
+
+        let ProgramMessage::Request { trace, .. } = message else { panic!() };
+        assert_eq!(trace.unwrap().to_string(), parent);
     }
 
     #[test]

@@ -32,7 +32,6 @@ use super::{
 };
 use crate::{
     call::{LocalCall, LocalCallError},
-    node_api::NodeApiError,
 };
 
 /// Pending response to a delivered call. Dropping it withdraws the call, unless the program has
@@ -62,6 +61,7 @@ struct MailboxState {
     open: bool,
     /// Messages that the program has not begun.
     queue: MessageQueue<QueuedMessage>,
+    has_announced_concurrency: bool,
     /// Methods that the program has described.
     methods: Vec<MethodDescription>,
     /// Id of the latest request that was sent to the program.
@@ -69,6 +69,8 @@ struct MailboxState {
     /// Calls in progress by id, and thus the oldest first.
     in_progress: BTreeMap<u64, MailboxWaiter>,
     unmatched: UnmatchedAnswers,
+    /// Set once the mailbox is closed and no call is in progress.
+    is_drained: watch::Sender<bool>,
     /// Time at which the current oldest call in progress became the oldest.
     oldest_since: Instant,
 }
@@ -112,9 +114,9 @@ struct MailboxWaiter {
     trace: Option<TraceContext>,
 }
 
-/// Additional capacity of the channel for lines that take no mailbox slot: responses to the
-/// program's requests, and rejections.
-const EXTRA_LINE_CAPACITY: usize = NodeApiError::MAX_CONCURRENT + 16;
+/// Additional capacity of the channel for lines that take no mailbox slot: requests of the host,
+/// and the notifications and responses to an MCP server.
+const EXTRA_LINE_CAPACITY: usize = 80;
 
 impl PendingAnswer {
     /// Withdraws the call; returns `false` if the program has begun it.
@@ -139,10 +141,12 @@ impl Mailbox {
             receiver: Some(receiver),
             open: false,
             queue: MessageQueue::new(limits.concurrency.unwrap_or(1)),
-            methods: Vec::new(),
+            has_announced_concurrency: false,
+methods: Vec::new(),
             last_id: json_rpc::INITIALIZE,
             in_progress: BTreeMap::new(),
             unmatched: UnmatchedAnswers::default(),
+is_drained: watch::Sender::new(false),
             oldest_since: Instant::now(),
         })))
     }
@@ -242,6 +246,8 @@ impl Mailbox {
             .enqueue_priority(method, params)
             .map_err(|error| error.to_string())?;
         match response.await {
+            // The parser reports the limit of a call, but a state has a higher one.
+            Ok(Err(LocalCallError::TooBig { size, .. })) => Err(LocalCallError::TooBig { size, max: AgentState::MAX_LEN }.to_string()),
             Ok(result) => result.map_err(|error| error.to_string()),
             Err(_ended) => Err(LocalCallError::Crashed.to_string()),
         }
@@ -332,6 +338,7 @@ impl Mailbox {
         }
         state.queue.finish();
         state.send_queued();
+state.check_drained();
         drop(state);
 
         let size = match &result {
@@ -358,9 +365,10 @@ impl Mailbox {
     }
 
     /// Records what the program has announced in its response to `initialize`.
-    pub(crate) fn announce(&self, concurrency: u32, methods: Vec<MethodDescription>) {
+    pub(crate) fn announce(&self, limits: &AgentLimits, concurrency: Option<u32>, methods: Vec<MethodDescription>) {
         let mut state = self.0.lock();
-        state.queue.set_concurrency(concurrency);
+        state.queue.set_concurrency(limits.concurrency.or(concurrency).unwrap_or(1));
+state.has_announced_concurrency = concurrency.is_some();
         state.methods = methods;
     }
 
@@ -383,6 +391,7 @@ impl Mailbox {
         let Some(lines) = state.lines.take() else { return };
         let is_open = state.open;
         let queued_messages = state.queue.drain();
+state.check_drained();
         drop(state);
 
         for message in queued_messages {
@@ -398,6 +407,18 @@ impl Mailbox {
                 }
             }
         }
+    }
+
+    /// Waits until the mailbox is closed, and the program has answered all calls in progress.
+    pub(crate) async fn drained(&self) {
+        let mut is_drained = self.0.lock().is_drained.subscribe();
+        // Cannot fail: the sender lives as long as `self`.
+        let _ = is_drained.wait_for(|is_drained| *is_drained).await;
+    }
+
+    /// Returns `true` if the program has announced a concurrency.
+    pub(crate) fn has_announced_concurrency(&self) -> bool {
+        self.0.lock().has_announced_concurrency
     }
 
     /// Returns the trace context of the call that causes the program's requests. We can tell which
@@ -461,6 +482,12 @@ impl UnmatchedAnswers {
 }
 
 impl MailboxState {
+    fn check_drained(&self) {
+        if self.lines.is_none() && self.in_progress.is_empty() {
+            self.is_drained.send_replace(true);
+        }
+    }
+
     /// Sends queued messages up to the concurrency limit of the program.
     fn send_queued(&mut self) {
         if !self.open {

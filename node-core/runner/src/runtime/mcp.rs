@@ -187,7 +187,7 @@ async fn serve_client(
     };
 
     let Some(line) = line else { return Ok(()) };
-    let ProgramMessage::Request { id, method, params } = json_rpc::parse(&line) else {
+    let ProgramMessage::Request { id, method, params, .. } = json_rpc::parse(&line) else {
         return Ok(());
     };
     if instance.is_stopping() {

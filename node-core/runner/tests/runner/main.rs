@@ -33,4 +33,7 @@ mod orphans;
 #[cfg(unix)]
 mod program;
 #[cfg(test)]
+#[cfg(unix)]
+mod protocol;
+#[cfg(test)]
 mod support;

@@ -30,6 +30,7 @@ pub struct AgentStatus {
     pub crash_epoch: Epoch,
     pub last_exit: Option<AgentExit>,
     /// Lasting fault of a service of a project, such as "the service db fails its health check".
+    /// For an agent that keeps a state, the reason why it cannot export that state.
     #[serde(default)]
     pub service_fault: Option<String>,
     /// `true` while a project waits for a data folder, because one of its images declares a volume.

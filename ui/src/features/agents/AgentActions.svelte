@@ -66,7 +66,7 @@
       >Resume</Button
     >
   {/if}
-  <Button small {reason} title="Starts without its state" onclick={actions.restart}>Restart</Button>
+  <Button small {reason} onclick={actions.restart}>Restart</Button>
 {:else}
   {@render actionButton("agent.restart", "Restart", restartEffect(what), actions.restart)}
 {/if}

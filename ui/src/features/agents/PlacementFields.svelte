@@ -68,8 +68,8 @@
     },
   };
   const HANDOFF_OPTIONS = {
-    no: { label: "Not saved", hint: "Lost when the agent moves." },
-    yes: { label: "Saved", hint: "Transferred to the new computer." },
+    no: { label: "No", hint: "What it holds in memory is lost when it restarts or moves." },
+    yes: { label: "Yes", hint: "Kept through restarts, updates, moves and failovers." },
   };
   const REDISTRIBUTE_OPTIONS = { no: { label: "Stay" }, yes: { label: "Move if chosen" } };
 
@@ -148,7 +148,7 @@
   />
   {#if draft.stdio === "json_rpc" && !draft.data}
     <SelectField
-      label="State when moved"
+      label="Keep state"
       options={HANDOFF_OPTIONS}
       bind:value={
         () => (draft.handoff ? "yes" : "no"), (choice) => (draft.handoff = choice === "yes")

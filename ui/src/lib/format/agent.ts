@@ -250,7 +250,7 @@ export const stopEffect = (subject: string): string =>
 
 /** Describes the effect of a restart. */
 export const restartEffect = (subject: string): string =>
-  `Restarts ${subject}. State in memory is lost, and waiting messages are rejected.`;
+  `Restarts ${subject}. Waiting messages are rejected, and state in memory is lost unless it is kept.`;
 
 const EXITS = {
   stopped: () => "stopped",

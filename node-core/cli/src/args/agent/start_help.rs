@@ -43,6 +43,7 @@ const HEADINGS: &[(&str, &[&str])] = &[
     (
         "Data",
         &[
+            "keep-state",
             "external-volume",
             "data-from",
             "sync-replication",

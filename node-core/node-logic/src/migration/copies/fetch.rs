@@ -11,12 +11,12 @@ use covey_types::{
     ids::{Epoch, Name, NodeId},
 };
 
-use super::{SnapshotCopies, SnapshotFetch, published_copies};
+use super::{SnapshotCopies, SnapshotFetch, StatefulInstance, data_set_of, published_copies};
 use crate::{
     message::MigrationMessage,
     migration::transfer::{IncomingTransfer, new_transfer_id, send},
     outbox::{Effect, Outbox},
-    supervision::{LocalView, status_of},
+    supervision::LocalView,
 };
 
 impl SnapshotCopies {
@@ -29,6 +29,9 @@ impl SnapshotCopies {
         out: &mut Outbox,
     ) {
         self.fetching.remove(name);
+        let data_set = data_set_of(name, view);
+        self.instances
+            .insert(name.clone(), StatefulInstance { epoch, data_set, arrived_state: None });
 
         let failed_nodes = BTreeSet::new();
         let timeouts_by_node = BTreeMap::new();
@@ -48,21 +51,16 @@ impl SnapshotCopies {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        // A deliberate restart begins a new serial number, which must not get the old state back.
-        let serial = status_of(view.gossip, self.me, name).map(|status| status.serial);
+        let data_set = data_set_of(name, view);
         let mut remote_copies = published_copies(name, view);
-        remote_copies.retain(|copy| {
-            Some(copy.version.serial) == serial
-                && copy.node != self.me
-                && !failed.contains(&copy.node)
-        });
+        remote_copies.retain(|copy| copy.node != self.me && !failed.contains(&copy.node));
         let newest_live = remote_copies
             .iter()
             .filter(|copy| view.membership.is_present(copy.node))
             .max();
 
         if let Some(local) = self.snapshots.get(name)
-            && Some(local.version.serial) == serial
+            && Some(local.version.data_set) == data_set
             && newest_live.is_none_or(|remote| remote.version <= local.version)
         {
             restore(name, epoch, self.me, local.state.clone(), out);

@@ -6,12 +6,12 @@
 
 use covey_types::ids::Name;
 
-use super::{SnapshotCopies, published_copies};
+use super::{SnapshotCopies, data_set_of, published_copies};
 use crate::{
     migration::backup_nodes::backup_node,
     outbox::Outbox,
     records::SnapshotVersion,
-    supervision::{LocalView, desired_state, status_of},
+    supervision::{LocalView, status_of},
 };
 
 impl SnapshotCopies {
@@ -19,6 +19,8 @@ impl SnapshotCopies {
     /// agents that run here.
     pub(super) fn sweep(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         self.backup_nodes.expire(view.now.at);
+        self.instances
+            .retain(|name, _| status_of(view.gossip, self.me, name).is_some());
 
         let versions: Vec<(Name, SnapshotVersion)> = self
             .snapshots
@@ -27,11 +29,8 @@ impl SnapshotCopies {
             .collect();
 
         for (name, version) in versions {
-            // A snapshot is obsolete if its agent was removed, no longer keeps a state, or has been
-            // restarted from scratch in a later serial number.
-            let is_current = desired_state(view.gossip, &name).is_some_and(|desired| {
-                desired.spec.handoff.state && version.serial >= desired.intent.serial
-            });
+            // Only a removal ends a state. An update that keeps none may yet be rolled back.
+            let is_current = data_set_of(&name, view) == Some(version.data_set);
             let runs_here = status_of(view.gossip, self.me, &name)
                 .is_some_and(|status| status.epoch == version.epoch);
 

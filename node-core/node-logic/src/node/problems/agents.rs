@@ -60,6 +60,9 @@ impl Node {
             return Some(with_move_remedy(problem, desired, host, inputs));
         }
 
+        if desired.spec.handoff.state {
+            return state_problem(&desired.name, status);
+        }
         service_problem(&desired.name, status)
             .or_else(|| no_failover_problem(desired, host, inputs))
     }
@@ -229,6 +232,15 @@ fn with_move_remedy(
         }
         None => problem,
     }
+}
+
+/// Returns the problem of an agent that cannot export its state. A restart is no remedy, because it
+/// would lose the unsaved changes.
+fn state_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
+    let detail = service_fault(status)?.to_owned();
+    let text = format!("{name} cannot save its state");
+    let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text);
+    Some(problem.detail(detail).remedy(Remedy::view_logs(name)))
 }
 
 /// Returns the problem of a running project with a service that fails.

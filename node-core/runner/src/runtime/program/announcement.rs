@@ -53,8 +53,7 @@ pub(super) fn apply(result: &[u8], instance: &Instance, mailbox: &Mailbox, log: 
         describe(announcement.methods.unwrap_or_default())
     };
 
-    let announced_concurrency = announcement.concurrency.map_or(1, NonZeroU32::get);
-    mailbox.announce(instance.limits.concurrency.unwrap_or(announced_concurrency), methods);
+mailbox.announce(&instance.limits, announcement.concurrency.map(NonZeroU32::get), methods);
 }
 
 /// Describes the methods that callers may use.

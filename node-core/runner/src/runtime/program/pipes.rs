@@ -4,25 +4,25 @@
 //! mailbox, the node or the log. They run as separate tasks, so that a full pipe in one direction
 //! does not block the other.
 
-use std::sync::Arc;
+use std::{future, io, pin::pin, sync::Arc};
 
 use covey_types::agent::{AgentState, ExitReason, LogStream};
 use tokio::{
     io::{AsyncRead, AsyncWriteExt as _},
     process::ChildStdin,
-    sync::mpsc,
+    sync::{mpsc, oneshot},
 };
 
-use super::{announcement, node_requests::NodeRequests};
+use super::{announcement, node_requests::{NodeRequests, ResponseLine}};
 use crate::{
-    call::LocalCall,
+    call::{LocalCall, LocalCallError},
     log::InstanceLog,
     node_api::NodeApiError,
     runtime::{
         json_rpc::{self, ProgramMessage},
         lifecycle::Signal,
         lines::Lines,
-        mailbox::InputLine,
+        mailbox::{InputLine, Mailbox},
     },
 };
 
@@ -33,21 +33,47 @@ const MAX_STATE_LINE_LEN: usize = AgentState::MAX_LEN + (64 << 10);
 /// Size of one write, in bytes: the capacity of a pipe on Linux.
 const WRITE_SIZE: usize = 64 << 10;
 
-/// Writes `initialize_line`. Once the program is ready, writes the queued lines until the mailbox
-/// closes. Finally writes the `shutdown` notification.
-pub(crate) async fn write(
-    mut stdin: ChildStdin,
-    initialize_line: Vec<u8>,
-    mut ready: tokio::sync::oneshot::Receiver<()>,
-    mut lines: mpsc::Receiver<InputLine>,
-) -> std::io::Result<()> {
-    stdin.write_all(&initialize_line).await?;
+/// Standard input of a program. The responses to its requests are written during every wait.
+pub(crate) struct ProgramInput {
+    pub(crate) stdin: ChildStdin,
+    pub(crate) responses: mpsc::Receiver<ResponseLine>,
+}
 
-    if (&mut ready).await.is_ok() {
-        while let Some(InputLine { bytes: mut batch, slot }) = lines.recv().await {
+impl ProgramInput {
+    /// Writes responses until `event` completes.
+    async fn respond_until<T>(&mut self, event: impl Future<Output = T> + Send) -> io::Result<T> {
+        let mut event = pin!(event);
+        loop {
+            // The choice is random, so that neither responses nor messages can starve.
+            let response = tokio::select! {
+                Some(response) = self.responses.recv() => response,
+                output = &mut event => return Ok(output),
+            };
+
+            // The program may send its next request as soon as it has read this response.
+            drop(response.permit);
+            self.stdin.write_all(&response.bytes).await?;
+        }
+    }
+}
+
+/// Writes `initialize_line`. Once the program is ready, writes the queued lines until the mailbox
+/// closes. Then writes the `shutdown` notification, and lets the program finish its work.
+pub(crate) async fn write(
+    mut input: ProgramInput,
+    initialize_line: Vec<u8>,
+    ready: oneshot::Receiver<()>,
+    mut lines: mpsc::Receiver<InputLine>,
+    mailbox: Mailbox,
+) -> io::Result<()> {
+    input.stdin.write_all(&initialize_line).await?;
+
+    if input.respond_until(ready).await?.is_ok() {
+        while let Some(first_line) = input.respond_until(lines.recv()).await? {
             // Lines that are already waiting share one write. We hold their slots until the write
             // is done, so that they keep counting against the mailbox's capacity.
-            let mut slots = vec![slot];
+            let mut batch = first_line.bytes;
+            let mut slots = vec![first_line.slot];
             while batch.len() < WRITE_SIZE
                 && let Ok(line) = lines.try_recv()
             {
@@ -55,12 +81,20 @@ pub(crate) async fn write(
                 slots.push(line.slot);
             }
 
-            stdin.write_all(&batch).await?;
+            input.stdin.write_all(&batch).await?;
             drop(slots);
         }
     }
 
-    stdin.write_all(&json_rpc::shutdown()).await
+    input.stdin.write_all(&json_rpc::shutdown()).await?;
+
+    // A concurrent program may have work that we cannot see, such as releasing a lock in the
+    // background. A simple program may rely on the end of its input instead of `shutdown`.
+    if mailbox.has_announced_concurrency() {
+        input.respond_until(future::pending()).await
+    } else {
+        input.respond_until(mailbox.drained()).await
+    }
 }
 
 /// Reads the output of a program until its end. Lines that are not messages go to the log.
@@ -100,9 +134,9 @@ pub(crate) async fn read(
                     return;
                 }
             }
-            ProgramMessage::Answer { id: Some(id), result } => mailbox.answer(id, result),
+            ProgramMessage::Answer { id: Some(id), result } => mailbox.answer(id, result.map_err(|error| masked(error, &log))),
             ProgramMessage::Answer { id: None, result } => {
-                let has_call = mailbox.answer_without_id(result);
+                let has_call = mailbox.answer_without_id(result.map_err(|error| masked(error, &log)));
                 if !has_call {
                     let text = String::from_utf8_lossy(&line.bytes);
                     log.write(LogStream::Host, format!("an answer belongs to no call: {text}"));
@@ -113,13 +147,16 @@ pub(crate) async fn read(
                     log.write(LogStream::Log, text_line.to_owned());
                 }
             }
-            ProgramMessage::Request { id, method, params } => {
-                node_requests.serve(id, method, params);
+            ProgramMessage::Request { id, method, params, trace } => {
+                node_requests.serve(id, method, params, trace).await;
             }
             ProgramMessage::Unreadable { id, reason } => {
                 let message = format!("the request cannot be read: {reason}");
                 let error = NodeApiError::invalid_params(&message);
-                mailbox.send_line(json_rpc::answer(&id, Err(error)));
+                node_requests.reject(&id, error).await;
+            }
+            ProgramMessage::Notification { method, .. } if method == json_rpc::CHANGED => {
+                if let Some(handoff) = &instance.handoff { handoff.mark_changed(); }
             }
             // Unknown notifications are ignored, because they may belong to a later version of the
             // protocol.
@@ -132,4 +169,10 @@ pub(crate) async fn read(
             }
         }
     }
+}
+
+/// Masks secrets in the error of a program. An exception may quote one by accident, as in a URL.
+fn masked(error: LocalCallError, log: &InstanceLog) -> LocalCallError {
+    let LocalCallError::Agent { code, message, data } = error else { return error };
+    LocalCallError::Agent { code, message: log.masked(message), data: log.masked_json(&data).into() }
 }

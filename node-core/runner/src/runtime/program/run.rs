@@ -230,10 +230,13 @@ fn connect(
             Task::spawn(mcp::read(stdout, Arc::clone(server), log, signal_sender))
         } else {
             let initialize_line = initialize(programs, context);
+let (node_requests, responses) = NodeRequests::new(&programs.agent_api, context);
+let input = pipes::ProgramInput { stdin, responses };
+let mailbox = context.mailbox.clone();
+
             tasks.push(Task::spawn(async move {
-                let _ = pipes::write(stdin, initialize_line, ready_receiver, lines).await;
+                let _ = pipes::write(input, initialize_line, ready_receiver, lines, mailbox).await;
             }));
-            let node_requests = NodeRequests::new(&programs.agent_api, context);
             Task::spawn(pipes::read(stdout, node_requests, log, signal_sender))
         }
     } else {
@@ -338,6 +341,7 @@ fn initialize(programs: &RuntimeResources, context: RunContext<'_>) -> Vec<u8> {
         instance.epoch,
         instance.token,
         &programs.node.to_string(),
+spec.handoff.state,
     )
 }
 
@@ -390,7 +394,7 @@ fn command(
     variables.extend(programs.folder_variable(context.spec));
     if program.stdio == ProgramStdio::Log {
         command.envs(UNBUFFERED);
-    }
+    } else if program.stdio == ProgramStdio::JsonRpc { command.env("COVEY_MESSAGES", "1"); }
 
     command
         .args(
@@ -482,7 +486,7 @@ impl RunningProgram {
         }
     }
 
-    /// Requests a graceful stop, by a `shutdown` message and the end of input if the program reads
+    /// Requests a graceful stop, by a `shutdown` message or the end of input if the program reads
     /// messages, and then by `SIGTERM`. Returns `true` if the program has ended within `grace`.
     async fn stop(&mut self, context: RunContext<'_>, grace: Duration) -> bool {
         context.mailbox.close();

@@ -1,0 +1,108 @@
+//! The parts of the protocol that libraries use: announcements, many requests, and checkpoints.
+
+use covey_runner::{HostEvent, LocalCallError};
+use covey_types::{
+    agent::{AgentSpec, ExitReason, Handoff, MethodDescription, ProjectHealth},
+    secret::SecretName,
+};
+use serde_json::json;
+
+use crate::{handoff::start_with_state, support::{WAIT_TIMEOUT, World, call, eventually, name, program}};
+
+#[tokio::test]
+async fn methods_and_errors_arrive_without_secrets() {
+    let mut world = World::new();
+    let secrets = vec![SecretName::new("API_TOKEN").unwrap()];
+    world.run(&AgentSpec { secrets, ..shop("announcing") }).await;
+
+    let params = r#"{"z": "***", "a": 1}"#.to_owned();
+    let sell = MethodDescription { name: "sell".to_owned(), description: String::new(), params };
+    assert_eq!(world.host.methods(&name("shop")), [sell]);
+
+    let data = r#"{"traceback": "***"}"#.into();
+    let error = LocalCallError::Agent { code: 1, message: "***".to_owned(), data };
+    assert_eq!(world.call("shop", "raise", "").await, Err(error));
+}
+
+#[tokio::test]
+async fn every_request_is_answered_although_the_mailbox_is_full() {
+    let mut world = World::new();
+    let mut spec = shop("plain");
+    spec.limits.mailbox = 1;
+    world.run(&spec).await;
+
+    assert_eq!(world.call_json("shop", "ask", "1024").await, 1_024);
+
+    // The requests beyond the limit are answered too, with an error.
+    let results = world.call_json("shop", "ask", "4000").await.as_u64().unwrap();
+    assert!((1_024..=4_000).contains(&results), "{results}");
+}
+
+#[tokio::test]
+async fn stopping_agent_finishes_its_call_with_a_request() {
+    let mut world = World::new();
+    world.run(&shop("plain")).await;
+    let mut last_call = Box::pin(world.call("shop", "until_shutdown", ""));
+    assert!(futures::poll!(&mut last_call).is_pending());
+
+    world.stop("shop", WAIT_TIMEOUT);
+
+    assert_eq!(last_call.await.unwrap(), "1");
+    assert_eq!(world.exit().await.reason, ExitReason::Stopped);
+}
+
+#[tokio::test]
+async fn concurrent_agent_gets_answers_until_it_exits() {
+    let mut world = World::new();
+    world.run(&shop("announcing")).await;
+
+    world.stop("shop", WAIT_TIMEOUT);
+
+    assert_eq!(world.exit().await.tail, ["results after shutdown: 1"]);
+}
+
+#[tokio::test]
+async fn busy_agent_is_checkpointed_after_a_call_and_after_its_own_change() {
+    let mut world = World::new();
+    start_with_state(&mut world, stateful_shop(), None).await;
+    let host = world.host.clone();
+    let mut long_call = Box::pin(call(&host, "shop", "until_shutdown", ""));
+    assert!(futures::poll!(&mut long_call).is_pending());
+
+    world.call_json("shop", "set", "1").await;
+
+    assert_eq!(next_snapshot(&mut world).await, "1");
+    assert_eq!(next_snapshot(&mut world).await, "2");
+    assert_eq!(world.call_json("shop", "about", "").await, json!([true, "1"]));
+}
+
+#[tokio::test]
+async fn failing_snapshot_is_reported_until_one_succeeds() {
+    let mut world = World::new();
+    start_with_state(&mut world, stateful_shop(), None).await;
+
+    world.call_json("shop", "set", r#""broken""#).await;
+
+    let fault = "its state cannot be saved: the agent answered with error 1: a set is no JSON";
+    eventually("the failure is logged", || world.log("shop").contains(&fault.to_owned())).await;
+    assert_eq!(world.host.project_health()[0].health, ProjectHealth::Failing(fault.to_owned()));
+
+    world.call_json("shop", "set", "7").await;
+    assert_eq!(next_snapshot(&mut world).await, "7");
+    assert_eq!(world.host.project_health()[0].health, ProjectHealth::Ready);
+}
+
+fn shop(mode: &str) -> AgentSpec {
+    let files = [("agent.py", include_str!("concurrent_agent.py"))];
+    program("shop", &["python3", "agent.py", mode], &files)
+}
+
+fn stateful_shop() -> AgentSpec {
+    AgentSpec { handoff: Handoff { state: true, checkpoint_ms: 100 }, ..shop("announcing") }
+}
+
+async fn next_snapshot(world: &mut World) -> String {
+    let event = world.event().await;
+    let HostEvent::Snapshot { state, .. } = event else { panic!("{event:?}") };
+    String::from_utf8(state.0.to_vec()).unwrap()
+}
