@@ -92,7 +92,9 @@ pub(super) async fn suspend(host: Arc<HostInner>, agent: Arc<RunningAgent>) {
 
     let result = match handoff.hold() {
         Some(suspension) => {
-            let Some(result) = export_when_idle(&host, &agent, handoff).await else { return };
+            let Some(result) = export_when_idle(&host, &agent, handoff).await else {
+                return;
+            };
             // The instance has resumed or begun to stop meanwhile.
             if !handoff.is_current(suspension) {
                 return;
@@ -151,13 +153,17 @@ pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: 
         && handoff.needs_last_export()
     {
         handoff.hold();
-        if let Ok(Some(Ok(state))) = timeout_at(deadline, export_when_idle(&host, &agent, handoff)).await {
+        if let Ok(Some(Ok(state))) =
+            timeout_at(deadline, export_when_idle(&host, &agent, handoff)).await
+        {
             let name = instance.name.clone();
             let epoch = instance.epoch;
             host.emit(HostEvent::Snapshot { name, epoch, state }).await;
         } else {
             let text = "stops without a last snapshot: the latest changes to its state are lost";
-            host.logs.reopen(&instance.name).write(LogStream::Host, text.to_owned());
+            host.logs
+                .reopen(&instance.name)
+                .write(LogStream::Host, text.to_owned());
         }
     }
 
@@ -229,7 +235,8 @@ async fn export_checkpoints(host: &HostInner, agent: &RunningAgent, handoff: &Ha
         match export(host, agent, handoff).await {
             Ok(state) if handoff.is_open() => {
                 checkpointed_count = completed_count;
-                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
+                host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state })
+                    .await;
             }
             // The agent was suspended or stopped meanwhile. Both export a newer state, which this
             // one must not replace. The checkpoint is due again if the agent resumes.
@@ -241,7 +248,11 @@ async fn export_checkpoints(host: &HostInner, agent: &RunningAgent, handoff: &Ha
 
 /// Lets the calls in progress finish, and exports the state; `None` if the agent ended meanwhile.
 /// New calls must be held back.
-async fn export_when_idle(host: &HostInner, agent: &RunningAgent, handoff: &HandOffState) -> Option<Result<AgentState, String>> {
+async fn export_when_idle(
+    host: &HostInner,
+    agent: &RunningAgent,
+    handoff: &HandOffState,
+) -> Option<Result<AgentState, String>> {
     let wait_and_export = async {
         loop {
             // Subscribing before the check ensures that the end of the last call is not missed.
@@ -265,13 +276,19 @@ async fn export_when_idle(host: &HostInner, agent: &RunningAgent, handoff: &Hand
 
 /// Exports the state. A failure goes to the agent's log, and makes the agent unhealthy until one of
 /// the following checkpoints succeeds.
-async fn export(host: &HostInner, agent: &RunningAgent, handoff: &HandOffState) -> Result<AgentState, String> {
+async fn export(
+    host: &HostInner,
+    agent: &RunningAgent,
+    handoff: &HandOffState,
+) -> Result<AgentState, String> {
     let error = match agent.snapshot().await {
         Ok(state) if state.len() <= AgentState::MAX_LEN => {
             handoff.record_export(None);
             return Ok(state);
         }
-        Ok(state) => format!("the state has {} bytes, and the limit is {}", state.len(), AgentState::MAX_LEN),
+        Ok(state) => {
+            format!("the state has {} bytes, and the limit is {}", state.len(), AgentState::MAX_LEN)
+        }
         Err(error) => error,
     };
 

@@ -84,9 +84,9 @@ impl HandOffState {
             suspension: AtomicU64::new(0),
             idle: Notify::new(),
             delivered: AtomicU64::new(0),
-has_changed: AtomicBool::new(false),
-reported_suspension: AtomicU64::new(0),
-health: Mutex::default(),
+            has_changed: AtomicBool::new(false),
+            reported_suspension: AtomicU64::new(0),
+            health: Mutex::default(),
             checkpoint_interval: Duration::from_millis(spec.handoff.checkpoint_ms),
         })
     }

@@ -145,7 +145,10 @@ impl Instance {
         if self.needs_data_folder.load(Ordering::Acquire) {
             return Some(ProjectHealth::NeedsDataFolder);
         }
-match self.project() { Some(project) => Some(project.health()), None => self.handoff.as_ref()?.health() }
+        match self.project() {
+            Some(project) => Some(project.health()),
+            None => self.handoff.as_ref()?.health(),
+        }
     }
 
     /// Sets the processes or containers of the instance.

@@ -133,7 +133,7 @@ impl<'de> Visitor<'de> for &mut MessageMembers<'de> {
                 MessageMember::Id => self.id = value,
                 MessageMember::Method => self.method = value,
                 MessageMember::Params => self.params = value,
-MessageMember::Traceparent => self.traceparent = value,
+                MessageMember::Traceparent => self.traceparent = value,
                 MessageMember::Result => self.result = value,
                 MessageMember::Error => self.error = value,
                 MessageMember::Code => self.code = value,
@@ -183,8 +183,8 @@ pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
             id: id.get().to_owned(),
             method: string(method),
             params: members.params.map(bytes).unwrap_or_default(),
-// An invalid trace context is ignored, as the W3C recommends.
-trace: members.traceparent.and_then(|parent| string(parent).parse().ok()),
+            // An invalid trace context is ignored, as the W3C recommends.
+            trace: members.traceparent.and_then(|parent| string(parent).parse().ok()),
         },
         (Some(method), None) => notification(&string(method), members.params),
         (None, id) if members.is_answer() => {
@@ -380,7 +380,13 @@ pub(crate) fn finish(mut line: Vec<u8>, id: u64) -> Vec<u8> {
 }
 
 /// Encodes the first request to a program, which tells the program who and where it is.
-pub(crate) fn initialize(name: &str, epoch: Epoch, token: Option<u64>, node: &str, keeps_state: bool) -> Vec<u8> {
+pub(crate) fn initialize(
+    name: &str,
+    epoch: Epoch,
+    token: Option<u64>,
+    node: &str,
+    keeps_state: bool,
+) -> Vec<u8> {
     let epoch = epoch.0.to_string();
     let params = match token {
         None => json!({ "name": name, "epoch": epoch, "node": node, "keeps_state": keeps_state }),
@@ -501,7 +507,9 @@ mod tests {
 
         let message = read(&format!(r#"{{"id":1,"method":"a","traceparent":"{parent}"}}"#));
 
-        let ProgramMessage::Request { trace, .. } = message else { panic!() };
+        let ProgramMessage::Request { trace, .. } = message else {
+            panic!()
+        };
         assert_eq!(trace.unwrap().to_string(), parent);
     }
 

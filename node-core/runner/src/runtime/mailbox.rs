@@ -30,9 +30,7 @@ use super::{
     instance::{Instance, MailboxSlot},
     json_rpc,
 };
-use crate::{
-    call::{LocalCall, LocalCallError},
-};
+use crate::call::{LocalCall, LocalCallError};
 
 /// Pending response to a delivered call. Dropping it withdraws the call, unless the program has
 /// begun it.
@@ -142,11 +140,11 @@ impl Mailbox {
             open: false,
             queue: MessageQueue::new(limits.concurrency.unwrap_or(1)),
             has_announced_concurrency: false,
-methods: Vec::new(),
+            methods: Vec::new(),
             last_id: json_rpc::INITIALIZE,
             in_progress: BTreeMap::new(),
             unmatched: UnmatchedAnswers::default(),
-is_drained: watch::Sender::new(false),
+            is_drained: watch::Sender::new(false),
             oldest_since: Instant::now(),
         })))
     }
@@ -247,7 +245,9 @@ is_drained: watch::Sender::new(false),
             .map_err(|error| error.to_string())?;
         match response.await {
             // The parser reports the limit of a call, but a state has a higher one.
-            Ok(Err(LocalCallError::TooBig { size, .. })) => Err(LocalCallError::TooBig { size, max: AgentState::MAX_LEN }.to_string()),
+            Ok(Err(LocalCallError::TooBig { size, .. })) => {
+                Err(LocalCallError::TooBig { size, max: AgentState::MAX_LEN }.to_string())
+            }
             Ok(result) => result.map_err(|error| error.to_string()),
             Err(_ended) => Err(LocalCallError::Crashed.to_string()),
         }
@@ -338,7 +338,7 @@ is_drained: watch::Sender::new(false),
         }
         state.queue.finish();
         state.send_queued();
-state.check_drained();
+        state.check_drained();
         drop(state);
 
         let size = match &result {
@@ -365,10 +365,17 @@ state.check_drained();
     }
 
     /// Records what the program has announced in its response to `initialize`.
-    pub(crate) fn announce(&self, limits: &AgentLimits, concurrency: Option<u32>, methods: Vec<MethodDescription>) {
+    pub(crate) fn announce(
+        &self,
+        limits: &AgentLimits,
+        concurrency: Option<u32>,
+        methods: Vec<MethodDescription>,
+    ) {
         let mut state = self.0.lock();
-        state.queue.set_concurrency(limits.concurrency.or(concurrency).unwrap_or(1));
-state.has_announced_concurrency = concurrency.is_some();
+        state
+            .queue
+            .set_concurrency(limits.concurrency.or(concurrency).unwrap_or(1));
+        state.has_announced_concurrency = concurrency.is_some();
         state.methods = methods;
     }
 
@@ -391,7 +398,7 @@ state.has_announced_concurrency = concurrency.is_some();
         let Some(lines) = state.lines.take() else { return };
         let is_open = state.open;
         let queued_messages = state.queue.drain();
-state.check_drained();
+        state.check_drained();
         drop(state);
 
         for message in queued_messages {

@@ -182,7 +182,11 @@ fn state(text: &str) -> AgentState {
 }
 
 /// Starts an agent with a state and waits until it takes calls.
-pub(crate) async fn start_with_state(world: &mut World, spec: AgentSpec, state: Option<AgentState>) {
+pub(crate) async fn start_with_state(
+    world: &mut World,
+    spec: AgentSpec,
+    state: Option<AgentState>,
+) {
     let agent = spec.name.clone();
     world.host.start_agent(Arc::new(spec), Epoch(1));
     world.host.restore_agent(&agent, Epoch(1), state);

@@ -7,7 +7,10 @@ use covey_types::{
 };
 use serde_json::json;
 
-use crate::{handoff::start_with_state, support::{WAIT_TIMEOUT, World, call, eventually, name, program}};
+use crate::{
+    handoff::start_with_state,
+    support::{WAIT_TIMEOUT, World, call, eventually, name, program},
+};
 
 #[tokio::test]
 async fn methods_and_errors_arrive_without_secrets() {
@@ -103,6 +106,8 @@ fn stateful_shop() -> AgentSpec {
 
 async fn next_snapshot(world: &mut World) -> String {
     let event = world.event().await;
-    let HostEvent::Snapshot { state, .. } = event else { panic!("{event:?}") };
+    let HostEvent::Snapshot { state, .. } = event else {
+        panic!("{event:?}")
+    };
     String::from_utf8(state.0.to_vec()).unwrap()
 }

@@ -53,7 +53,7 @@ pub(super) fn apply(result: &[u8], instance: &Instance, mailbox: &Mailbox, log: 
         describe(announcement.methods.unwrap_or_default())
     };
 
-mailbox.announce(&instance.limits, announcement.concurrency.map(NonZeroU32::get), methods);
+    mailbox.announce(&instance.limits, announcement.concurrency.map(NonZeroU32::get), methods);
 }
 
 /// Describes the methods that callers may use.

@@ -8,7 +8,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use covey_types::trace::TraceContext;
-use tokio::{sync::{OwnedSemaphorePermit, Semaphore, mpsc}, task::JoinSet};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore, mpsc},
+    task::JoinSet,
+};
 
 use crate::{
     node_api::{NodeApi, NodeApiError},
@@ -41,7 +44,10 @@ pub(crate) struct NodeRequests {
 
 impl NodeRequests {
     /// Creates the handler, and the receiver of its responses.
-    pub(crate) fn new(agent_api: &Arc<dyn NodeApi>, context: RunContext<'_>) -> (Self, mpsc::Receiver<ResponseLine>) {
+    pub(crate) fn new(
+        agent_api: &Arc<dyn NodeApi>,
+        context: RunContext<'_>,
+    ) -> (Self, mpsc::Receiver<ResponseLine>) {
         let (responses, receiver) = mpsc::channel(RESPONSE_CAPACITY);
         let requests = Self {
             agent_api: Arc::clone(agent_api),
@@ -56,7 +62,13 @@ impl NodeRequests {
     }
 
     /// Begins a request, and later sends its response; `id` is JSON as written by the program.
-    pub(crate) async fn serve(&mut self, id: String, method: String, params: Bytes, trace: Option<TraceContext>) {
+    pub(crate) async fn serve(
+        &mut self,
+        id: String,
+        method: String,
+        params: Bytes,
+        trace: Option<TraceContext>,
+    ) {
         // The set keeps finished tasks until they are joined.
         while self.tasks.try_join_next().is_some() {}
 

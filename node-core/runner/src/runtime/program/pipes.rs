@@ -13,7 +13,10 @@ use tokio::{
     sync::{mpsc, oneshot},
 };
 
-use super::{announcement, node_requests::{NodeRequests, ResponseLine}};
+use super::{
+    announcement,
+    node_requests::{NodeRequests, ResponseLine},
+};
 use crate::{
     call::{LocalCall, LocalCallError},
     log::InstanceLog,
@@ -134,9 +137,12 @@ pub(crate) async fn read(
                     return;
                 }
             }
-            ProgramMessage::Answer { id: Some(id), result } => mailbox.answer(id, result.map_err(|error| masked(error, &log))),
+            ProgramMessage::Answer { id: Some(id), result } => {
+                mailbox.answer(id, result.map_err(|error| masked(error, &log)))
+            }
             ProgramMessage::Answer { id: None, result } => {
-                let has_call = mailbox.answer_without_id(result.map_err(|error| masked(error, &log)));
+                let has_call =
+                    mailbox.answer_without_id(result.map_err(|error| masked(error, &log)));
                 if !has_call {
                     let text = String::from_utf8_lossy(&line.bytes);
                     log.write(LogStream::Host, format!("an answer belongs to no call: {text}"));
@@ -156,7 +162,9 @@ pub(crate) async fn read(
                 node_requests.reject(&id, error).await;
             }
             ProgramMessage::Notification { method, .. } if method == json_rpc::CHANGED => {
-                if let Some(handoff) = &instance.handoff { handoff.mark_changed(); }
+                if let Some(handoff) = &instance.handoff {
+                    handoff.mark_changed();
+                }
             }
             // Unknown notifications are ignored, because they may belong to a later version of the
             // protocol.
@@ -173,6 +181,12 @@ pub(crate) async fn read(
 
 /// Masks secrets in the error of a program. An exception may quote one by accident, as in a URL.
 fn masked(error: LocalCallError, log: &InstanceLog) -> LocalCallError {
-    let LocalCallError::Agent { code, message, data } = error else { return error };
-    LocalCallError::Agent { code, message: log.masked(message), data: log.masked_json(&data).into() }
+    let LocalCallError::Agent { code, message, data } = error else {
+        return error;
+    };
+    LocalCallError::Agent {
+        code,
+        message: log.masked(message),
+        data: log.masked_json(&data).into(),
+    }
 }

@@ -230,9 +230,9 @@ fn connect(
             Task::spawn(mcp::read(stdout, Arc::clone(server), log, signal_sender))
         } else {
             let initialize_line = initialize(programs, context);
-let (node_requests, responses) = NodeRequests::new(&programs.agent_api, context);
-let input = pipes::ProgramInput { stdin, responses };
-let mailbox = context.mailbox.clone();
+            let (node_requests, responses) = NodeRequests::new(&programs.agent_api, context);
+            let input = pipes::ProgramInput { stdin, responses };
+            let mailbox = context.mailbox.clone();
 
             tasks.push(Task::spawn(async move {
                 let _ = pipes::write(input, initialize_line, ready_receiver, lines, mailbox).await;
@@ -341,7 +341,7 @@ fn initialize(programs: &RuntimeResources, context: RunContext<'_>) -> Vec<u8> {
         instance.epoch,
         instance.token,
         &programs.node.to_string(),
-spec.handoff.state,
+        spec.handoff.state,
     )
 }
 
@@ -394,7 +394,9 @@ fn command(
     variables.extend(programs.folder_variable(context.spec));
     if program.stdio == ProgramStdio::Log {
         command.envs(UNBUFFERED);
-    } else if program.stdio == ProgramStdio::JsonRpc { command.env("COVEY_MESSAGES", "1"); }
+    } else if program.stdio == ProgramStdio::JsonRpc {
+        command.env("COVEY_MESSAGES", "1");
+    }
 
     command
         .args(
