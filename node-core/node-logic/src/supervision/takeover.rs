@@ -115,7 +115,7 @@ impl DecisionInputs<'_> {
             match copy {
                 Some(_) if is_online => return None,
                 Some(version) => offline_copies.push((version, node)),
-                None if summary_of(self.view.gossip, node).is_none() => unknown_members.push(node),
+                None if self.lacks_records_of(node) => unknown_members.push(node),
                 None => {}
             }
         }
@@ -132,6 +132,18 @@ impl DecisionInputs<'_> {
             return None;
         }
         Some(HoldReason::DataAway(first))
+    }
+
+    /// Returns `true` if a member may have snapshots whose records have not reached this node.
+    fn lacks_records_of(&self, node: NodeId) -> bool {
+        let gossip = self.view.gossip;
+        if summary_of(gossip, node).is_none() {
+            return true;
+        }
+
+        // The summary of a returning member arrives before its other records.
+        let is_syncing = node != self.me && self.view.membership.is_present(node) && !gossip.is_equal(node);
+        is_syncing && gossip.agent_records_version(node).is_none_or(|known| known.version == 0)
     }
 
     /// Returns the reason to wait for the return of an offline member; `None` once its time has

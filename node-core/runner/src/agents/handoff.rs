@@ -54,11 +54,11 @@ impl MergeOfferResult {
 }
 
 impl RunningAgent {
-    /// Exports the current state.
-    pub(super) async fn snapshot(&self) -> Result<AgentState, String> {
+    /// Exports the current state. `is_final` tells a program that a move or a stop follows.
+    pub(super) async fn snapshot(&self, is_final: bool) -> Result<AgentState, String> {
         match &self.runtime {
             InstanceRuntime::Builtin(agent) => Ok(agent.state()),
-            InstanceRuntime::Process(mailbox) => mailbox.snapshot().await,
+            InstanceRuntime::Process(mailbox) => mailbox.snapshot(is_final).await,
             InstanceRuntime::Endpoint(_) => Err(NO_STATE.to_owned()),
         }
     }
@@ -204,6 +204,7 @@ async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
     }
 
     // With its state restored, the instance may accept calls.
+if let InstanceRuntime::Process(mailbox) = &agent.runtime { mailbox.send_ready(); }
     if !handoff.open() {
         return;
     }
@@ -281,7 +282,9 @@ async fn export(
     agent: &RunningAgent,
     handoff: &HandOffState,
 ) -> Result<AgentState, String> {
-    let error = match agent.snapshot().await {
+    // Calls are held back only for a move or a stop.
+let is_final = !handoff.is_open();
+    let error = match agent.snapshot(is_final).await {
         Ok(state) if state.len() <= AgentState::MAX_LEN => {
             handoff.record_export(None);
             return Ok(state);

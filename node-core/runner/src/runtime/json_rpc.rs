@@ -34,6 +34,8 @@ pub(crate) const RESTORE: &str = "covey/restore";
 /// agent has run twice, as in a network partition, the surviving instance can merge the two states.
 pub(crate) const MERGE: &str = "covey/merge";
 
+/// Notification to a program that its state is restored, or that there is none to restore.
+pub(crate) const READY: &str = "covey/ready";
 /// Notification by which a program reports a change of its state outside of a call.
 pub(crate) const CHANGED: &str = "covey/changed";
 

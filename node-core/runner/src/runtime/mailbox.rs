@@ -59,7 +59,6 @@ struct MailboxState {
     open: bool,
     /// Messages that the program has not begun.
     queue: MessageQueue<QueuedMessage>,
-    has_announced_concurrency: bool,
     /// Methods that the program has described.
     methods: Vec<MethodDescription>,
     /// Id of the latest request that was sent to the program.
@@ -139,7 +138,6 @@ impl Mailbox {
             receiver: Some(receiver),
             open: false,
             queue: MessageQueue::new(limits.concurrency.unwrap_or(1)),
-            has_announced_concurrency: false,
             methods: Vec::new(),
             last_id: json_rpc::INITIALIZE,
             in_progress: BTreeMap::new(),
@@ -219,9 +217,10 @@ impl Mailbox {
             .unwrap_or(Err(LocalCallError::Crashed))
     }
 
-    /// Requests the state of the program.
-    pub(crate) async fn snapshot(&self) -> Result<AgentState, String> {
-        let state = self.request(json_rpc::SNAPSHOT, &[]).await?;
+    /// Requests the state of the program. `is_final` tells it that a move or a stop follows.
+    pub(crate) async fn snapshot(&self, is_final: bool) -> Result<AgentState, String> {
+let params = if is_final { r#"{"final":true}"# } else { "" };
+        let state = self.request(json_rpc::SNAPSHOT, params.as_bytes()).await?;
         Ok(Vec::from(state).into())
     }
 
@@ -229,6 +228,11 @@ impl Mailbox {
     pub(crate) async fn restore(&self, state: &AgentState) -> Result<(), String> {
         let params = [br#"{"state":"#, &*state.0, b"}"].concat();
         self.request(json_rpc::RESTORE, &params).await.map(drop)
+    }
+
+    /// Tells the program that its state is in place. No call may have been admitted yet.
+    pub(crate) fn send_ready(&self) {
+        self.send_line(json_rpc::finish_notice(json_rpc::begin(json_rpc::READY, &[])));
     }
 
     /// Offers the program the state of a duplicate instance of its agent, to merge with its own.
@@ -375,7 +379,6 @@ impl Mailbox {
         state
             .queue
             .set_concurrency(limits.concurrency.or(concurrency).unwrap_or(1));
-        state.has_announced_concurrency = concurrency.is_some();
         state.methods = methods;
     }
 
@@ -421,11 +424,6 @@ impl Mailbox {
         let mut is_drained = self.0.lock().is_drained.subscribe();
         // Cannot fail: the sender lives as long as `self`.
         let _ = is_drained.wait_for(|is_drained| *is_drained).await;
-    }
-
-    /// Returns `true` if the program has announced a concurrency.
-    pub(crate) fn has_announced_concurrency(&self) -> bool {
-        self.0.lock().has_announced_concurrency
     }
 
     /// Returns the trace context of the call that causes the program's requests. We can tell which

@@ -80,5 +80,5 @@ for line in sys.stdin:
         send({"jsonrpc": "2.0", "id": ident, "result": methods[method](params)})
     elif method is None:
         print("answered: " + line.strip(), file=sys.stderr, flush=True)
-    else:
+    elif "id" in message:
         send({"jsonrpc": "2.0", "id": ident, "error": {"code": -32601, "message": "no such method", "data": [method]}})

@@ -38,6 +38,10 @@ for line in sys.stdin:
     elif method == "set":
         state = params
         send(id=ident, result=None)
+    elif method == "covey/ready":
+        state = "ready"
+    elif method == "covey/snapshot" and params:
+        send(id=ident, result=[state, params])
     elif method == "covey/snapshot" and state == "broken":
         send(id=ident, error={"code": 1, "message": "a set is no JSON"})
     elif method == "covey/snapshot":
@@ -46,8 +50,6 @@ for line in sys.stdin:
             state = 2
             send(method="covey/changed")
     elif method == "shutdown":
-        results = ask(1)
-        print(f"results after shutdown: {results}", file=sys.stderr, flush=True)
         for ident in unanswered:
-            send(id=ident, result=results)
+            send(id=ident, result=ask(1))
         break

@@ -55,13 +55,13 @@ async fn stopping_agent_finishes_its_call_with_a_request() {
 }
 
 #[tokio::test]
-async fn concurrent_agent_gets_answers_until_it_exits() {
+async fn agent_learns_when_its_state_begins_and_ends() {
     let mut world = World::new();
-    world.run(&shop("announcing")).await;
+    start_with_state(&mut world, stateful_shop(), None).await;
 
     world.stop("shop", WAIT_TIMEOUT);
 
-    assert_eq!(world.exit().await.tail, ["results after shutdown: 1"]);
+    assert_eq!(next_snapshot(&mut world).await, r#"["ready", {"final": true}]"#);
 }
 
 #[tokio::test]

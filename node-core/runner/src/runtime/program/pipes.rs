@@ -91,13 +91,8 @@ pub(crate) async fn write(
 
     input.stdin.write_all(&json_rpc::shutdown()).await?;
 
-    // A concurrent program may have work that we cannot see, such as releasing a lock in the
-    // background. A simple program may rely on the end of its input instead of `shutdown`.
-    if mailbox.has_announced_concurrency() {
-        input.respond_until(future::pending()).await
-    } else {
-        input.respond_until(mailbox.drained()).await
-    }
+    // Calls in progress may still make requests, for example to release a lock.
+    input.respond_until(mailbox.drained()).await
 }
 
 /// Reads the output of a program until its end. Lines that are not messages go to the log.
