@@ -101,6 +101,9 @@ export async function film(page, name, act) {
     const seconds = (frames[i + 1]?.at ?? at + 1) - at;
     return `file '${file}'\nduration ${Math.max(0.001, seconds).toFixed(3)}\n`;
   });
+  // A viewer that plays no animations shows the first frame, so the film opens with its outcome.
+  entries.unshift(`file '${frames.at(-1).file}'\nduration 2\n`);
+
   const list = join(folder, "frames.txt");
   writeFileSync(list, entries.join(""));
 
