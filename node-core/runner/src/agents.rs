@@ -398,11 +398,13 @@ Some(agent.snapshot(is_final).await)
                 Ok(Bytes::new())
             }
             DeliveryState::Queued(pending_response) => {
+                let _measured = agent.instance.meter.waits.begin_call();
                 Mailbox::wait_for_answer(pending_response, &call).await
             }
             // Boxed, because this future is large and would otherwise enlarge the future of every
             // call.
             DeliveryState::Tool(server) => {
+                let _measured = agent.instance.meter.waits.begin_call();
                 let node_api = &self.inner.programs.agent_api;
                 Box::pin(mcp::call_tool(&server, &agent.instance, node_api, &call)).await
             }

@@ -50,12 +50,14 @@ mod method_counters;
 mod node_api;
 mod process_guard;
 mod process_setup;
+mod recent;
 mod requirement_check;
 mod runtime;
 mod sandbox;
 mod secret_mask;
 pub mod sharded;
 mod span;
+mod wait_meter;
 
 pub use agents::{
     AgentMeasure, HealthReport, Host, StoppedServicesReport, abandoned_folder, check_requirement,
@@ -79,6 +81,7 @@ pub use node_api::{
     NodeApiResult, PortRelay,
 };
 pub use process_guard::{GuardProgram, guard_main};
+pub use recent::RecentSums;
 pub use requirement_check::RequirementCheck;
 pub use runtime::commit::CommitError;
 pub use runtime::container::image::{ImageError, ImageStore, LoginCheck, RegistryLogin};
@@ -92,3 +95,4 @@ pub use runtime::container::{
 pub use runtime::folders::{GrantNeed, PlaceGrant};
 pub use sandbox::can_confine;
 pub use span::agent_span;
+pub use wait_meter::MeasuredWait;

@@ -17,7 +17,7 @@ use covey_node_logic::metrics::{Histogram, bucket_of};
 use covey_types::{DurationExt as _, agent::is_callers_mistake};
 use parking_lot::Mutex;
 
-use super::{call::LocalCallError, method_counters::MethodMeter};
+use super::{call::LocalCallError, method_counters::MethodMeter, wait_meter::WaitMeter};
 
 /// Counters of one instance. Counting a call takes two or three atomic additions, and holds one
 /// lock for a few nanoseconds.
@@ -33,6 +33,7 @@ pub(super) struct InstanceMeter {
     /// Resident memory in KiB; `UNKNOWN` if not measured.
     memory_kib: AtomicU64,
     pub(super) methods: MethodMeter,
+    pub(super) waits: WaitMeter,
 }
 
 /// CPU time of an instance at one moment. Readings are up to several seconds apart, so the rate
@@ -78,6 +79,7 @@ impl InstanceMeter {
             cpu: Mutex::default(),
             memory_kib: AtomicU64::new(UNKNOWN),
             methods: MethodMeter::default(),
+            waits: WaitMeter::default(),
         }
     }
 

@@ -12,8 +12,11 @@ use covey_types::{
     agent::{AgentKind, ProjectHealth, ServiceStatus},
 };
 
-use super::Host;
-use crate::{job::JobMeasure, method_counters::MethodMeasure, runtime::instance::Instance};
+use super::{Host, InstanceRuntime};
+use crate::{
+    job::JobMeasure, method_counters::MethodMeasure, runtime::instance::Instance,
+    wait_meter::MeasuredWait,
+};
 
 /// Health of one instance of a stack.
 #[derive(Debug)]
@@ -97,6 +100,34 @@ impl Host {
             .latest(name)
             .map(|agent| agent.instance.meter.methods.all())
             .unwrap_or_default()
+    }
+
+    /// Records that an agent waits for another agent or for a lock, until the result is dropped.
+    /// Returns `None` unless the agent is a program on this node.
+    #[must_use]
+    pub fn begin_wait(&self, name: &Name) -> Option<MeasuredWait> {
+        let agent = self.table.latest(name)?;
+        let InstanceRuntime::Process(mailbox) = &agent.runtime else {
+            return None;
+        };
+        Some(agent.instance.meter.waits.begin_wait(mailbox.concurrency()))
+    }
+
+    /// Returns the share of its recent time in calls that each agent has waited, in parts per
+    /// million. Leaves out the programs that were not called yet.
+    #[must_use]
+    pub fn measure_waits(&self) -> Vec<(Name, u32)> {
+        let mut shares = Vec::new();
+        for agent in self.table.all() {
+            let share = match agent.runtime {
+                InstanceRuntime::Process(_) => agent.instance.meter.waits.waiting_ppm(),
+                // These cannot send requests to the node, so they never wait for it.
+                InstanceRuntime::Builtin(_) | InstanceRuntime::Endpoint(_) => Some(0),
+            };
+            shares.extend(share.map(|ppm| (agent.instance.name.clone(), ppm)));
+        }
+
+        shares
     }
 
     /// Returns the health of the stacks on this node, except those that are still being prepared,

@@ -387,6 +387,11 @@ let params = if is_final { r#"{"final":true}"# } else { "" };
         self.0.lock().methods.clone()
     }
 
+    /// Returns the number of calls that the program handles at once.
+    pub(crate) fn concurrency(&self) -> u32 {
+        self.0.lock().queue.concurrency()
+    }
+
     /// Marks the program as ready for messages.
     pub(crate) fn open(&self) {
         let mut state = self.0.lock();
