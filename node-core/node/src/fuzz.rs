@@ -25,6 +25,7 @@ use crate::{
     jobs::output::JobOutputRequest,
     maps::MapCommand,
     observe::{
+        calls::CallsQuery,
         inspect::{
             LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery, StateQuery,
         },
@@ -54,6 +55,7 @@ pub const PARSERS: &[Parser] = &[
     Parser::wire::<JobOutputRequest>("output-request"),
     Parser::wire::<SnapshotCopy>("snapshot-copy"),
     Parser::wire::<StoredSettings>("stored-settings"),
+    query::<CallsQuery>(),
     query::<ImageQuery>(),
     query::<LinksQuery>(),
     query::<MethodsQuery>(),

@@ -1,6 +1,7 @@
-//! Observation of the cluster: metrics, traces, traffic, log replication, and diagnosis.
+//! Observation of the cluster: metrics, traces, calls, traffic, log replication, and diagnosis.
 
 pub(crate) mod availability;
+pub mod calls;
 pub(crate) mod change_events;
 pub mod doctor;
 pub mod event_text;

@@ -33,6 +33,7 @@
 
 mod async_calls;
 mod call;
+pub(crate) mod counts;
 mod error;
 mod frame;
 #[cfg(any(test, feature = "fuzz"))]
@@ -53,7 +54,7 @@ mod window;
 pub(crate) use crate::corpus::check_query as check_corpus;
 pub(crate) use async_calls::AsyncCalls;
 pub use async_calls::{AsyncHandle, AsyncHandleError, AsyncResult, MAX_ASYNC_CALLS, RESULT_TTL};
-pub use call::{CallReply, RpcCall};
+pub use call::{CallOrigin, CallReply, RpcCall};
 pub use error::{AgentCallError, RpcFault};
 pub use link::{MAX_AWAITED_CALLS, MAX_SERVED_CALLS, MAX_SERVED_LEN};
 pub(crate) use machine::MessageCounts;

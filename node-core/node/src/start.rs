@@ -43,7 +43,8 @@ use crate::{
     messages::Messages,
     notifications,
     observe::{
-        availability, change_events, doctor::DoctorConfig, inspect, log_copies, metrics, traces,
+        availability, calls, change_events, doctor::DoctorConfig, inspect, log_copies, metrics,
+        traces,
     },
     power, preflight, questions, retirement,
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
@@ -238,6 +239,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     // Features that observe the cluster.
     change_events::start(&base);
     inspect::start(&base, &rpc);
+    calls::start(&base, &rpc);
     log_copies::start(&base, rpc.clone());
     let monitor = metrics::start(&base, &rpc, &settings, options.data_dir.clone(), sampler, cpus);
     let availability = availability::start(&base, &rpc, options.path("uptime"), names);

@@ -153,6 +153,26 @@ impl Primitives {
         self.read(freshness, |state| state.lock_state(lock).cloned()).await
     }
 
+    /// Returns the locks that any of the `agents` holds or awaits, as applied by this node; at most
+    /// [`Self::MAX_LISTED`].
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::wait_for_group`].
+    pub async fn locks_of(&self, agents: &[Name]) -> Result<Vec<LockView>, ProposeError> {
+        let (locks, _revision) = self
+            .read(Freshness::Stale, |state| {
+                state
+                    .locks()
+                    .filter(|(_, lock_state)| involves_any(lock_state, agents))
+                    .take(Self::MAX_LISTED)
+                    .map(|(lock, lock_state)| LockView::new(lock, lock_state))
+                    .collect()
+            })
+            .await?;
+        Ok(locks)
+    }
+
     /// Returns a counter, and the revision.
     ///
     /// # Errors
@@ -255,6 +275,16 @@ impl Primitives {
     pub fn group(&self) -> Result<Arc<RaftGroup>, ProposeError> {
         self.consensus.group().ok_or(ProposeError::NoLeader)
     }
+}
+
+/// Returns `true` if any of the `agents` holds or awaits a lock.
+fn involves_any(lock_state: &LockState, agents: &[Name]) -> bool {
+    let holders = lock_state.leases.iter().map(|lease| &lease.holder);
+    let waiters = lock_state.queue.iter().map(|waiter| &waiter.holder);
+    holders
+        .chain(waiters)
+        .filter_map(LeaseHolder::agent_name)
+        .any(|name| agents.contains(name))
 }
 
 /// Lists the primitives of each kind, up to the limit; the caller fills in the other fields.

@@ -89,7 +89,7 @@ requests_with! {
     GetAgentSpec
     /// Reads the fencing token and the remaining lease of an exclusive agent.
     GetAgentLease
-    /// Reads the calls of each method of an agent.
+    /// Lists the methods that an agent describes or has handled, with their calls.
     GetAgentMethods
     /// Reads the status of each service of a project.
     GetAgentServices

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use covey_database::Store;
 use covey_node_logic::{Command, CommandOutcome, Node};
-use covey_runner::{AgentIdentity, JobIdentity, ProgramIdentity};
+use covey_runner::{AgentIdentity, JobIdentity, MeasuredWait, ProgramIdentity};
 use covey_types::{Name, trace::TraceContext};
 
 use super::{ApiResult, ErrorCode};
@@ -18,6 +18,7 @@ use crate::{
     handle::{ScopedPrimitives, SessionClient, TaskClient},
     messages::Messages,
     observe::metrics::Monitor,
+    rpc::CallOrigin,
     settings::NodeSettings,
 };
 
@@ -102,6 +103,22 @@ impl Caller {
             TradingParty::Owner => None,
             TradingParty::Agent(agent) => Some(agent),
         }
+    }
+
+    /// Returns the party for which the caller's calls are counted.
+    pub(super) fn origin(&self) -> CallOrigin {
+        let node = self.messages().node();
+        match self.agent() {
+            Some(agent) => CallOrigin::Agent(agent.name.clone()),
+            None if self.job().is_some() => CallOrigin::Jobs(node),
+            None => CallOrigin::Client(node),
+        }
+    }
+
+    /// Records that the calling agent waits for others, until the result is dropped. The call graph
+    /// does not count that time as the agent's own.
+    pub(super) fn begin_wait(&self) -> Option<MeasuredWait> {
+        self.messages().host().begin_wait(&self.agent()?.name)
     }
 
     /// Returns the name under which a request is made. An agent or job acts under its own name, and

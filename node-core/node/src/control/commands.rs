@@ -5,6 +5,7 @@
 
 use covey_cluster_logic::{
     call_limits::GuardView,
+    coordination::LockView,
     market::{
         allowance::AllowanceView,
         auction::{AuctionKindView, AuctionView},
@@ -39,6 +40,7 @@ use crate::{
     handle::{Replayed, SettingsChanged},
     maps::{MapItemView, MapView},
     observe::{
+        calls::CallGraph,
         doctor::DoctorReport,
         inspect::{AgentStateText, MethodProfile, ServiceView},
     },
@@ -132,8 +134,14 @@ crate::commands! {
         Observer Read "Show an agent's lease" "Show the fencing token and the lease of an exclusive \
         agent." ["exclusive", "token", "lease", "fencing"];
     "agent.methods" agent::methods: GetAgentMethods => Vec<MethodProfile>,
-        Observer Read "Show an agent's methods" "Show the calls, errors and response times of each \
-        method of an agent." ["profile", "latency", "messages", "slow"];
+        Observer Read "Show an agent's methods" "List the methods of an agent with their \
+        parameters, calls, errors and response times." ["profile", "latency", "messages", "slow"];
+    "agent.calls" calls::graph: GetCalls => CallGraph,
+        Observer Read "Show calls between agents" "Show who calls which agent, with rates, errors \
+        and response times." ["map", "graph", "callers", "latency", "slow"];
+    "agent.locks" calls::locks: GetAgentLocks => Vec<LockView>,
+        Observer Read "Show an agent's locks" "List the locks that an agent holds or awaits, with \
+        their holders." ["lease", "blocked", "deadlock", "waiting"];
     "agent.services" agent::services: GetAgentServices => Vec<ServiceView>,
         Observer Read "Show a stack's services" "Show the state, restarts and memory of each \
         service of a stack." ["compose", "containers", "stack", "health"];

@@ -65,7 +65,13 @@ impl CallAgent {
 
         let call = RpcCall::new(name, method, encode_params(&params), timeout);
         let trace = traceparent.or(caller.trace);
-        Ok(RpcCall { actor, key: key.map(Into::into), trace, ..call })
+        Ok(RpcCall {
+            actor,
+            origin: Some(caller.origin()),
+            key: key.map(Into::into),
+            trace,
+            ..call
+        })
     }
 }
 
@@ -170,6 +176,7 @@ pub struct CallState {
 
 pub(super) async fn call(caller: &Caller, request: CallAgent) -> ApiResult<CallAnswer> {
     let call = request.into_rpc_call(caller)?;
+    let _waiting = caller.begin_wait();
     let reply = caller.messages().call(call).await?;
     to_call_answer(&reply)
 }
@@ -211,7 +218,8 @@ pub(super) async fn broadcast(
     let params = encode_params(&params);
     let expects_response = !notice.unwrap_or(false);
 
-    send_to_all(messages, names, |name| {
+    let _waiting = caller.begin_wait();
+    send_to_all(caller, names, |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
         RpcCall { actor: actor.clone(), expects_response, trace: caller.trace, ..call }
     })
@@ -228,6 +236,7 @@ pub(super) async fn result(caller: &Caller, request: GetResult) -> ApiResult<Cal
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(0), CallAgent::MAX_TIMEOUT)?;
     let handle = request.handle;
 
+    let _waiting = caller.begin_wait();
     let Some(progress) = caller.messages().wait_for_result(handle, wait).await else {
         return Err(ErrorCode::UnknownCall { handle: handle.to_string() }.into());
     };
@@ -241,7 +250,7 @@ pub(super) async fn result(caller: &Caller, request: GetResult) -> ApiResult<Cal
 
 /// Sends a call to each agent in `names` concurrently, and returns the outcomes sorted by name.
 async fn send_to_all(
-    messages: &Messages,
+    caller: &Caller,
     mut names: Vec<Name>,
     make_call: impl Fn(Name) -> RpcCall,
 ) -> ApiResult<Vec<TargetOutcome>> {
@@ -251,8 +260,11 @@ async fn send_to_all(
         return Err(SendMessageError::TooMany.into());
     }
 
-    let calls = names.iter().cloned().map(make_call).collect();
-    let results = messages.call_all(calls).await;
+    let calls = names
+        .iter()
+        .map(|name| RpcCall { origin: Some(caller.origin()), ..make_call(name.clone()) })
+        .collect();
+    let results = caller.messages().call_all(calls).await;
 
     let mut outcomes = Vec::with_capacity(names.len());
     for (name, result) in names.into_iter().zip(results) {

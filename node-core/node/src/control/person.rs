@@ -122,6 +122,7 @@ pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<Questi
 
     let primitives = &caller.primitives.consensus;
     let (cluster, question) = open_question(primitives, plan, key).await?;
+    let _waiting = caller.begin_wait();
     wait_for_end(primitives, cluster, question).await
 }
 

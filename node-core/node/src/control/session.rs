@@ -224,6 +224,7 @@ pub(super) async fn whole_subject(
 /// Fails for an unknown session, or a wait that is too long.
 pub async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(DEFAULT_WAIT_MS), MAX_WAIT)?;
+    let _waiting = caller.begin_wait();
     view_or_error(request.session, caller.session_client.session(request.session, wait).await?)
 }
 

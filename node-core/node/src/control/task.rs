@@ -179,6 +179,7 @@ pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<Ta
     let WaitForTasks { tasks, wait_ms } = request;
     let wait = wait_time("wait_ms", wait_ms, MAX_WAIT)?;
 
+    let _waiting = caller.begin_wait();
     let reply = caller.task_client.wait(check_task_count(tasks)?, wait).await?;
     for view in &reply.tasks {
         check_access(caller, view)?;

@@ -1,5 +1,6 @@
 //! Tests of the control interface against real nodes, which run in this process on loopback.
 
+mod calls;
 mod commands;
 mod content;
 mod devices;

@@ -10,11 +10,12 @@ use std::{io, sync::Arc};
 use covey_node_logic::{
     CommandError, CommandOutcome, Effect, Input,
     outbox::{ExportedState, StoreRecord},
+    records::{SharedKey, SharedWrite},
 };
 use covey_os::task::spawn_blocking;
 use covey_types::{
     Epoch, Name, NodeId, Ticket,
-    agent::{AgentSpec, AgentState, DataOperation},
+    agent::{AgentSpec, AgentState, DataOperation, replica::base_of},
 };
 use tokio::time::Instant;
 
@@ -219,17 +220,30 @@ impl Driver {
         });
     }
 
-    /// Queues `records` for the database, and adds the events among them to the views.
+    /// Queues `records` for the database, and applies them to the views and the counts of calls.
     async fn append(&mut self, ticket: Ticket, records: Vec<StoreRecord>) {
         self.views.changed(ViewChange::State);
 
         for record in &records {
-            if let StoreRecord::Event(event) = record {
-                self.views.add_event(event);
+            match record {
+                StoreRecord::Event(event) => self.views.add_event(event),
+                StoreRecord::Shared(SharedWrite { key: SharedKey::Spec(name), .. }) => {
+                    self.forget_calls_if_removed(name);
+                }
+                StoreRecord::ClearShared => self.parts.rpc.call_counter().forget(|_| true),
+                _ => {}
             }
         }
 
         self.parts.store.append(ticket, records).await;
+    }
+
+    /// Forgets the calls of the agent, or of the replicas, that a changed specification has removed.
+    fn forget_calls_if_removed(&self, changed: &Name) {
+        self.parts.rpc.call_counter().forget(|name| {
+            let is_affected = name == changed || base_of(name).as_ref() == Some(changed);
+            is_affected && self.node.spec(name).is_none()
+        });
     }
 
     /// Routes the result of a command to its origin: the graceful leave, the settings file, or a

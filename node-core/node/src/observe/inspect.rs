@@ -9,10 +9,10 @@ use std::{future::ready, time::Duration};
 
 use covey_node_logic::node::{LinkView, NodeState};
 use covey_os::logging;
-use covey_runner::Host;
+use covey_runner::{Host, MethodMeasure};
 use covey_types::{
     Name, NodeId,
-    agent::{AgentState, ServiceStatus},
+    agent::{AgentState, MethodDescription, ServiceStatus},
     certificate::Role,
 };
 use serde::{Deserialize, Serialize};
@@ -178,8 +178,8 @@ pub struct ServiceView {
     pub status: ServiceStatus,
 }
 
-/// Calls of one method since the start of the agent's instance.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+/// Method of an agent, with its calls since the start of the agent's instance.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct MethodProfile {
     pub method: String,
     /// Calls, failures included.
@@ -190,6 +190,12 @@ pub struct MethodProfile {
     pub p50_us: Option<u64>,
     /// 95th percentile of the response time in microseconds; `None` without responses.
     pub p95_us: Option<u64>,
+    /// Description by the agent; may be empty.
+    #[serde(default)]
+    pub description: String,
+    /// JSON Schema of the parameters, as text; empty unless the agent has announced it.
+    #[serde(default)]
+    pub params: String,
 }
 
 /// Exported state of an agent, as text for people.
@@ -248,19 +254,33 @@ fn mask(value: &mut Value) {
     }
 }
 
-/// Returns the call statistics for each method of a local agent.
+/// Returns the methods that a local agent describes, and then the others that it has handled.
 fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
-    host.measure_methods(name)
-        .into_iter()
-        .map(|measure| MethodProfile {
-            method: measure.method.to_string(),
-            calls: measure.calls,
-            failed: measure.failed,
-            // `quantile` takes parts per 10,000.
-            p50_us: measure.latency.quantile(5_000).map(|ns| ns / 1_000),
-            p95_us: measure.latency.quantile(9_500).map(|ns| ns / 1_000),
-        })
-        .collect()
+    let mut measures = host.measure_methods(name);
+
+    let mut profiles = Vec::new();
+    for MethodDescription { name: method, description, params } in host.methods(name) {
+        let counts = match measures.iter().position(|measure| *measure.method == *method) {
+            Some(index) => measured_profile(&measures.remove(index)),
+            None => MethodProfile::default(),
+        };
+        profiles.push(MethodProfile { method, description, params, ..counts });
+    }
+
+    profiles.extend(measures.iter().map(measured_profile));
+    profiles
+}
+
+fn measured_profile(measure: &MethodMeasure) -> MethodProfile {
+    MethodProfile {
+        method: measure.method.to_string(),
+        calls: measure.calls,
+        failed: measure.failed,
+        // `quantile` takes parts per 10,000.
+        p50_us: measure.latency.quantile(5_000).map(|ns| ns / 1_000),
+        p95_us: measure.latency.quantile(9_500).map(|ns| ns / 1_000),
+        ..MethodProfile::default()
+    }
 }
 
 /// Returns the services of a project on this node, in the order of their names.

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use covey_types::{
     Epoch, Name, NodeId, agent::TaskPriority, certificate::NodeSignature, trace::TraceContext,
 };
+use serde::{Deserialize, Serialize};
 
 /// Call to an agent on any node.
 #[derive(Clone, Debug)]
@@ -24,6 +25,9 @@ pub struct RpcCall {
     pub priority: TaskPriority,
     /// Requester, for rate limits that apply per actor.
     pub actor: Option<Name>,
+    /// Caller in the call graph; `None` leaves the call out. Unlike `actor`, no client can choose
+    /// it.
+    pub origin: Option<CallOrigin>,
     /// Idempotency key: a repeated call gets the first response, which the agent's node remembers
     /// for a while. [`RpcCall::MAX_KEY_LEN`] bytes at most.
     pub key: Option<Arc<str>>,
@@ -54,11 +58,33 @@ impl RpcCall {
             handling_timeout: None,
             priority: TaskPriority::default(),
             actor: None,
+            origin: None,
             key: None,
             expects_response: true,
             signed: false,
             trace: None,
             latest: None,
+        }
+    }
+}
+
+/// Party for which a call is counted.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum CallOrigin {
+    /// Agent or replica.
+    Agent(Name),
+    /// Any job on a node. Jobs are not told apart, because one map may run thousands.
+    Jobs(NodeId),
+    /// User of a node.
+    Client(NodeId),
+}
+
+impl CallOrigin {
+    /// Returns the name of the agent; `None` for other callers.
+    pub(crate) fn agent(&self) -> Option<&Name> {
+        match self {
+            Self::Agent(name) => Some(name),
+            Self::Jobs(_) | Self::Client(_) => None,
         }
     }
 }

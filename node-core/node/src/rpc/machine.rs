@@ -32,7 +32,9 @@ use tokio::{
 
 use super::{
     AgentCallError, AgentMessage, Agents, CallReply, FrameTransport, MAX_BODY_LEN, PreviousAttempt,
-    RouteError, RouteRequest, Routes, RpcCall, UnsentReason, error,
+    RouteError, RouteRequest, Routes, RpcCall, UnsentReason,
+    counts::CallCounter,
+    error,
     frame::{self, FrameHead},
     link::{PeerLink, PeerResponse},
     queries::QueryHandler,
@@ -74,6 +76,7 @@ pub(super) struct RpcShared<A, W> {
     tasks: TaskSet,
     /// Recent responses by idempotency key.
     pub(super) window: KeyWindow,
+    call_counter: Arc<CallCounter>,
 }
 
 /// Numbers of messages `(sent, received)` for each peer since the node started.
@@ -122,6 +125,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             tasks: TaskSet::default(),
             runtime: Handle::current(),
             window: KeyWindow::default(),
+            call_counter: Arc::new(CallCounter::new()),
         };
         Self { shared: Arc::new(shared) }
     }
@@ -129,14 +133,28 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Calls an agent on any node.
     ///
     /// Dropping the future does not prevent the execution of the call.
-    pub(crate) async fn call(&self, call: RpcCall) -> Result<CallReply, AgentCallError> {
+    pub(crate) async fn call(&self, mut call: RpcCall) -> Result<CallReply, AgentCallError> {
         // A call to a local agent may complete without suspending. Yields now and then, so that a
         // loop of such calls does not starve other tasks.
         consume_budget().await;
 
+        let counted = call
+            .origin
+            .take()
+            .map(|origin| self.call_counter().begin(origin, &call));
+        let result = self.call_guarded(&call).await;
+        if let Some(counted) = counted {
+            counted.finish(result.as_ref().err());
+        }
+
+        result
+    }
+
+    /// Executes a call if the guard admits it, and reports the outcome to the guard.
+    async fn call_guarded(&self, call: &RpcCall) -> Result<CallReply, AgentCallError> {
         let start = Instant::now();
         let deadline = start + call.timeout;
-        self.check(&call)?;
+        self.check(call)?;
 
         let (permit, breaker_change) = self
             .shared
@@ -146,7 +164,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             .map_err(Box::new)?;
         self.publish_breaker_change(&call.name, breaker_change);
 
-        let result = self.execute(&call, deadline).await;
+        let result = self.execute(call, deadline).await;
         let end = Instant::now();
         let breaker_change = permit.finish(error::outcome(&result), end);
         self.publish_breaker_change(&call.name, breaker_change);
@@ -228,6 +246,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 );
             }
         }
+    }
+
+    /// Returns the counter of outgoing calls.
+    pub(crate) fn call_counter(&self) -> &Arc<CallCounter> {
+        &self.shared.call_counter
     }
 
     /// Returns the guard that outgoing calls pass.

@@ -10,7 +10,7 @@ use covey_types::DurationExt as _;
 
 use crate::{
     messages::Messages,
-    rpc::{AgentCallError, CallReply, RpcCall},
+    rpc::{AgentCallError, CallOrigin, CallReply, RpcCall},
 };
 
 /// Maximum time for the agent to begin an attempt. Afterwards the task returns to its queue, since
@@ -20,6 +20,8 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Calls the agent, and returns the result of the attempt. Returns `None` if this node stops,
 /// because the node that takes over the queue resumes the call.
 pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settlement> {
+    let origin = submitter(&messages, &task_call).await?;
+    let is_last_attempt = task_call.is_last_attempt;
     let TaskCall { task, attempt, agent, key, method, params, priority, timeout_ms, trace, .. } =
         task_call;
 
@@ -30,10 +32,48 @@ pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settl
         trace,
         ..RpcCall::new(agent.clone(), method, params.into_bytes().into(), BEGIN_TIMEOUT)
     };
-    let result = messages.call_named(call, |_| format!("task {task}")).await;
 
+    // A task is one call in the call graph. Each attempt shows as pending, but only the attempt
+    // that ends the task is counted.
+    let mut counted = messages.rpc.call_counter().begin(origin, &call);
+    counted.skip();
+
+    let result = messages.call_named(call, |_| format!("task {task}")).await;
+    let error = result.as_ref().err().cloned();
     let end = attempt_end(result)?.bounded();
+
+    match end {
+        AttemptEnd::NotStarted { .. } => {}
+        AttemptEnd::Lost { .. } | AttemptEnd::Late { .. } if !is_last_attempt => {}
+        // The limit for the result of a task is lower than that for a response.
+        AttemptEnd::TooLong => counted.fail("the result of the task is too long"),
+        _ => counted.finish(error.as_ref()),
+    }
     Some(Settlement { task, attempt, agent, end })
+}
+
+/// Returns the party that submitted a task; `None` if this node stops.
+async fn submitter(messages: &Messages, task_call: &TaskCall) -> Option<CallOrigin> {
+    let client = CallOrigin::Client(task_call.by);
+    let Some(session) = &task_call.session else {
+        return Some(client);
+    };
+    if session.job().is_some() {
+        return Some(CallOrigin::Jobs(task_call.by));
+    }
+
+    // The session may also be a workflow, or a name that a person chose.
+    let name = session.clone();
+    let is_agent = messages
+        .requests
+        .read(move |node| node.spec(&name).is_some())
+        .await
+        .ok()?;
+    Some(if is_agent {
+        CallOrigin::Agent(session.clone())
+    } else {
+        client
+    })
 }
 
 /// Converts the result of a call into the end of its attempt; `None` if this node is stopping.

@@ -57,6 +57,7 @@ pub(crate) async fn wait_at_barrier(
     let key = key(request.key)?;
 
     let arrive = Arrive { barrier, session, parties, wait, key };
+    let _waiting = caller.begin_wait();
     let (round, outcome) = caller.primitives.consensus.arrive(arrive).await?;
     Ok(BarrierPassed { round, outcome })
 }

@@ -7,7 +7,10 @@ use std::time::Duration;
 
 use covey_cluster_logic::coordination::{CoordinationCommand, LockView};
 use covey_raft::Acquire;
-use covey_types::{Name, lease::LockKey};
+use covey_types::{
+    Name,
+    lease::{LockKey, LockKind},
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -110,6 +113,10 @@ pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult
         wait: check_wait(request.wait_ms)?,
         key: key(request.key)?,
     };
+
+    // A candidate waits in the background, perhaps for hours, and delays none of its callers.
+    let is_election = acquire.lock.kind == LockKind::Election;
+    let _waiting = if is_election { None } else { caller.begin_wait() };
 
     let token = caller.primitives.consensus.acquire(acquire).await?;
     Ok(LeaseHeld { token })

@@ -77,13 +77,12 @@ pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Publ
     let actor = caller.acting_name(session)?;
     let timeout = call_timeout(timeout_ms, caller)?;
 
-    let messages = caller.messages();
-    let members = messages.members(topic_group(&topic)?).await?;
+    let members = caller.messages().members(topic_group(&topic)?).await?;
     let names = members.into_iter().filter_map(|member| member.agent).collect();
 
     let params = notification_params(&topic, &body, caller.name().as_ref());
     let method: Arc<str> = MESSAGE_METHOD.into();
-    let outcomes = send_to_all(messages, names, |name| {
+    let outcomes = send_to_all(caller, names, |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
         RpcCall { actor: actor.clone(), expects_response: false, trace: caller.trace, ..call }
     })

@@ -479,7 +479,7 @@ fn long_key() -> String {
     "k".repeat(IdempotencyKey::MAX_LEN + 1)
 }
 
-fn agent_caller(control: &Control, name: &str) -> Caller {
+pub(super) fn agent_caller(control: &Control, name: &str) -> Caller {
     let name = Name::new(name).unwrap();
     let capabilities = Arc::default();
     control

@@ -47,6 +47,9 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!(person.run("agent.services", name.clone()).await, json!([]), "it is no project");
     let methods = person.run("agent.methods", name.clone()).await;
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));
+    assert!(methods[0]["params"].as_str().unwrap().contains("\"by\""), "{methods}");
+    assert_eq!(person.run("agent.calls", name.clone()).await["edges"][0]["stats"]["calls"], 4);
+    assert_eq!(person.run("agent.locks", name.clone()).await, json!([]));
 
     person.run("agent.stop", name.clone()).await;
     person
