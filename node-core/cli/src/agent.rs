@@ -7,6 +7,7 @@
 //! An agent with replicas is listed once per replica (`web.1`, `web.2`), and its name (`web`)
 //! stands for all of them. A *service* is one container of a compose stack.
 
+mod calls;
 mod edits;
 mod fields;
 mod images;
@@ -77,6 +78,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
         AgentVerb::Call(args) => message::call(client, out, args).await,
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
+        AgentVerb::Calls { name } => calls::run(client, out, name).await,
         AgentVerb::Why { name } => explain(client, out, &name).await,
         AgentVerb::Tools { name, search } => mcp::tools(client, out, name, search).await,
     }

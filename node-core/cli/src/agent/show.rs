@@ -1,7 +1,8 @@
 //! Implements `covey show`.
 //!
-//! The output is put together from several requests: state, lease, services, mounts and data. If
-//! the services or mounts cannot be fetched, the command prints a note and shows the rest.
+//! The output is put together from several requests: state, lease, services, mounts, calls and
+//! data. If a part needs another node and cannot be fetched, the command prints a note and shows
+//! the rest.
 
 use std::time::Duration;
 
@@ -16,7 +17,9 @@ use covey_types::{Name, Wall, agent::Runtime};
 use serde::Serialize;
 use serde_json::json;
 
-use super::{addresses_at, agent_table, instances, services::service_table, traffic};
+use super::{
+    addresses_at, agent_table, calls::Cooperation, instances, services::service_table, traffic,
+};
 use crate::{
     CliError, CliResult, backup_age,
     client::Client,
@@ -37,6 +40,8 @@ struct AgentDetails<'a> {
     /// `None` if the agent has no containers, or if its mounts could not be fetched.
     #[serde(skip_serializing_if = "Option::is_none")]
     mounts: Option<Vec<MountView>>,
+    #[serde(flatten)]
+    cooperation: Cooperation,
 }
 
 /// Prints an agent, or all its replicas, and returns them.
@@ -51,7 +56,8 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         let lease = client.request(&GetAgentLease { name: agent.id.clone() }).await?;
         let services = services_of(client, out, agent).await;
         let mounts = mounts_of(client, out, agent).await;
-        details.push(AgentDetails { agent, lease, services, mounts });
+        let cooperation = Cooperation::fetch(client, out, agent).await;
+        details.push(AgentDetails { agent, lease, services, mounts, cooperation });
     }
 
     let reply = match details.as_slice() {
@@ -78,6 +84,7 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         parts.extend(agents.iter().filter_map(slowdown_line));
 
         for replica in &details {
+            parts.extend(replica.cooperation.paragraphs(&names));
             if let Some(lease) = &replica.lease {
                 parts.push(lease_line(lease, &names));
             }

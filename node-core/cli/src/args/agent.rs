@@ -145,6 +145,12 @@ pub(crate) enum AgentVerb {
     Call(CallArgs),
     /// Send one message to many agents. Exits with 1 if any call fails
     Broadcast(BroadcastArgs),
+    /// Show who calls which agent, with errors and response times
+    Calls {
+        /// Show only the calls from and to this agent
+        #[arg(value_name = "AGENT")]
+        name: Option<Name>,
+    },
     /// Print the response to a call made with `--later`. Exits with 4 if there is none yet
     Result {
         /// Handle that `covey agent call --later` printed
