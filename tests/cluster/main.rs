@@ -21,6 +21,8 @@ mod backup_targets;
 #[cfg(test)]
 mod burst;
 #[cfg(test)]
+mod call_graph;
+#[cfg(test)]
 mod chat;
 #[cfg(test)]
 mod clocks;

@@ -38,7 +38,7 @@ pub use covey_node::{
         CancelWorkflow, CheckEvents, CloseExec, CommandRequest, ConfirmCode, CreateAuction,
         CreateAuthority, DataHistory, Deregister, DeviceLink, ErrorCode, EventPage, EventQuery,
         EventView, EventsSubscribed, ExportLedger, Fence, GetAddressStatus, GetAgentHistory,
-        GetAgentServices, GetAgentSpec, GetAuction, GetAvailability, GetCoordination,
+        GetAgentServices, GetAgentSpec, GetAuction, GetAvailability, GetCalls, GetCoordination,
         GetDataHistory, GetGuard, GetHeat, GetJob, GetLoad, GetMetrics, GetMetricsToken,
         GetPairing, GetRecovery, GetSession, GetStatement, GetStatus, GetTask, GetTrace,
         GetWorkflow, GroupQuarantined, HeatRow, HttpsView, InviteCreated, IssueCredits, LabelNode,
@@ -59,6 +59,7 @@ pub use covey_node::{
     handle::Replayed,
     https::DeviceRole,
     observe::{
+        calls::{CallGraph, CallSource},
         doctor::{CheckKind, CheckView, DoctorReport, Verdict},
         traces::TraceSpan,
     },
