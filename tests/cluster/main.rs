@@ -169,6 +169,8 @@ mod router;
 #[cfg(test)]
 mod scheduled_runs;
 #[cfg(test)]
+mod seats;
+#[cfg(test)]
 mod secrets;
 #[cfg(test)]
 mod servers;

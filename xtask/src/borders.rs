@@ -10,6 +10,8 @@ use crate::shell::{Failure, cargo, print_line};
 /// Packages with their banned dependencies. A name that ends with `*` is a prefix.
 const RULES: &[(&str, &[&str])] = &[
     ("covey-node-logic", IMPURE),
+    // Authors of agents compile this crate, and must not compile the node with it.
+    ("covey-agent", &["covey*"]),
     ("covey-api", PARTS_OF_A_NODE),
     ("covey-desktop", PARTS_OF_A_NODE),
     // These large libraries belong to extensions, and the node compiles without waiting for them.
@@ -59,7 +61,9 @@ pub(crate) fn check() -> Result<(), Failure> {
 
 /// Returns the `banned` crates in the output of `cargo tree`.
 fn banned_in<'a>(tree: &'a str, banned: &[&str]) -> BTreeSet<&'a str> {
+    // The first line is the package itself.
     tree.lines()
+        .skip(1)
         .filter_map(|line| line.split(' ').next())
         .filter(|name| banned.iter().any(|pattern| is_match(pattern, name)))
         .collect()
@@ -78,7 +82,7 @@ mod tests {
 
     #[test]
     fn ban_matches_a_whole_name_unless_it_ends_with_a_star() {
-        let tree = "covey-node-logic v0.1.0\ncovey-node v0.1.0\nrussh-sftp v2.0.0 (*)\n";
+        let tree = "russh v1\ncovey-node-logic v0.1.0\ncovey-node v0.1.0\nrussh-sftp v2.0.0 (*)\n";
 
         let found = banned_in(tree, &["covey-node", "russh*"]);
 

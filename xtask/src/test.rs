@@ -254,7 +254,7 @@ fn cluster(stage: &str, scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     workspace::require_linux()?;
     javascript::install("tests/panel")?;
 
-    build::programs(&[])?;
+    build::programs(&["covey-example-shop"])?;
     let jobs = build::tests("cluster", &[], plan::CLUSTER_LOAD)?;
     let mut jobs = plan::CLUSTER.apply(jobs, scope)?;
     jobs.retain(|job| plan::cluster_stage(job) == stage);
