@@ -24,6 +24,7 @@ const EXCLUDED_PAGES: &[(&str, &str)] = &[
     ("how-to/edit-and-watch.md", "it runs until Ctrl-C; `watch.rs` tests its promises"),
     ("tutorials/compose.md", "the test of the tutorials has its images"),
     ("tutorials/backup.md", "the test of the tutorials has its stack"),
+    ("reference/rust.md", "it needs a compiler; the test of the seats runs its shop"),
     ("how-to/autostart.md", REASON_INSTALLS),
     ("how-to/add-computer.md", "both computers are in the cluster already"),
     ("how-to/install.md", REASON_INSTALLS),
