@@ -136,7 +136,7 @@ fn check_crash_is_reported(observer: &Node, caller: &Node) {
         |agent| agent.last_exit.is_some() && agent.is_running(),
     );
     let exit = agent.last_exit.unwrap();
-    let last_line = "RuntimeError: this agent was asked to crash".to_owned();
+    let last_line = "this agent was asked to crash".to_owned();
     assert_eq!(exit.reason, ExitReason::Exited { code: 1 });
     assert!(exit.tail.contains(&last_line), "{exit:?}");
     assert_eq!(agent.restarts, 1);

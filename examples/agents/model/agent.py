@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A Covey agent that takes part in reviews and panels of judges with a language model.
 
 The model is behind the API of OpenAI at OPENAI_BASE_URL, such as that of Ollama or llama.cpp:
@@ -10,9 +9,13 @@ import argparse
 import json
 import os
 import re
-import sys
 import time
 import urllib.request
+from typing import Any
+
+import covey
+
+Json = dict[str, Any]
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--model", required=True, help="the name of the model")
@@ -24,8 +27,10 @@ LONGEST = 6_000
 # Upper bound of the tokens that a chat template adds to the messages.
 FRAME = 64
 
+agent = covey.Agent()
 
-def chat(params, prompt):
+
+def chat(params: Json, prompt: str) -> tuple[str, Json]:
     """Queries the model within the session's deadline. Returns the text and the tokens used."""
     messages = [{"role": "system", "content": rules.role}, {"role": "user", "content": prompt}]
     question = {"model": rules.model, "messages": messages}
@@ -53,8 +58,9 @@ def chat(params, prompt):
     return text, {"tokens": answer.get("usage", {}).get("total_tokens")}
 
 
-def propose(params):
-    """session.propose: writes a text, or revises it after criticism."""
+@agent.handle("session.propose")
+def propose(params: Json) -> Json:
+    """Writes a text, or revises it after criticism."""
     prompt, body = params["subject"], params["body"]
     if body["proposal"]:
         critiques = "\n".join(f"- {critique}" for critique in body["critiques"].values())
@@ -63,22 +69,25 @@ def propose(params):
     return {"proposal": text, **cost}
 
 
-def review(params):
-    """session.review: accepts a text, or returns a critique."""
+@agent.handle("session.review")
+def review(params: Json) -> Json:
+    """Accepts a text, or returns a critique."""
     prompt = "Answer ACCEPT if this text fulfils the task. If not, name its worst fault."
     text = f"Task: {params['subject']}\n\nText:\n{params['body']['proposal']}"
     text, cost = chat(params, f"{prompt}\n\n{text}")
     return {"accept": text.upper().startswith("ACCEPT"), "critique": text, **cost}
 
 
-def solve(params):
-    """session.solve: answers the subject."""
+@agent.handle("session.solve")
+def solve(params: Json) -> Json:
+    """Answers the subject."""
     text, cost = chat(params, params["subject"])
     return {"answer": text, **cost}
 
 
-def judge(params):
-    """session.judge: scores each answer, by parsing lines such as `2: 70`."""
+@agent.handle("session.judge")
+def judge(params: Json) -> Json:
+    """Scores each answer, by parsing lines such as `2: 70`."""
     answers = params["body"]["answers"]
     listed = "\n\n".join(f"Answer {number}:\n{text}" for number, text in answers.items())
     prompt = "Give each answer 0 to 100 points: one line for each, as NUMBER: POINTS."
@@ -88,31 +97,4 @@ def judge(params):
     return {"scores": scores, "reason": text[:200], **cost}
 
 
-METHODS = {
-    "initialize": lambda params: {},
-    "session.propose": propose,
-    "session.review": review,
-    "session.solve": solve,
-    "session.judge": judge,
-}
-
-
-def answer(message):
-    method = METHODS.get(message["method"])
-    if method is None:
-        text = f"there is no method {message['method']}"
-        return {"error": {"code": -32601, "message": text}}
-    try:
-        return {"result": method(message.get("params"))}
-    except (OSError, LookupError, ValueError) as error:
-        return {"error": {"code": -32000, "message": f"the model gave no answer: {error!r}"}}
-
-
-for line in sys.stdin:
-    message = json.loads(line)
-    if message["method"] == "shutdown":
-        break
-    if "id" in message:
-        said = answer(message)
-        said = {"jsonrpc": "2.0", "id": message["id"], **said}
-        print(json.dumps(said, ensure_ascii=False), flush=True)
+agent.run()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A worker: it does the tasks that it is given, and does none of them twice.
 
 Covey calls it like any agent, with a key that is the task's own and the same in each attempt. An
@@ -11,12 +10,19 @@ Arguments: the file of effects, and how long a task takes, in seconds.
 
 import fcntl
 import json
-import os
 import sys
 import time
+from typing import Any
+
+import covey
+
+EFFECTS, TAKES = sys.argv[1], float(sys.argv[2])
+
+# It does one task at a time, and leaves the others to workers that are free.
+agent = covey.Agent(concurrency=1)
 
 
-def once(key, effect):
+def once(key: str, effect: Any) -> Any:
     """Stores the result under its key unless the key exists. Returns the stored result."""
     with open(EFFECTS, "a+b") as log:
         fcntl.flock(log, fcntl.LOCK_EX)
@@ -33,30 +39,10 @@ def once(key, effect):
         return effect
 
 
-def work(message):
+@agent.handle("work")
+def work(params: Any) -> Any:
     time.sleep(TAKES)
-    effect = {"did": message.get("params"), "agent": os.environ.get("COVEY_AGENT")}
-    return once(message.get("key", "by hand"), effect)
+    return once(covey.current_call().key or "by hand", {"did": params, "agent": agent.name})
 
 
-def main():
-    for line in sys.stdin:
-        message = json.loads(line)
-        ident, method = message.get("id"), message.get("method")
-        if method == "shutdown":
-            return
-        if ident is None:
-            continue
-        answer = {"jsonrpc": "2.0", "id": ident}
-        if method == "work":
-            answer["result"] = work(message)
-        elif method == "initialize":
-            answer["result"] = {}
-        else:
-            answer["error"] = {"code": -32601, "message": f"there is no method {method}"}
-        print(json.dumps(answer), flush=True)
-
-
-if __name__ == "__main__":
-    EFFECTS, TAKES = sys.argv[1], float(sys.argv[2])
-    main()
+agent.run()

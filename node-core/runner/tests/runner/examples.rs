@@ -9,9 +9,9 @@ use crate::support::{WAIT_TIMEOUT, World};
 async fn python_example_greets_counts_and_crashes() {
     let mut world = World::new();
     let mut spec = example("python");
-    // The hand-off tests cover its state.
-    spec.handoff.state = false;
-    world.run(&spec).await;
+    // A checkpoint would arrive among the events that this test waits for.
+    spec.handoff.checkpoint_ms = 3_600_000;
+    crate::handoff::start_with_state(&mut world, spec, None).await;
 
     assert_eq!(world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await, "Hello, Ada!");
     assert_eq!(
@@ -27,7 +27,7 @@ async fn python_example_greets_counts_and_crashes() {
 
     let exit = world.exit().await;
     assert_eq!(exit.reason, ExitReason::Exited { code: 1 });
-    assert_eq!(exit.tail.last().unwrap(), "RuntimeError: this agent was asked to crash");
+    assert_eq!(exit.tail.last().unwrap(), "this agent was asked to crash");
 }
 
 #[tokio::test]
