@@ -146,6 +146,7 @@ mod portable;
 mod problems;
 #[cfg(test)]
 mod projects;
+mod python_library;
 #[cfg(test)]
 mod questions;
 #[cfg(test)]

@@ -54,6 +54,9 @@ pub(crate) const GIT: &[Need] = &[program("git", "git")];
 /// Needs of the agents of the tests, and for watching their processes.
 pub(crate) const PYTHON: &[Need] = &[program("python3", "python3"), program("pgrep", "procps")];
 
+/// Needs for checking the types of the Python library, and for installing it.
+pub(crate) const PYTHON_TOOLS: &[Need] = &[program("mypy", "mypy"), VENV];
+
 /// Shells whose completion is tested.
 pub(crate) const SHELLS: &[Need] = &[program("fish", "fish"), program("zsh", "zsh")];
 

@@ -15,8 +15,8 @@ use crate::{
     lint,
     packages::{
         self, ARM64_COMPILER, BROWSER, COMPILER, CPP_COMPILER, DISKS, DISPLAY, DOCKER, DOMAIN, GIT,
-        INSTALLERS, MINGW, MODELS, NETWORKS, NODE_JS, NSIS, PODMAN, PYTHON, QEMU, RESTIC, SERVERS,
-        SHELLS, STORAGE, WINDOW, WINE,
+        INSTALLERS, MINGW, MODELS, NETWORKS, NODE_JS, NSIS, PODMAN, PYTHON, PYTHON_TOOLS, QEMU,
+        RESTIC, SERVERS, SHELLS, STORAGE, WINDOW, WINE,
     },
     places,
     shell::{Failure, cmd},
@@ -53,6 +53,8 @@ const STAGES: &[Stage] = &[
     Stage::tests("window", "the app on a virtual display", window)
         .needs(&[NODE_JS, WINDOW, DISPLAY]),
     Stage::tests("ui", "units of the panel", panel_units).needs(&[NODE_JS]),
+    Stage::tests("python", "the Python library and its types", python_library)
+        .needs(&[PYTHON, PYTHON_TOOLS]),
     Stage::tests("cli", "the command line", command_line)
         .needs(&[COMPILER, NODE_JS, PYTHON, SHELLS]),
     Stage::tests("node", "the crates that perform I/O", node)
@@ -107,7 +109,7 @@ struct Run {
 const STANDARD: Run = Run {
     words: &[],
     depth: Depth::Standard,
-    stages: "build cluster docker panel window ui cli node simulation logic",
+    stages: "build cluster docker panel window ui python cli node simulation logic",
 };
 
 const QUICK: Run = Run { words: &["quick"], depth: Depth::Standard, stages: "ui simulation logic" };
@@ -117,8 +119,8 @@ const DEEP: [Run; 3] = [
     Run {
         words: &["deep", "behaviour"],
         depth: Depth::Variants,
-        stages: "build storage cluster docker podman compose panel window ui cli node simulation \
-                 logic",
+        stages: "build storage cluster docker podman compose panel window ui python cli node \
+                 simulation logic",
     },
     Run {
         words: &["deep", "platforms"],
@@ -294,6 +296,21 @@ fn panel_units(_: Scope<'_>) -> Result<Vec<Job>, Failure> {
     javascript::install("ui")?;
     let call = javascript::js("npm")?.words("run test").folder("ui");
     Ok(vec![Job::new("units", call, Load::ONE_CORE)])
+}
+
+#[expect(clippy::unnecessary_wraps, reason = "all stages have this signature")]
+fn python_library(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    let mut suites = vec!["test_agents", "test_documents.Documents", "test_documents.Types"];
+    // pip downloads the tool that builds the package.
+    if scope.depth != Depth::Standard {
+        suites.push("test_documents.Package");
+    }
+
+    let job = |suite| {
+        let call = cmd("python3").words("-B -m unittest").arg(format!("tests.{suite}"));
+        Job::new(suite, call.folder("libraries/python"), Load::ONE_CORE)
+    };
+    Ok(suites.into_iter().map(job).collect())
 }
 
 /// File in `tests/panel` that needs a display.
