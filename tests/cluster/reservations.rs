@@ -66,7 +66,7 @@ fn leading_examples_of_the_guides_keep_their_promises() {
         expect(holder, "covey run -- printenv COVEY_NODE", &studio.id().to_string());
     }
     expect(holder, "covey run -- sh -c \"$(cat ask.sh)\"", "alive");
-    let held = format!("for {} until", holder.name());
+    let held = format!("for the person at {} until", holder.name());
     for script in [
         "covey status",
         "covey model ls",

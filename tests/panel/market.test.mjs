@@ -23,7 +23,9 @@ test("cancellation names every bidder whose deposit goes back", async () => {
     await go(`#/auctions/${auction}`);
     await page.getByRole("button", { name: "Cancel…" }).click();
     await page
-      .getByText("The deposits of brisk-heron and planner-3 go back.")
+      .getByText(
+        "The deposits go back to the person at brisk-heron and planner-3.",
+      )
       .waitFor();
   });
 });

@@ -27,7 +27,7 @@ test("person reads the advice, and decides on the page of the session at the wid
 
     await page.getByText("The answer is “no”.").waitFor();
     await page
-      .getByRole("article", { name: "A person" })
+      .getByRole("article", { name: "You", exact: true })
       .getByText("Votes no")
       .waitFor();
   });

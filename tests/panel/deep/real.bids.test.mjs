@@ -45,7 +45,7 @@ test("bid below the minimum is not sent, and a higher bid leads", async () => {
     await sheet.getByLabel("Your bid").fill("95");
     await button.click();
     await page.getByText("Your bid leads").waitFor();
-    await sheet.getByText(`${node.name} bid 95.`).waitFor();
+    await sheet.getByText("You bid 95.").waitFor();
 
     // An agent of this computer bids with its own credits.
     await sheet.getByLabel("Bid as").selectOption("planner-3");
@@ -66,7 +66,7 @@ test("lot of a Dutch auction is bought at the current price", async () => {
 
     await page.getByText("You won for 100 credits").waitFor();
     await sheet
-      .getByText("was the first to accept the price, and pays 100 credits.")
+      .getByText("You were the first to accept the price, and pay 100 credits.")
       .waitFor();
   });
 });
@@ -110,7 +110,9 @@ test("seller cancels an auction after a confirmation", async () => {
     await commitBid(other, auction);
     await go(`#/auctions/${auction}`);
     await page.getByRole("button", { name: "Cancel…" }).click();
-    await page.getByText("The deposits of brisk-heron go back.").waitFor();
+    await page
+      .getByText("The deposits go back to the person at brisk-heron.")
+      .waitFor();
     await page.getByRole("dialog").getByText("On the command line").click();
     await page
       .getByText(`covey auction cancel ${auction}`, { exact: true })

@@ -88,17 +88,19 @@ async function runEnglishAuction(windows) {
   });
   await takeScreenshot(kitchen.page, "market-english-new");
   await bid(kitchen, "Your bid", 50, "Bid");
-  await sheetOf(attic).getByText("kitchen bid 50.").waitFor();
+  await sheetOf(attic).getByText("The person at kitchen bid 50.").waitFor();
   // A bid above the balance cannot be sent.
   await sheetOf(attic).getByLabel("Your bid").fill("401");
   await sheetOf(attic)
     .locator('[title="You have 400 credits."][aria-disabled="true"]')
     .waitFor();
   await bid(attic, "Your bid", 60, "Bid");
-  await sheetOf(kitchen).getByText("attic bid 60.").waitFor();
+  await sheetOf(kitchen).getByText("The person at attic bid 60.").waitFor();
   await bid(kitchen, "Your bid", 70, "Bid");
   for (const window of windows)
-    await sheetOf(window).getByText("kitchen bid 70.").waitFor();
+    await sheetOf(window)
+      .getByText(asReadIn(window, "kitchen bid 70."))
+      .waitFor();
   await takeScreenshot(attic.page, "market-english");
   await takeScreenshot(studio.page, "market-english-seller");
   await closeAuction(studio);
@@ -213,7 +215,7 @@ async function assertLedger(windows) {
     one: "245 0",
     two: "200 0",
   };
-  for (const { page } of windows) {
+  for (const { page, name } of windows) {
     await go(page, "#/auctions?view=ledger");
     const accounts = page.getByRole("grid", { name: "Accounts" });
     // The accounts are polled, and may be older than the outcome of the last auction.
@@ -222,7 +224,7 @@ async function assertLedger(windows) {
       assert.deepEqual(
         Object.fromEntries(
           rows.map(([account, balance, held]) => [
-            account,
+            account === `you (${name})` ? name : account,
             `${balance} ${held}`,
           ]),
         ),
@@ -286,13 +288,30 @@ async function closeAuction({ page }) {
 async function assertOutcome(windows, outcome, flows) {
   for (const window of windows) {
     const sheet = sheetOf(window);
-    await sheet.getByText(outcome, { exact: true }).waitFor();
+    await sheet.getByText(asReadIn(window, outcome), { exact: true }).waitFor();
     const table = sheet.getByRole("table", { name: "Payments" });
     await eventually(async () => {
       const [payment, ...refunds] = await readCells(table);
-      assert.deepEqual([payment, ...sortRefunds(refunds)], flows, window.name);
+      assert.deepEqual(
+        [payment, ...sortRefunds(refunds)],
+        flows.map(([text, amount]) => [asReadIn(window, text), amount]),
+        window.name,
+      );
     });
   }
+}
+
+/** Replaces the computers in a sentence with their people, as one window calls them. */
+function asReadIn({ name }, sentence) {
+  const conjugated = sentence.startsWith(name)
+    ? sentence.replace("pays", "pay").replace("was", "were")
+    : sentence;
+  return conjugated
+    .replaceAll(/studio|kitchen|attic/g, (computer) =>
+      computer === name ? "you" : `the person at ${computer}`,
+    )
+    .replace(/^you/, "You")
+    .replace(/^the/, "The");
 }
 
 /** Sorts refunds, whose order is unspecified. */

@@ -30,7 +30,7 @@ try {
     const headers = { authorization: `Bearer ${key}` };
     return (await fetch("/api/device", { headers })).json();
   }, key);
-  assert.deepEqual(device, { role: "responder" });
+  assert.deepEqual(device, { name: "phone", role: "responder" });
   console.log("paired");
 
   const question = page.getByRole("region", { name: "Water the plants?" });

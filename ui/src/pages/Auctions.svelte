@@ -21,6 +21,7 @@
   import Reservations from "$features/market/Reservations.svelte";
   import Reserve from "$features/market/Reserve.svelte";
   import StatementSheet from "$features/market/StatementSheet.svelte";
+  import NameOffer from "$features/people/NameOffer.svelte";
   import { kindLabel } from "$lib/format/auction";
   import { formatAccount, biddersOf, describePurpose } from "$lib/format/market";
   import { targetName } from "$lib/format/reservation";
@@ -28,6 +29,7 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { market } from "$lib/state/market.svelte";
+  import { ownerName } from "$lib/state/people";
   import { Place } from "$lib/state/place";
   import { reservations } from "$lib/state/reservations.svelte";
   import {
@@ -83,26 +85,28 @@
     (market.auctions ?? []).filter(
       ({ lot, kind, seller }) =>
         text === "" ||
-        `${lot} ${kindLabel(kind)} ${formatAccount(seller, nodeName)}`.toLowerCase().includes(text),
+        `${lot} ${kindLabel(kind)} ${formatAccount(seller, ownerName)}`
+          .toLowerCase()
+          .includes(text),
     ),
   );
   const accounts = $derived(
     market.accounts.filter(
       ({ account }) =>
         !BOOKKEEPING_ACCOUNTS.includes(account) &&
-        formatAccount(account, nodeName).toLowerCase().includes(text),
+        formatAccount(account, ownerName).toLowerCase().includes(text),
     ),
   );
   const costs = $derived(
     market.costs.filter(({ account, purpose }) =>
-      `${formatAccount(account, nodeName)} ${describePurpose(purpose)}`
+      `${formatAccount(account, ownerName)} ${describePurpose(purpose)}`
         .toLowerCase()
         .includes(text),
     ),
   );
   const held = $derived(
     reservations.current.filter(({ terms, holder }) =>
-      `${targetName(terms.target, nodeName)} ${nodeName(holder)}`.toLowerCase().includes(text),
+      `${targetName(terms.target, nodeName)} ${ownerName(holder)}`.toLowerCase().includes(text),
     ),
   );
   const lotOf = (number: number) =>
@@ -127,7 +131,6 @@
       auction={selectedAuction}
       me={ownId}
       bidders={biddersOf(ownId, cluster.agents, market.accounts)}
-      {nodeName}
     />
   {/key}
 {:else if auctionId !== null}
@@ -197,7 +200,6 @@
         <PayForm
           nodes={cluster.nodes}
           agents={cluster.agents}
-          {nodeName}
           me={ownId}
           mayIssue={adminReason() === null}
           mayPay={workerReason() === null}
@@ -209,7 +211,6 @@
             {accounts}
             costs={market.costs}
             selected={account}
-            {nodeName}
             onselect={selectAccount}
           />
         {:else}
@@ -219,7 +220,7 @@
           />
         {/if}
       {:else if view === "costs"}
-        <CostsTable {costs} {nodeName} onselect={selectAccount} />
+        <CostsTable {costs} onselect={selectAccount} />
       {:else if auctions.length + held.length === 0}
         <Empty
           title={text === "" ? "Nothing is reserved" : "No matches"}
@@ -232,26 +233,27 @@
           >
         </Empty>
       {:else}
+        <NameOffer />
         {#if held.length > 0}
           <div class="held">
             <Section title="Reserved" card><Reservations views={held} /></Section>
           </div>
         {/if}
         {#if auctions.length > 0}
-          <Auctions {auctions} {nodeName} onchoose={(auction) => inspect(String(auction))} />
+          <Auctions {auctions} onchoose={(auction) => inspect(String(auction))} />
         {/if}
       {/if}
     {/snippet}
     {#snippet inspector()}
       {#if statement}
         <Inspector
-          title={formatAccount(statement.account, nodeName)}
+          title={formatAccount(statement.account, ownerName)}
           kind="Account"
           onclose={() => {
             inspect(null);
           }}
         >
-          <StatementSheet {statement} {nodeName} {lotOf} />
+          <StatementSheet {statement} {lotOf} />
         </Inspector>
       {/if}
     {/snippet}
@@ -261,9 +263,7 @@
 {#if dialog === "reserve"}
   <Reserve onclose={closeDialog} />
 {:else if dialog === "allowances"}
-  <Modal title="Allowances" onclose={closeDialog}
-    ><Allowances nodes={cluster.nodes} {nodeName} /></Modal
-  >
+  <Modal title="Allowances" onclose={closeDialog}><Allowances nodes={cluster.nodes} /></Modal>
 {:else if dialog === "start"}
   <CreateAuction
     kinds={market.kinds}

@@ -19,11 +19,12 @@
   import RenameNode from "$features/nodes/RenameNode.svelte";
   import Retire from "$features/nodes/Retire.svelte";
   import WhatIf from "$features/nodes/WhatIf.svelte";
+  import NamePerson from "$features/people/NamePerson.svelte";
   import { mentions } from "$lib/format/event";
   import { foldOf } from "$lib/format/fold";
   import { canWake, DISK_STATES, isReachable, NODE_STATES } from "$lib/format/node";
   import { formatDateTime, span } from "$lib/format/time";
-  import { operatorReason } from "$lib/state/actions";
+  import { adminReason, operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { agentsOf, cluster } from "$lib/state/cluster.svelte";
   import { cordonNode, drainNode, stopNode, wakeNode } from "$lib/state/commands";
@@ -94,6 +95,14 @@
       </div>
       <div class="buttons">
         {#if node.this}<Button small onclick={() => (dialog = "rename")}>Rename</Button>{/if}
+        <div data-do="person">
+          <NamePerson
+            at={{ node: id }}
+            used={node.name}
+            person={node.person}
+            reason={node.this ? null : adminReason()}
+          />
+        </div>
         {#if canWake(node.state)}
           <Button small reason={operatorReason()} onclick={() => wakeNode(id, node.name)}>
             Wake

@@ -6,6 +6,8 @@
   import ClusterCertificate from "$features/devices/ClusterCertificate.svelte";
   import OwnCertificates from "$features/devices/OwnCertificates.svelte";
   import PairedDevices from "$features/devices/PairedDevices.svelte";
+  import NamePerson from "$features/people/NamePerson.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { https } from "$lib/state/https.svelte";
   import { pageHref } from "$lib/state/route.svelte";
   import { virtualAddresses } from "$lib/state/virtualAddresses.svelte";
@@ -15,6 +17,8 @@
 
   $effect(() => https.follow());
   $effect(() => virtualAddresses.follow());
+
+  const devicePeople = $derived(new Map(Object.entries(cluster.self?.device_people ?? {})));
 </script>
 
 {#if https.view === undefined}
@@ -37,7 +41,13 @@
   >
   <Section title="Panel on other devices" card>
     {#if https.devices?.ok}
-      <PairedDevices devices={https.devices.value} hasHttps={authority !== null || hasDomain} />
+      <PairedDevices devices={https.devices.value} hasHttps={authority !== null || hasDomain}>
+        {#snippet person(device)}<NamePerson
+            at={{ device }}
+            used={device}
+            person={devicePeople.get(device)}
+          />{/snippet}
+      </PairedDevices>
     {:else}
       <p class="quiet" role="status">{https.devices?.text}</p>
     {/if}

@@ -28,6 +28,7 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
   import { overview } from "$lib/state/overview.svelte";
+  import { addressed } from "$lib/state/people";
   import { go, pageHref } from "$lib/state/route.svelte";
   import { openCreate } from "$lib/state/ui.svelte";
 
@@ -47,7 +48,7 @@
   const nodeName = (id: string) => cluster.nodeName(id);
   const recentFolds = $derived(foldNotable(cluster.recent, MAX_RECENT_LINES));
   const moveEvents = $derived(recentMoveEvents(cluster.recent, now()));
-  const problems = $derived(cluster.status?.problems ?? []);
+  const problems = $derived(cluster.status?.problems.map(addressed) ?? []);
   const isEmpty = $derived(
     cluster.agentsLoaded && cluster.agents.length === 0 && overview.maps.length === 0,
   );

@@ -41,7 +41,6 @@
     <Question
       {question}
       now={now()}
-      nodeName={(id) => cluster.nodeName(id)}
       reason={workerReason()}
       onanswer={(answer) => answerQuestion(question.id, answer)}
       heading={session === undefined ? undefined : "Your answer"}

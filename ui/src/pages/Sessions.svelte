@@ -4,6 +4,7 @@
   import Dossier from "$design/Dossier.svelte";
   import Empty from "$design/Empty.svelte";
   import FilterBar from "$design/FilterBar.svelte";
+  import NameOffer from "$features/people/NameOffer.svelte";
   import ApproveStep from "$features/sessions/ApproveStep.svelte";
   import AskModels from "$features/sessions/AskModels.svelte";
   import FirstSession from "$features/sessions/FirstSession.svelte";
@@ -29,6 +30,7 @@
   import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { models } from "$lib/state/models.svelte";
   import { notify } from "$lib/state/notices.svelte";
+  import { personName } from "$lib/state/people";
   import { Place } from "$lib/state/place";
   import { inspect, pageHref, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { sessions } from "$lib/state/sessions.svelte";
@@ -84,7 +86,7 @@
   );
   const agents = $derived(cluster.agents.filter(canTakePart));
   const modelNames = $derived([...new Set(models.catalog?.models.map(({ model }) => model))]);
-  const candidates = $derived(candidatesOf(agents, modelNames, cluster.nodes));
+  const candidates = $derived(candidatesOf(agents, modelNames, cluster.nodes, personName));
 
   async function repeatSession(session: Parameters<typeof presetOf>[0]) {
     const place = new Place();
@@ -177,6 +179,7 @@
     {:else if rows.length === 0}
       <Empty title="No matching sessions" text="Change or clear the filter." />
     {:else}
+      <NameOffer />
       <div class="table"><SessionsTable {rows} onselect={inspect} /></div>
     {/if}
   </div>

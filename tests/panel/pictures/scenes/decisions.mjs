@@ -49,6 +49,8 @@ export const pictures = {
   },
 
   async auction(page) {
+    await kitchen.run("covey node person Ben");
+    await laptop.run("covey node person Ann");
     await kitchen.run("covey reserve attic --for 2h");
     await laptop.run("covey reserve attic --for 2h --bid 5");
     const [{ auction }] = await laptop.call("auction.list");

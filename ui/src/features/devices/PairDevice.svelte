@@ -12,6 +12,7 @@
   import { countdown } from "$lib/format/time";
   import type { DeviceLink, DeviceRole } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { https } from "$lib/state/https.svelte";
 
   import { DEVICE_ROLES } from "./roles";
@@ -20,6 +21,7 @@
   const { onclose }: Props = $props();
 
   let name = $state("phone");
+  let person = $state(cluster.self?.person ?? "");
   let role = $state<DeviceRole>("responder");
   let pairing = $state.raw<DeviceLink>();
   let error = $state<string>();
@@ -35,7 +37,7 @@
     event.preventDefault();
     if (busy || fault !== undefined) return;
     busy = true;
-    const result = await https.pairDevice(name, role);
+    const result = await https.pairDevice(name, role, person.trim());
     busy = false;
     pairing = result.ok ? result.value : undefined;
     error = result.ok ? undefined : result.text;
@@ -60,6 +62,12 @@
     <form id="pair-device" class="stack" novalidate onsubmit={showCode}>
       {#if pairing !== undefined}<p role="status">The code has expired.</p>{/if}
       <TextField label="Name" {fault} bind:value={name} />
+      <TextField
+        label="Used by"
+        hint="Optional. Others see who answered a question on this device."
+        maxlength={40}
+        bind:value={person}
+      />
       <SelectField label="Role" options={DEVICE_ROLES} bind:value={role} />
       {#if error}<p role="alert">{error}</p>{/if}
       <CommandLine line={commandLineOf("device.pair", fault ? "NAME" : name, role)} />

@@ -1,5 +1,7 @@
 <!-- @component Devices that may open the panel of this computer, with pairing and revocation. -->
 <script lang="ts">
+  import type { Snippet } from "svelte";
+
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Note from "$design/Note.svelte";
@@ -12,8 +14,13 @@
   import PairDevice from "./PairDevice.svelte";
   import { DEVICE_ROLES } from "./roles";
 
-  type Props = { devices: readonly DeviceView[]; hasHttps: boolean };
-  const { devices, hasHttps }: Props = $props();
+  type Props = {
+    devices: readonly DeviceView[];
+    hasHttps: boolean;
+    /** Shows who uses the device with this name. */
+    person: Snippet<[string]>;
+  };
+  const { devices, hasHttps, person }: Props = $props();
 
   let isPairing = $state(false);
 
@@ -31,6 +38,7 @@
         <strong title="Paired {formatDateTime(paired)}">{name}</strong>
         <span class="quiet clip">{url}</span>
         <span class="quiet" title={DEVICE_ROLES[role].hint}>{DEVICE_ROLES[role].label}</span>
+        {@render person(name)}
         <Confirm
           action="Revoke {name}"
           sentence="The device immediately loses access to the panel, on every computer that is reachable."

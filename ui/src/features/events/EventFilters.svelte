@@ -39,7 +39,10 @@
   const triggers = $derived([
     { value: "people", label: "People" },
     { value: "automatic", label: "Automatic" },
-    ...nodes.map(({ id, name }) => ({ value: id, label: `Person at ${name}` })),
+    ...nodes.map(({ id, name, person = "Person" }) => ({
+      value: id,
+      label: `${person} at ${name}`,
+    })),
   ]);
 </script>
 

@@ -17,6 +17,7 @@
   } from "$lib/format/event";
   import { foldOf } from "$lib/format/fold";
   import { ago, formatDateTime, period } from "$lib/format/time";
+  import { ownerName } from "$lib/state/people";
   import { correlationHref, eventHref, nodeHref } from "$lib/state/route.svelte";
 
   import Claims from "./Claims.svelte";
@@ -63,7 +64,7 @@
       <dt>Triggered by</dt>
       <dd>
         {#if event.actor}
-          <a href={nodeHref(event.actor)}>{nodeName(event.actor)}</a>
+          <a href={nodeHref(event.actor)}>{ownerName(event.actor)}</a>
         {:else}
           Automatic
         {/if}

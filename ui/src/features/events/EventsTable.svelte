@@ -9,6 +9,7 @@
   import { count } from "$lib/format/number";
   import { sentenceText } from "$lib/format/sentence";
   import { ago, formatDateTime, formatTime } from "$lib/format/time";
+  import { personName } from "$lib/state/people";
 
   import Sentence from "./Sentence.svelte";
 
@@ -39,7 +40,7 @@
       key: "text",
       title: "Event",
       width: "minmax(0, 1fr)",
-      plain: (fold) => sentenceText(lineOf(fold).parts, nodeName),
+      plain: (fold) => sentenceText(lineOf(fold).parts, nodeName, personName),
     },
     { key: "severity", title: "Severity", width: "64px", from: 900, plain: severity },
     { key: "group", title: "Category", width: "76px", from: 620, plain: group },

@@ -6,6 +6,7 @@
   import type { Sentence, SentencePart } from "$lib/ipc/bindings";
   import { partText } from "$lib/format/sentence";
   import { formatRoute } from "$lib/state/address";
+  import { personName } from "$lib/state/people";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
 
   type Props = { parts: Sentence; nodeName: (id: string) => string; plain?: boolean };
@@ -14,6 +15,7 @@
   function hrefOf(part: SentencePart): string | undefined {
     if (typeof part === "string" || "time" in part) return undefined;
     if ("node" in part) return nodeHref(part.node);
+    if ("person" in part) return nodeHref(part.person.node);
     if ("agent" in part) return agentHref(part.agent);
     if ("session" in part) return formatRoute({ page: "sessions", id: String(part.session) });
     if ("auction" in part) return formatRoute({ page: "auctions", id: String(part.auction) });
@@ -22,7 +24,7 @@
 </script>
 
 {#each parts as part, i (i)}
-  {@const text = partText(part, nodeName)}
+  {@const text = partText(part, i, nodeName, personName)}
   {@const href = hrefOf(part)}
   {#if href === undefined}{text}{:else if plain}<strong>{text}</strong>{:else}<a {href}>{text}</a
     >{/if}

@@ -17,6 +17,7 @@
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { overview } from "$lib/state/overview.svelte";
+  import { personName } from "$lib/state/people";
   import { reservations } from "$lib/state/reservations.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
 
@@ -59,12 +60,11 @@
   const limit = $derived(rowLimit(entries.length, MAX_ENTRIES));
 
   function describeReservation(view: ReservationView) {
-    const holder = view.holder === cluster.status?.node ? "you" : cluster.nodeName(view.holder);
     return {
       icon: CalendarClock,
       name: targetName(view.terms.target, (id) => cluster.nodeName(id)),
       href: pageHref("auctions"),
-      text: `reserved for ${holder}`,
+      text: `reserved for ${personName(view.holder)}`,
       aside: reservedTime(view, now()),
       progress: null,
     };

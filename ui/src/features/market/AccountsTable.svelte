@@ -8,22 +8,22 @@
   import { count } from "$lib/format/number";
   import { coarseSpan } from "$lib/format/time";
   import type { AccountView, CostView } from "$lib/ipc/bindings";
+  import { ownerName } from "$lib/state/people";
 
   type Props = {
     accounts: readonly AccountView[];
     /** Costs of the last hour. */
     costs: readonly CostView[];
     selected: string | null;
-    nodeName: (id: string) => string;
     onselect: (account: string, follow: boolean) => void;
   };
-  const { accounts, costs, selected, nodeName, onselect }: Props = $props();
+  const { accounts, costs, selected, onselect }: Props = $props();
 
   const HOUR_MS = 3_600_000;
   /** An account whose credits last for less than this time is marked. */
   const LOW_RUNWAY_MS = 24 * HOUR_MS;
 
-  const nameOf = ({ account }: AccountView): string => formatAccount(account, nodeName);
+  const nameOf = ({ account }: AccountView): string => formatAccount(account, ownerName);
   const runwayMs = (account: AccountView): number | null => msUntilEmpty(account, costs, HOUR_MS);
   const formatRunway = (account: AccountView): string => {
     const time = runwayMs(account);

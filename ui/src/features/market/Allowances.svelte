@@ -10,13 +10,13 @@
   import { span } from "$lib/format/time";
   import { adminReason } from "$lib/state/actions";
   import { market } from "$lib/state/market.svelte";
+  import { ownerName } from "$lib/state/people";
   import { reservations } from "$lib/state/reservations.svelte";
 
   type Props = {
     nodes: readonly { id: string; name: string }[];
-    nodeName: (id: string) => string;
   };
-  const { nodes, nodeName }: Props = $props();
+  const { nodes }: Props = $props();
 
   const DAY_MS = 86_400_000;
   /** Intervals by their days. */
@@ -28,7 +28,7 @@
 
   const recipients = $derived({
     all: { label: "Every computer" },
-    ...Object.fromEntries(nodes.map(({ id, name }) => [id, { label: name }])),
+    ...Object.fromEntries(nodes.map(({ id }) => [id, { label: ownerName(id) }])),
   });
   const amount = $derived(Number(text));
   const reason = $derived(
@@ -56,7 +56,7 @@
     <tbody>
       {#each market.allowances as { account, amount, interval_ms, next_in_ms } (account)}
         <tr>
-          <th scope="row">{formatAccount(account, nodeName)}</th>
+          <th scope="row">{formatAccount(account, ownerName)}</th>
           <td>{count(amount)} every {span(interval_ms)}</td>
           <td>{next_in_ms === null ? "first bid" : `in ${span(next_in_ms)}`}</td>
           <td>

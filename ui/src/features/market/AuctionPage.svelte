@@ -15,10 +15,12 @@
   import { count, pluralize } from "$lib/format/number";
   import { slotDate } from "$lib/format/reservation";
   import { commandLineOf } from "$lib/format/shell";
+  import { capitalized } from "$lib/format/text";
   import { formatTime, span } from "$lib/format/time";
   import type { AuctionView } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { market } from "$lib/state/market.svelte";
+  import { personName } from "$lib/state/people";
   import { pageHref } from "$lib/state/route.svelte";
 
   import Amounts from "./Amounts.svelte";
@@ -32,11 +34,10 @@
     auction: AuctionView;
     /** Id of this node. */
     me: string;
-    nodeName: (id: string) => string;
     /** Parties that may bid at this node. */
     bidders: readonly Bidder[];
   };
-  const { auction, me, nodeName, bidders }: Props = $props();
+  const { auction, me, bidders }: Props = $props();
 
   const PAYMENT_ORDER = ["payment", "forfeit", "refund"];
 
@@ -46,7 +47,7 @@
   const isChartEmpty = $derived(
     bidding?.kind === "ascending" && bidding.rows.length === 0 && bidding.buy_now === null,
   );
-  const seller = $derived(formatAccount(auction.seller, nodeName));
+  const seller = $derived(formatAccount(auction.seller, personName));
   const mark = $derived(PHASES[auction.phase]);
   const rows = $derived.by(() => {
     if (bidding?.kind !== "descending") return bidding?.rows ?? [];
@@ -60,11 +61,11 @@
         : account !== auction.seller && (agent === null || bidding?.kind !== "sealed"),
     ),
   );
-  const working = $derived(workOutPrice(auction, nodeName));
+  const working = $derived(workOutPrice(auction, personName));
   const payments = $derived(
     (auction.outcome?.payments ?? [])
       .toSorted((a, b) => PAYMENT_ORDER.indexOf(a.reason) - PAYMENT_ORDER.indexOf(b.reason))
-      .map((payment) => [describePayment(payment, nodeName), count(payment.amount)] as const),
+      .map((payment) => [describePayment(payment, personName), count(payment.amount)] as const),
   );
   const invited = $derived(
     auction.solicitations.reduce((sum, { solicited }) => sum + solicited, 0),
@@ -75,7 +76,7 @@
 <Dossier
   title={auction.reservation ? `${auction.lot}, ${slotDate(auction.reservation)}` : auction.lot}
   lead={auction.reservation
-    ? `${nodeName(auction.by)} asked for time that was already reserved.`
+    ? `${capitalized(personName(auction.by))} asked for time that was already reserved.`
     : `${kindLabel(auction.kind)}. Offered by ${seller} at ${formatTime(auction.at, now())}.`}
   parent={{ label: "Auctions", href: pageHref("auctions") }}
 >
@@ -83,13 +84,13 @@
     {#if mayEnd}
       <Confirm
         action="Close auction"
-        sentence={closeEffect(auction, nodeName)}
+        sentence={closeEffect(auction, personName)}
         line={commandLineOf("auction.close", auction.auction)}
         onconfirm={() => market.close(auction)}>Close now…</Confirm
       >
       <Confirm
         action="Cancel auction"
-        sentence={cancelEffect(auction, nodeName)}
+        sentence={cancelEffect(auction, personName)}
         keep="Keep auction"
         line={commandLineOf("auction.cancel", auction.auction)}
         onconfirm={() => market.cancel(auction)}>Cancel…</Confirm
@@ -102,7 +103,7 @@
     label={auction.remaining_ms === null
       ? mark.label
       : `${mark.label}, ${span(auction.remaining_ms)} left`}
-    sentence={explainAuction(auction, nodeName, `owner/${me}`)}
+    sentence={explainAuction(auction, personName)}
   />
   {#if isOpen}
     <Section title="Place a bid" card>
@@ -117,16 +118,16 @@
     <Section title={bidding?.kind === "sealed" ? "Envelopes" : "Price over time"} card>
       <div class="chart">
         {#if bidding?.kind === "ascending"}
-          <Ladder {bidding} lasts={auction.elapsed_ms} {nodeName} />
+          <Ladder {bidding} lasts={auction.elapsed_ms} />
         {:else if bidding?.kind === "descending"}
-          <PriceClock {bidding} elapsed={auction.elapsed_ms} {isOpen} {nodeName} />
+          <PriceClock {bidding} elapsed={auction.elapsed_ms} {isOpen} />
         {:else if bidding?.kind === "sealed"}
-          <Envelopes {bidding} price={auction.outcome?.sale?.price ?? null} {nodeName} />
+          <Envelopes {bidding} price={auction.outcome?.sale?.price ?? null} />
         {/if}
       </div>
     </Section>
   {/if}
-  <Section title="Bids" card><Bids {rows} {nodeName} /></Section>
+  <Section title="Bids" card><Bids {rows} /></Section>
 
   {#snippet side()}
     {#if working.length > 0}

@@ -7,13 +7,13 @@
   import { count } from "$lib/format/number";
   import { slotDate } from "$lib/format/reservation";
   import type { AuctionView } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
 
   type Props = {
     auctions: readonly AuctionView[];
-    nodeName: (id: string) => string;
     onchoose: (auction: number) => void;
   };
-  const { auctions, nodeName, onchoose }: Props = $props();
+  const { auctions, onchoose }: Props = $props();
 </script>
 
 <div class="scroll list-card">
@@ -44,7 +44,7 @@
           <td><StatusMark {...PHASES[auction.phase]} /></td>
           <td class="number roomy">{count(auction.bids)}</td>
           <td class="number roomy">{auction.min_bid === null ? "–" : count(auction.min_bid)}</td>
-          <td><span class="result">{describeAuction(auction, nodeName)}</span></td>
+          <td><span class="result">{describeAuction(auction, personName)}</span></td>
         </tr>
       {/each}
     </tbody>

@@ -2,13 +2,14 @@
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { formatAccount, BID_STATES } from "$lib/format/market";
+  import { accountTitle, BID_STATES } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { BidRow } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
 
-  type Props = { rows: readonly BidRow[]; nodeName: (id: string) => string };
-  const { rows, nodeName }: Props = $props();
+  type Props = { rows: readonly BidRow[] };
+  const { rows }: Props = $props();
 </script>
 
 {#if rows.length === 0}
@@ -26,8 +27,8 @@
     <tbody>
       {#each rows.toSorted((a, b) => b.position - a.position) as row (row.position)}
         <tr data-state={row.state}>
-          <th scope="row" title={formatAccount(row.bidder, nodeName)}
-            >{formatAccount(row.bidder, nodeName)}</th
+          <th scope="row" title={accountTitle(row.bidder, personName)}
+            >{accountTitle(row.bidder, personName)}</th
           >
           <td class="number">{row.amount === null ? "sealed" : count(row.amount)}</td>
           <td class="number spare">{period(row.after_ms)}</td>

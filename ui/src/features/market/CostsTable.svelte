@@ -7,16 +7,16 @@
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
   import type { CostView } from "$lib/ipc/bindings";
+  import { ownerName } from "$lib/state/people";
 
   type Props = {
     costs: readonly CostView[];
-    nodeName: (id: string) => string;
     /** Receives the account of a row. */
     onselect: (account: string, follow: boolean) => void;
   };
-  const { costs, nodeName, onselect }: Props = $props();
+  const { costs, onselect }: Props = $props();
 
-  const nameOf = ({ account }: CostView): string => formatAccount(account, nodeName);
+  const nameOf = ({ account }: CostView): string => formatAccount(account, ownerName);
   const purposeOf = ({ purpose }: CostView): string => describePurpose(purpose);
   const idOf = (cost: CostView): string => `${cost.account} ${purposeOf(cost)}`;
 

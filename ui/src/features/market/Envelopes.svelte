@@ -4,18 +4,18 @@
   import MailOpen from "@lucide/svelte/icons/mail-open";
 
   import Bars from "$design/Bars.svelte";
-  import { formatAccount } from "$lib/format/market";
+  import { accountTitle } from "$lib/format/market";
   import { count, pluralize } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
 
   type Props = {
     bidding: Extract<AuctionBidsView, { kind: "sealed" }>;
     /** Clearing price, once the auction is settled. */
     price: number | null;
-    nodeName: (id: string) => string;
   };
-  const { bidding, price, nodeName }: Props = $props();
+  const { bidding, price }: Props = $props();
 
   /** Maximum number of bids drawn. The table lists all. */
   const MAX_DRAWN = 24;
@@ -28,7 +28,7 @@
   const maxAmount = $derived(Math.max(1, price ?? 0, ...revealedBids.map(({ amount }) => amount)));
   const bars = $derived(
     revealedBids.slice(0, MAX_DRAWN).map(({ bidder, amount, state }) => ({
-      label: formatAccount(bidder, nodeName),
+      label: accountTitle(bidder, personName),
       amount: count(amount),
       share: (100 * amount) / maxAmount,
       mark: price === null ? null : (100 * price) / maxAmount,
@@ -43,7 +43,7 @@
       <li data-state={row.state}>
         {#if row.amount === null}<Mail />{:else}<MailOpen />{/if}
         <span>{row.amount === null ? "sealed" : count(row.amount)}</span>
-        <span class="quiet clip">{formatAccount(row.bidder, nodeName)}</span>
+        <span class="quiet clip">{accountTitle(row.bidder, personName)}</span>
       </li>
     {/each}
   </ul>

@@ -3,10 +3,11 @@
   Ascending auction: step line of the best bid, with a dot for each bid.
 -->
 <script lang="ts">
-  import { formatAccount } from "$lib/format/market";
+  import { accountTitle } from "$lib/format/market";
   import { count, pluralize } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
 
   import { HEIGHT, level, WIDTH } from "./plot";
   import Plot from "./Plot.svelte";
@@ -15,9 +16,8 @@
     bidding: Extract<AuctionBidsView, { kind: "ascending" }>;
     /** Time since the auction opened, in milliseconds. */
     lasts: number;
-    nodeName: (id: string) => string;
   };
-  const { bidding, lasts, nodeName }: Props = $props();
+  const { bidding, lasts }: Props = $props();
 
   const ascendingBids = $derived(bidding.rows.toReversed());
   const most = $derived(
@@ -63,12 +63,12 @@
     <path class="best" d={steps} />
     {#each ascendingBids as { position, after_ms, amount, bidder } (position)}
       <path class="dot" d="M{x(Math.min(after_ms, lasts))} {y(amount ?? 0)}h0.01">
-        <title>{formatAccount(bidder, nodeName)}: {count(amount ?? 0)}</title>
+        <title>{accountTitle(bidder, personName)}: {count(amount ?? 0)}</title>
       </path>
     {/each}
   </Plot>
   <figcaption>
-    {#if best}{formatAccount(best.bidder, nodeName)} bid {count(best.amount ?? 0)}.{/if}
+    {#if best}{accountTitle(best.bidder, personName)} bid {count(best.amount ?? 0)}.{/if}
     {#if bidding.reserve > 0}Lowest price (dashed): {count(bidding.reserve)}.{/if}
     {#if bidding.buy_now !== null}Buy now: {count(bidding.buy_now)}.{/if}
     Smallest raise: {count(bidding.increment)}.

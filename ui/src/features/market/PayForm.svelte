@@ -5,13 +5,13 @@
   import TextField from "$design/TextField.svelte";
   import { findAccount, formatAccount } from "$lib/format/market";
   import type { Account } from "$lib/ipc/bindings";
+  import { ownerName } from "$lib/state/people";
   import { Place } from "$lib/state/place";
 
   type PayCommand = "ledger.issue" | "ledger.transfer";
   type Props = {
-    nodes: readonly { id: string; name: string }[];
+    nodes: readonly { id: string; name: string; person?: string }[];
     agents: readonly { id: string }[];
-    nodeName: (id: string) => string;
     /** Id of this node. */
     me: string;
     mayIssue: boolean;
@@ -23,7 +23,7 @@
       accountName: string,
     ) => Promise<boolean>;
   };
-  const { nodes, agents, nodeName, me, mayIssue, mayPay, onpay }: Props = $props();
+  const { nodes, agents, me, mayIssue, mayPay, onpay }: Props = $props();
 
   /** Maximum number of suggested names. */
   const MAX_SUGGESTIONS = 50;
@@ -35,7 +35,12 @@
   const amount = $derived(Number(text));
   const target = $derived(to.trim() === "" ? `owner/${me}` : findAccount(to.trim(), nodes, agents));
   const suggestions = $derived(
-    [...nodes.map(({ name }) => name), ...agents.map(({ id }) => id)]
+    [
+      ...new Set([
+        ...nodes.flatMap(({ name, person }) => [person ?? name, name]),
+        ...agents.map(({ id }) => id),
+      ]),
+    ]
       .filter((name) => name.includes(to.trim()))
       .slice(0, MAX_SUGGESTIONS),
   );
@@ -51,7 +56,7 @@
 
     const place = new Place(() => text);
     busy = true;
-    const isPaid = await onpay(command, target, amount, formatAccount(target, nodeName));
+    const isPaid = await onpay(command, target, amount, formatAccount(target, ownerName));
     busy = false;
     if (isPaid && place.hasSameInput()) text = "";
   }
@@ -67,14 +72,14 @@
   <span class="to">
     <Field
       label="Account"
-      hint="A computer or an agent. Leave it empty for this computer."
+      hint="A person, computer or agent. Leave it empty for yourself."
       fault={target === null ? reason : null}
     >
       {#snippet children({ id, describedby, invalid })}
         <input
           {id}
           list="{id}-known"
-          placeholder={nodeName(me)}
+          placeholder={ownerName(me)}
           aria-describedby={describedby}
           aria-invalid={invalid}
           autocomplete="off"

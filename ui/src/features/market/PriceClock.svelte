@@ -4,6 +4,7 @@
   import { count } from "$lib/format/number";
   import { period } from "$lib/format/time";
   import type { AuctionBidsView } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
 
   import { HEIGHT, level, WIDTH } from "./plot";
   import Plot from "./Plot.svelte";
@@ -13,9 +14,8 @@
     /** Time since the auction opened, in milliseconds. */
     elapsed: number;
     isOpen: boolean;
-    nodeName: (id: string) => string;
   };
-  const { bidding, elapsed, isOpen, nodeName }: Props = $props();
+  const { bidding, elapsed, isOpen }: Props = $props();
 
   /** Maximum number of steps drawn. More look like a straight line. */
   const MAX_STEPS = 400;
@@ -50,7 +50,7 @@
   <strong data-price={bidding.price}>{count(bidding.price)}</strong>
   <span class="quiet">
     {#if bidding.winning_bid}
-      sold to {formatAccount(bidding.winning_bid.bidder, nodeName)}
+      sold to {formatAccount(bidding.winning_bid.bidder, personName)}
     {:else if !isOpen}
       at the end
     {:else if bidding.next_step_ms === null}

@@ -3,6 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import { formatCredits } from "$lib/format/market";
+  import { YOU } from "$lib/format/people";
   import { releaseEffect, reservedTime, targetName } from "$lib/format/reservation";
   import { commandLineOf } from "$lib/format/shell";
   import type { ReservationView } from "$lib/ipc/bindings";
@@ -10,6 +11,7 @@
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { deviceReason } from "$lib/state/deviceRole.svelte";
+  import { personName } from "$lib/state/people";
   import { reservations } from "$lib/state/reservations.svelte";
   import { go } from "$lib/state/route.svelte";
 
@@ -17,6 +19,14 @@
   const { views }: Props = $props();
 
   const nodeName = (id: string) => cluster.nodeName(id);
+
+  function holderText(holder: string): string {
+    const person = personName(holder);
+    if (person !== YOU) return `reserved for ${person}`;
+
+    // A reservation works only from the computer on which it was made.
+    return holder === cluster.status?.node ? "yours" : `reserved for you at ${nodeName(holder)}`;
+  }
 </script>
 
 <ul aria-label="Reservations">
@@ -25,7 +35,7 @@
     <li>
       <p>
         <strong>{targetName(view.terms.target, nodeName)}</strong>
-        is {isOwn ? "yours" : `reserved for ${nodeName(view.holder)}`}
+        is {holderText(view.holder)}
         {reservedTime(view, now())}
         {#if view.price !== null}
           <span class="quiet">· won for {formatCredits(view.price)}</span>

@@ -6,10 +6,13 @@
   import Modal from "$design/Modal.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
+  import { YOU } from "$lib/format/people";
   import { findObstacle, reservedTime } from "$lib/format/reservation";
+  import { capitalized } from "$lib/format/text";
   import type { ReservationTarget } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { personName } from "$lib/state/people";
   import { Place } from "$lib/state/place";
   import { reservations } from "$lib/state/reservations.svelte";
   import { go } from "$lib/state/route.svelte";
@@ -50,7 +53,9 @@
   const outlook = $derived.by(() => {
     if (obstacle === undefined) return "Nobody else has reserved this time, so it costs nothing.";
 
-    const holder = cluster.nodeName(obstacle.holder);
+    const person = personName(obstacle.holder);
+    const holder =
+      person === YOU ? `Your computer ${cluster.nodeName(obstacle.holder)}` : capitalized(person);
     const time = reservedTime(obstacle, now());
     return obstacle.price === null
       ? `${holder} has it ${time}. An auction decides who gets the time that you both want.`

@@ -6,16 +6,16 @@
   import { formatDateTime, formatTime } from "$lib/format/time";
   import type { Statement } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
+  import { ownerName } from "$lib/state/people";
 
   import BalanceChart from "./BalanceChart.svelte";
 
   type Props = {
     statement: Statement;
-    nodeName: (id: string) => string;
     /** Names an auction by its lot. */
     lotOf: (auction: number) => string;
   };
-  const { statement, nodeName, lotOf }: Props = $props();
+  const { statement, lotOf }: Props = $props();
 
   const signed = (change: number) => (change > 0 ? `+${count(change)}` : count(change));
 </script>
@@ -45,8 +45,8 @@
         <tr>
           <td title={formatDateTime(line.at)}>{formatTime(line.at, now())}</td>
           <td class="wrap">{describeEntry(line, lotOf)}</td>
-          <td class="spare" title={formatAccount(line.counterparty, nodeName)}
-            >{formatAccount(line.counterparty, nodeName)}</td
+          <td class="spare" title={formatAccount(line.counterparty, ownerName)}
+            >{formatAccount(line.counterparty, ownerName)}</td
           >
           <td class="number">{signed(line.change)}</td>
           <td class="number">{count(line.balance)}</td>
@@ -59,7 +59,7 @@
       Held: {statement.holds
         .map(({ amount, auction, to }) =>
           auction === null
-            ? `${count(amount)}${to === null ? "" : ` for ${formatAccount(to, nodeName)}`}`
+            ? `${count(amount)}${to === null ? "" : ` for ${formatAccount(to, ownerName)}`}`
             : `${count(amount)} for ${lotOf(auction)}`,
         )
         .join(", ")}.

@@ -10,6 +10,7 @@
   import { adminReason, operatorReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
   import { modelKeys } from "$lib/state/modelKeys.svelte";
+  import { ownerName } from "$lib/state/people";
 
   import BudgetFields from "./BudgetFields.svelte";
 
@@ -28,7 +29,9 @@
   const others = $derived(cluster.nodes.filter(({ id }) => id !== cluster.self?.id));
   const accounts = $derived({
     [OWN]: { label: "This computer" },
-    ...Object.fromEntries(others.map((node) => [`owner/${node.id}`, { label: node.name }])),
+    ...Object.fromEntries(
+      others.map((node) => [`owner/${node.id}`, { label: ownerName(node.id) }]),
+    ),
   });
   const budget = $derived(budgetOf(draft));
   const reason = $derived.by(() => {

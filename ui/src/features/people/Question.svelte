@@ -11,13 +11,13 @@
   import { toTitle } from "$lib/format/text";
   import { formatDateTime } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
 
   import QuestionForm from "./QuestionForm.svelte";
 
   type Props = {
     question: QuestionView;
     now: number;
-    nodeName: (id: string) => string;
     /** Reason why this computer may not answer. */
     reason: string | null;
     onanswer: (answer: unknown) => unknown;
@@ -26,7 +26,7 @@
     /** Further material to read before answering. */
     children: Snippet;
   };
-  const { question, now, nodeName, reason, onanswer, heading, children }: Props = $props();
+  const { question, now, reason, onanswer, heading, children }: Props = $props();
   const id = $props.id();
 
   let busy = $state(false);
@@ -50,7 +50,7 @@
   <div class="words">
     <h2 {id}>{heading ?? question.text}</h2>
     <p class="quiet" title={formatDateTime(question.deadline)}>
-      {describeAsker(question, nodeName)}
+      {describeAsker(question, personName)}
       {describeDeadline(question, now)}
     </p>
   </div>

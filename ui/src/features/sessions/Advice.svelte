@@ -4,6 +4,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import { adviceOf } from "$lib/format/conversation";
   import type { SessionView } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
   import { sessions } from "$lib/state/sessions.svelte";
 
   import WholeSubject from "./WholeSubject.svelte";
@@ -25,7 +26,7 @@
       <WholeSubject sizeBytes={session.subject_bytes} onload={() => sessions.subjectOf(session)} />
     </div>
   {/if}
-  {#each adviceOf(session) as { agent, speaker, label, tone, text } (agent)}
+  {#each adviceOf(session, personName) as { agent, speaker, label, tone, text } (agent)}
     <article aria-label={speaker}>
       <header><strong>{speaker}</strong><StatusMark {label} {tone} /></header>
       {#if text !== ""}<Markdown {text} />{/if}

@@ -15,9 +15,7 @@
     <Speech
       speaker={turn.speaker}
       seat={turn.seat}
-      origin={turn.node === null || turn.speaker.startsWith("Person at ")
-        ? undefined
-        : `on ${nodeName(turn.node)}`}
+      origin={turn.node === null || turn.isPerson ? undefined : `on ${nodeName(turn.node)}`}
       verdict={turn}
       time={turn.state === "unheard"
         ? undefined

@@ -5,6 +5,7 @@
   import Popover from "$design/Popover.svelte";
   import SelectField from "$design/SelectField.svelte";
   import { participantName } from "$lib/format/conversation";
+  import { cluster } from "$lib/state/cluster.svelte";
 
   type Props = {
     /** Participants that responded and have no rating yet. */
@@ -19,7 +20,9 @@
 
   const agent = $derived(agents.includes(selectedAgent) ? selectedAgent : (agents[0] ?? ""));
   const options = $derived(
-    Object.fromEntries(agents.map((name) => [name, { label: participantName(name) }])),
+    Object.fromEntries(
+      agents.map((name) => [name, { label: participantName(name, cluster.nodes) }]),
+    ),
   );
   const isPercentage = (value: number | null): value is number =>
     value !== null && Number.isInteger(value) && value >= 0 && value <= 100;
@@ -65,7 +68,7 @@
         look="primary"
         reason={isPercentage(accuracy) && isPercentage(efficiency)
           ? null
-          : "Enter two numbers up to 100."}>Rate {participantName(agent)}</Button
+          : "Enter two numbers up to 100."}>Rate {participantName(agent, cluster.nodes)}</Button
       >
     </form>
   {/snippet}

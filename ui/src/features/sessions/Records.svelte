@@ -11,6 +11,7 @@
   import { count } from "$lib/format/number";
   import { ratingOf, formatShare } from "$lib/format/session";
   import type { ParticipantRecordView } from "$lib/ipc/bindings";
+  import { cluster } from "$lib/state/cluster.svelte";
 
   type Props = {
     records: readonly ParticipantRecordView[];
@@ -28,7 +29,7 @@
       title: "Participant",
       width: "minmax(110px, 1fr)",
       order: (a, b) => byName(a.agent, b.agent),
-      text: ({ agent }) => participantName(agent),
+      text: ({ agent }) => participantName(agent, cluster.nodes),
       look: "strong",
     },
     {

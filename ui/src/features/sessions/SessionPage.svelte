@@ -10,9 +10,11 @@
   import Section from "$design/Section.svelte";
   import Verdict from "$design/Verdict.svelte";
   import { speakerOf, turnsOf } from "$lib/format/conversation";
+  import { verbFor } from "$lib/format/people";
   import { describeResult, describeRules, sessionTitle, stateMark } from "$lib/format/session";
   import { commandLineOf } from "$lib/format/shell";
   import type { SessionView } from "$lib/ipc/bindings";
+  import { personName } from "$lib/state/people";
   import { pageHref } from "$lib/state/route.svelte";
   import { saveFile } from "$lib/state/save";
 
@@ -64,7 +66,7 @@
         ? undefined
         : session.subject_bytes,
   );
-  const turns = $derived(turnsOf(session));
+  const turns = $derived(turnsOf(session, personName));
   const unratedAgents = $derived(
     session.participants
       .filter(({ assessed }) => assessed === null)
@@ -77,7 +79,7 @@
 
 <Dossier
   title={sessionTitle(row)}
-  lead="{exported ? 'Exported session. ' : ''}{describeRules(session)}"
+  lead="{exported ? 'Exported session. ' : ''}{describeRules(session, personName)}"
   parent={{ label: "Sessions", href: pageHref("sessions") }}
 >
   {#snippet actions()}
@@ -96,11 +98,12 @@
   {#if question}
     {@render question()}
   {:else}
-    <Verdict {...stateMark(row)} sentence={describeResult(session)}>
+    <Verdict {...stateMark(row)} sentence={describeResult(session, personName)}>
       {#if session.text}
         <Markdown text={session.text.text} />
         {#each Object.entries(session.text.dissent) as [agent, objection] (agent)}
-          <p class="quiet">{speakerOf(session, agent)} disagrees: {objection}</p>
+          {@const critic = speakerOf(session, agent, personName)}
+          <p class="quiet">{critic} {verbFor(critic, "disagree")}: {objection}</p>
         {/each}
       {/if}
     </Verdict>

@@ -39,3 +39,11 @@ test("refund names its account once", () => {
 
   expect(describePayment(refund, String)).toBe("Returned to ada");
 });
+
+test("verb fits the person who pays", () => {
+  const payment = { from: "owner/a", to: "owner/b", amount: 5, reason: "payment" } as const;
+  const readAt = (own: string) => (node: string) => (node === own ? "you" : "Ann");
+
+  expect(describePayment(payment, readAt("a"))).toBe("You pay Ann");
+  expect(describePayment(payment, readAt("b"))).toBe("Ann pays you");
+});

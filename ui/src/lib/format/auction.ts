@@ -2,12 +2,11 @@
 
 import type { AuctionPayment, AuctionView } from "$lib/ipc/bindings";
 
-import { formatAccount, formatCredits } from "./market";
+import { accountTitle, formatAccount, formatCredits } from "./market";
 import { count } from "./number";
+import { type PersonName, verbFor } from "./people";
 import { toTitle } from "./text";
 import { period } from "./time";
-
-type NodeName = (id: string) => string;
 
 const KINDS: Record<string, string> = {
   english: "Rising bids",
@@ -40,27 +39,24 @@ function runnerUp({ bidding, outcome }: AuctionView) {
 }
 
 /** States in one sentence why the winner won, or the state of an auction without a winner. */
-export function explainAuction(
-  auction: AuctionView,
-  nodeName: NodeName,
-  ownAccount?: string,
-): string {
+export function explainAuction(auction: AuctionView, personName: PersonName): string {
   const { phase, kind, bidding, bids, leader, outcome, reason } = auction;
   const sale = outcome?.sale;
   if (sale) {
-    const winner = formatAccount(sale.winner, nodeName);
+    const winner = accountTitle(sale.winner, personName);
+    const pays = verbFor(winner, "pay");
     const price = formatCredits(sale.price);
     if (bidding?.kind === "descending")
-      return `${winner} was the first to accept the price, and pays ${price}.`;
+      return `${winner} ${verbFor(winner, "were")} the first to accept the price, and ${pays} ${price}.`;
     if (bidding?.kind === "ascending" && bidding.buy_now !== null && sale.bid >= bidding.buy_now) {
-      return `${winner} won by offering the buy-now price, and pays ${price}.`;
+      return `${winner} won by offering the buy-now price, and ${pays} ${price}.`;
     }
     const next = runnerUp(auction);
     if (next?.amount === sale.bid)
-      return `${winner} won with the earliest of the highest bids, and pays ${price}.`;
-    if (kind !== "vickrey") return `${winner} won with the highest bid, and pays ${price}.`;
+      return `${winner} won with the earliest of the highest bids, and ${pays} ${price}.`;
+    if (kind !== "vickrey") return `${winner} won with the highest bid, and ${pays} ${price}.`;
     const basis = next ? "the second-highest bid" : "the lowest price";
-    return `${winner} won with the highest bid, and pays ${basis}: ${price}.`;
+    return `${winner} won with the highest bid, and ${pays} ${basis}: ${price}.`;
   }
   if (phase === "cancelled") return reason ? `Cancelled: ${reason}` : "Cancelled by the seller.";
   if (phase === "unsold")
@@ -70,14 +66,15 @@ export function explainAuction(
     return `The first to accept gets it for ${formatCredits(bidding.price)}.`;
   if (bidding?.kind === "sealed") return "Bids stay secret until the bidding ends.";
   const best = bidding?.rows[0]?.amount ?? null;
-  if (leader === ownAccount && best !== null) return `You lead with ${formatCredits(best)}.`;
-  return leader === null || best === null
-    ? `Bidding starts at ${formatCredits(auction.min_bid ?? 1)}.`
-    : `${formatAccount(leader, nodeName)} leads with ${formatCredits(best)}.`;
+  if (leader === null || best === null)
+    return `Bidding starts at ${formatCredits(auction.min_bid ?? 1)}.`;
+
+  const name = accountTitle(leader, personName);
+  return `${name} ${verbFor(name, "lead")} with ${formatCredits(best)}.`;
 }
 
 /** Returns the steps from the bids to the price, each as a label and an amount. */
-export function workOutPrice(auction: AuctionView, nodeName: NodeName): [string, string][] {
+export function workOutPrice(auction: AuctionView, personName: PersonName): [string, string][] {
   const { bidding, outcome, elapsed_ms } = auction;
   const sale = outcome?.sale;
   if (!sale || bidding === null) return [];
@@ -91,20 +88,23 @@ export function workOutPrice(auction: AuctionView, nodeName: NodeName): [string,
     ];
   }
   const steps: [string, string][] = [
-    [`Highest bid, by ${formatAccount(sale.winner, nodeName)}`, count(sale.bid)],
+    [`Highest bid, by ${formatAccount(sale.winner, personName)}`, count(sale.bid)],
   ];
   const next = runnerUp(auction);
   if (next)
-    steps.push([`Next bid, by ${formatAccount(next.bidder, nodeName)}`, count(next.amount)]);
+    steps.push([`Next bid, by ${formatAccount(next.bidder, personName)}`, count(next.amount)]);
   if (bidding.reserve > 0) steps.push(["Lowest price", count(bidding.reserve)]);
   return [...steps, price];
 }
 
-export function describePayment({ reason, from, to }: AuctionPayment, nodeName: NodeName): string {
-  const [payer, payee] = [formatAccount(from, nodeName), formatAccount(to, nodeName)];
+export function describePayment(
+  { reason, from, to }: AuctionPayment,
+  personName: PersonName,
+): string {
+  const [payer, payee] = [accountTitle(from, personName), formatAccount(to, personName)];
   return {
-    payment: `${payer} pays ${payee}`,
+    payment: `${payer} ${verbFor(payer, "pay")} ${payee}`,
     refund: `Returned to ${payee}`,
-    forfeit: `${payer} loses the deposit`,
+    forfeit: `${payer} ${verbFor(payer, "lose")} the deposit`,
   }[reason];
 }

@@ -31,6 +31,7 @@ test("review reads as rounds of a proposal and its verdicts", () => {
       ...[ask(2, "reviewing", "ben"), reply("ben", { accept: false, critique: "Take a lock" })],
       ...[ask(3, "revising", "ada"), reply("ada", { proposal: "Use flock" })],
     ]),
+    String,
   );
 
   expect(
@@ -52,11 +53,11 @@ test.each([
   [{ demands: { cpu: 3, gpu: 1 } }, "Requests", "Asks for 3 cpu and 1 gpu."],
   [{ scores: { 1: 99, 2: 70 }, reason: "Short." }, "Scores", "Short.\n\n- ben: **70 points**"],
 ])("response %j is put into words", (fields, label, text) => {
-  expect(turnsOf(session([reply("ada", fields)]))).toMatchObject([{ label, text }]);
+  expect(turnsOf(session([reply("ada", fields)]), String)).toMatchObject([{ label, text }]);
 });
 
 test("participant is awaited only while the session runs", () => {
-  const labelIn = (state: SessionState) => turnsOf(session([], state, "awaited"))[0]?.label;
+  const labelIn = (state: SessionState) => turnsOf(session([], state, "awaited"), String)[0]?.label;
 
   expect(labelIn("running")).toBe("Not answered yet");
   expect(labelIn("settled")).toBe("Not needed");
@@ -72,9 +73,9 @@ test("person sees the advice of a model, and no agent passes for a person", () =
   const journal = [reply("model/qwen3", { option: "approve", reason: "Harmless." })];
   const vote = { ...session(journal), round: 1, participants } as SessionView;
 
-  expect(adviceOf(vote)).toMatchObject([
+  expect(adviceOf(vote, String)).toMatchObject([
     { speaker: "qwen3", label: "Advises approve", text: "Harmless." },
     { speaker: "person/fake" },
   ]);
-  expect(turnsOf(vote).at(-1)?.speaker).toBe("Person at desk");
+  expect(turnsOf(vote, () => "you").at(-1)?.speaker).toBe("You");
 });

@@ -1,10 +1,11 @@
 // Reads the journal of a session as a conversation.
 
-import type { NoteView, ParticipantView, SessionView } from "$lib/ipc/bindings";
+import type { NodeView, NoteView, ParticipantView, SessionView } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 import { count, pluralize } from "./number";
-import { joinList, toTitle } from "./text";
+import type { PersonName } from "./people";
+import { capitalized, joinList, toTitle } from "./text";
 
 type Fields = Record<string, unknown>;
 type Statement = {
@@ -20,6 +21,7 @@ export type Turn = Statement & {
   /** Name of the participant on the screen. */
   speaker: string;
   node: string | null;
+  isPerson: boolean;
   /** Position of the agent among the participants. */
   seat: number;
   state: "answered" | "failed" | "awaited" | "unheard";
@@ -49,17 +51,29 @@ const isFields = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 const entriesOf = (value: unknown) => (isFields(value) ? Object.entries(value) : []);
 
-/** Returns the name of a participant on the screen: `person/attic` is "Person at attic". */
-export function participantName(name: string): string {
+/** Names a participant outside its session: `person/attic` is "Ann (attic)" or "Person at attic". */
+export function participantName(name: string, computers: readonly NodeView[]): string {
   if (name === "person/anyone") return "Any person";
+
+  const computer = computers.find((node) => `person/${node.name.toLowerCase()}` === name);
+  if (computer?.person !== undefined) return `${computer.person} (${computer.name})`;
   return name.replace(/^person\//u, "Person at ").replace(/^model\//u, "");
 }
 
-/** Like `participantName`, but no agent passes for a person or a model by its name. */
-export function speakerOf({ participants }: SessionView, name: string): string {
-  const { kind, node } = participants.find(({ agent }) => agent === name) ?? {};
+/**
+ * Names a participant at the beginning of a sentence. A person is the one who answered, or else the
+ * one who is asked. No agent passes for a person or a model by its name.
+ */
+export function speakerOf(
+  { participants }: SessionView,
+  name: string,
+  personName: PersonName,
+): string {
+  const { kind, node, device } = participants.find(({ agent }) => agent === name) ?? {};
   if (kind === undefined) return name;
-  return name === "person/anyone" && node !== null ? "A person" : participantName(name);
+
+  const at = "person" in kind ? (node ?? kind.person.node) : null;
+  return at === null ? participantName(name, []) : capitalized(personName(at, device));
 }
 
 /** Parses a JSON object; any other text has no fields. */
@@ -73,7 +87,12 @@ export function parseFields(text: string): Fields {
 }
 
 /** Puts a response into words. The fields of the response identify the request. */
-function statementOf(note: NoteView, phase: string, session: SessionView): Statement {
+function statementOf(
+  note: NoteView,
+  phase: string,
+  session: SessionView,
+  personName: PersonName,
+): Statement {
   const { participants } = session;
   const fields = parseFields(note.text);
   const { option, abstain, vote, confidence, price, decline, accept, proposal, answer } = fields;
@@ -114,7 +133,9 @@ function statementOf(note: NoteView, phase: string, session: SessionView): State
       const author = participants[Number(number) - 1]?.agent ?? `Answer ${number}`;
       return author === note.agent
         ? []
-        : [`- ${speakerOf(session, author)}: **${pluralize(Number(points), "point")}**`];
+        : [
+            `- ${speakerOf(session, author, personName)}: **${pluralize(Number(points), "point")}**`,
+          ];
     });
     return say("Scores", "active", `${textOf(reason)}\n\n${lines.join("\n")}`.trim());
   }
@@ -132,7 +153,7 @@ function remarkOf({ row, participants }: SessionView, agent: string): string {
 }
 
 /** Returns the contributions in order, followed by those that are missing from the last round. */
-export function turnsOf(session: SessionView): Turn[] {
+export function turnsOf(session: SessionView, personName: PersonName): Turn[] {
   const { row, journal, participants } = session;
   const agents = participants.map(({ agent }) => agent);
   const seats = [...new Set([...agents, ...journal.flatMap(({ agent }) => agent ?? [])])];
@@ -146,8 +167,9 @@ export function turnsOf(session: SessionView): Turn[] {
     const { tokens } = parseFields(note?.text ?? "");
     turns.push({
       ...{ ...statement, agent, state, seat: seats.indexOf(agent) },
-      speaker: speakerOf(session, agent),
+      speaker: speakerOf(session, agent, personName),
       node: note?.node ?? participants[agents.indexOf(agent)]?.node ?? null,
+      isPerson: participants.filter(isPerson).some((person) => person.agent === agent),
       chapter: proposals > 0 ? `Round ${proposals}` : (CHAPTERS[phase] ?? toTitle(phase)),
       remark: state === "answered" ? remarkOf(session, agent) : "",
       askedUs: askedAt.get(agent) ?? request?.after_us ?? 0,
@@ -167,9 +189,14 @@ export function turnsOf(session: SessionView): Turn[] {
       const failure = turns.findLast(({ agent }) => agent === note.agent);
       if (failure) failure.remark = `${note.text} steps in`;
     } else if (note.kind === "answered" && note.agent !== null) {
-      add(note.agent, "answered", statementOf(note, request?.text ?? "", session), note);
+      add(
+        note.agent,
+        "answered",
+        statementOf(note, request?.text ?? "", session, personName),
+        note,
+      );
     } else if (note.kind === "failed" && note.agent !== null) {
-      const text = `${speakerOf(session, note.agent).replace("Any person", "People")} ${note.text}.`;
+      const text = `${speakerOf(session, note.agent, personName).replace("Any person", "People")} ${note.text}.`;
       add(note.agent, "failed", { label: "No answer", tone: "bad", text }, note);
     }
   }
@@ -183,13 +210,13 @@ export function turnsOf(session: SessionView): Turn[] {
 }
 
 /** Returns what the others say in the current round, for a person whose turn it is. */
-export function adviceOf(session: SessionView): Turn[] {
+export function adviceOf(session: SessionView, personName: PersonName): Turn[] {
   // The authors and the judges of a panel work independently.
   if (session.row.protocol === "panel") return [];
 
   const journal = session.journal.filter(({ round }) => round === session.round);
   const people = session.participants.filter(isPerson).map(({ agent }) => agent);
-  return turnsOf({ ...session, journal }).filter(
+  return turnsOf({ ...session, journal }, personName).filter(
     ({ agent, state }) => state !== "awaited" || !people.includes(agent),
   );
 }

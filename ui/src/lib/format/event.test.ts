@@ -9,7 +9,9 @@ import { formatDateTime } from "./time";
 test("sentence shows nodes by name and times in the viewer's zone", () => {
   const sentence: Sentence = [{ node: "n1" }, " ends ", { session: 7 }, " at ", { time: 5 }];
 
-  expect(sentenceText(sentence, () => "attic")).toBe(`attic ends 7 at ${formatDateTime(5)}`);
+  expect(sentenceText(sentence, () => "attic", String)).toBe(
+    `attic ends 7 at ${formatDateTime(5)}`,
+  );
 });
 
 test("sentence is followed by its repeats, or by the body of an application event", () => {

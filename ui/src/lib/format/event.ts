@@ -261,7 +261,10 @@ export function splitByAgent<E extends EventRecord>(event: E): E[] {
 /** Returns the nodes and agents that an event concerns. */
 export function mentions(event: EventView): { nodes: string[]; agents: string[] } {
   const references = event.sentence.filter((part) => typeof part !== "string");
-  const nodes = references.flatMap((part) => ("node" in part ? [part.node] : []));
+  const nodes = references.flatMap((part) => {
+    if ("person" in part) return [part.person.node];
+    return "node" in part ? [part.node] : [];
+  });
   return {
     nodes: [...new Set(isClusterChange(event) ? nodes : [event.origin, ...nodes])],
     agents:

@@ -39,7 +39,7 @@ const nodeLostAlert = (kind: "problem_opened" | "problem_ended", node: string): 
     : { kind, rule: "node_lost", subject: { node }, text: "", episode: 1 };
 const names = (agentCount: number) => Array.from({ length: agentCount }, (_, i) => `worker.${i}`);
 
-const text = (fold: Fold): string => sentenceText(lineOf(fold).parts, (id) => id);
+const text = (fold: Fold): string => sentenceText(lineOf(fold).parts, String, String);
 const lines = (events: EventView[]) =>
   foldEvents(events.toSorted((a, b) => b.stamp.wall - a.stamp.wall)).map(text);
 

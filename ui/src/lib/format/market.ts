@@ -16,8 +16,9 @@ import type {
 
 import type { Tone } from "./agent";
 import { count, pluralize } from "./number";
+import { type PersonName, verbFor } from "./people";
 import { span } from "./time";
-import { listOrCount, toTitle } from "./text";
+import { capitalized, listOrCount, toTitle } from "./text";
 
 export const PHASES = {
   open: { label: "Open", tone: "active" },
@@ -39,21 +40,27 @@ export const BID_STATES = {
 } as const satisfies Record<BidState, { label: string; tone: Tone }>;
 
 /** Returns the name of an account's owner. */
-export function formatAccount(account: Account, nodeName: (id: string) => string): string {
+export function formatAccount(account: Account, personName: PersonName): string {
   const [prefix, ...rest] = account.split("/");
-  if (prefix === "owner") return nodeName(rest.join("/"));
+  if (prefix === "owner") return personName(rest.join("/"));
   if (prefix === "agent") return rest.join("/");
   return { issue: "Issued credits", fees: "Fees", escrow: "Escrow" }[account] ?? account;
 }
 
-/** Finds an account by its id, or by the name of a node or an agent. */
+/** Like `formatAccount`, for a label or the beginning of a sentence. */
+export function accountTitle(account: Account, personName: PersonName): string {
+  const name = formatAccount(account, personName);
+  return account.startsWith("owner/") ? capitalized(name) : name;
+}
+
+/** Finds an account by its id, or by the name of a node, its person or an agent. */
 export function findAccount(
   text: string,
-  nodes: readonly { id: string; name: string }[],
+  nodes: readonly { id: string; name: string; person?: string }[],
   agents: readonly { id: string }[],
 ): Account | null {
   if (text.includes("/")) return text;
-  const matchingNodes = nodes.filter(({ name }) => name === text);
+  const matchingNodes = nodes.filter(({ name, person }) => name === text || person === text);
   const isAgent = agents.some(({ id }) => id === text);
   const [node] = matchingNodes;
   if (node !== undefined) return matchingNodes.length === 1 && !isAgent ? `owner/${node.id}` : null;
@@ -104,7 +111,7 @@ export function biddersOf(
 }
 
 /** Describes the effect of closing the bidding early. */
-export function closeEffect({ bidding }: AuctionView, nodeName: (id: string) => string): string {
+export function closeEffect({ bidding }: AuctionView, personName: PersonName): string {
   if (bidding?.kind === "sealed") {
     return `Bidding ends, and ${pluralize(bidding.rows.length, "bid")} will be revealed.`;
   }
@@ -112,22 +119,23 @@ export function closeEffect({ bidding }: AuctionView, nodeName: (id: string) => 
   if (bidding?.kind !== "ascending" || bestBid === undefined)
     return "Nothing is sold: there is no bid.";
   const amount = bestBid.amount ?? 0;
+  const winner = accountTitle(bestBid.bidder, personName);
   return amount < bidding.reserve
     ? `Nothing is sold: the best bid of ${count(amount)} is below the lowest price.`
-    : `${formatAccount(bestBid.bidder, nodeName)} wins for ${formatCredits(amount)}.`;
+    : `${winner} ${verbFor(winner, "win")} for ${formatCredits(amount)}.`;
 }
 
 /** Describes the refunds of a cancellation. */
-export function cancelEffect({ bidding }: AuctionView, nodeName: (id: string) => string): string {
+export function cancelEffect({ bidding }: AuctionView, personName: PersonName): string {
   const bestBid = bidding?.kind === "ascending" ? bidding.rows[0] : undefined;
   if (bestBid !== undefined) {
-    const leader = formatAccount(bestBid.bidder, nodeName);
+    const leader = formatAccount(bestBid.bidder, personName);
     return `Nothing is sold. ${formatCredits(bestBid.amount ?? 0)} go back to ${leader}.`;
   }
   const sealedBids = bidding?.kind === "sealed" ? bidding.rows : [];
   if (sealedBids.length === 0) return "Nothing is sold. No credits are held.";
-  const names = sealedBids.map(({ bidder }) => formatAccount(bidder, nodeName));
-  return `Nothing is sold. The deposits of ${listOrCount(names, "bidder").join("")} go back.`;
+  const names = sealedBids.map(({ bidder }) => formatAccount(bidder, personName));
+  return `Nothing is sold. The deposits go back to ${listOrCount(names, "bidder").join("")}.`;
 }
 
 /** Formats the ask of a node, which is given in thousandths of a credit per second. */
@@ -161,12 +169,12 @@ export function msUntilEmpty(
 }
 
 /** Returns the remaining bidding time, or the outcome. */
-export function describeAuction(auction: AuctionView, nodeName: (id: string) => string): string {
+export function describeAuction(auction: AuctionView, personName: PersonName): string {
   const sale = auction.outcome?.sale;
-  if (sale) return `${formatAccount(sale.winner, nodeName)} for ${count(sale.price)}`;
+  if (sale) return `${accountTitle(sale.winner, personName)} for ${count(sale.price)}`;
   if (auction.remaining_ms !== null) {
-    const leaderText =
-      auction.leader === null ? "" : `, ${formatAccount(auction.leader, nodeName)} leads`;
+    const leader = auction.leader === null ? null : formatAccount(auction.leader, personName);
+    const leaderText = leader === null ? "" : `, ${leader} ${verbFor(leader, "lead")}`;
     return `${span(auction.remaining_ms)} left${leaderText}`;
   }
   return auction.reason === null || auction.reason === "" ? "Not sold" : auction.reason;

@@ -2,6 +2,7 @@
 
 import type { QuestionView } from "$lib/ipc/bindings";
 
+import type { PersonName } from "./people";
 import { toTitle } from "./text";
 import { span } from "./time";
 
@@ -60,12 +61,9 @@ export function formatAnswer(answer: unknown): string {
   return JSON.stringify(answer);
 }
 
-/** Names the agent that asks, or else the computer. */
-export function describeAsker(
-  { agent, by }: QuestionView,
-  nodeName: (id: string) => string,
-): string {
-  return agent === null ? `Asked on ${nodeName(by)}.` : `Asked by ${agent}.`;
+/** Names the agent that asks, or else the person. */
+export function describeAsker({ agent, by }: QuestionView, personName: PersonName): string {
+  return `Asked by ${agent ?? personName(by)}.`;
 }
 
 /** Describes the deadline, with the answer that applies after it. */

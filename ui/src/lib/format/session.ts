@@ -12,8 +12,9 @@ import type {
 import { acceptsMessages, type Tone } from "./agent";
 import { isPerson, parseFields, speakerOf } from "./conversation";
 import { count, percent, pluralize } from "./number";
+import { type PersonName, verbFor } from "./people";
 import { dayOfYear, minuteOfDay, span } from "./time";
-import { toTitle } from "./text";
+import { capitalized, toTitle } from "./text";
 
 type Mark = { label: string; tone: Tone };
 
@@ -112,15 +113,24 @@ export function candidatesOf(
   agents: readonly Pick<AgentView, "id" | "capabilities">[],
   models: readonly string[],
   computers: readonly Computer[],
+  personName: PersonName,
 ): Candidate[] {
   const other = (kind: Candidate["kind"], id: string, label: string): Candidate => ({
     ...{ id, label, kind },
     capabilities: [],
   });
   const people = computers.filter(({ role }) => role !== "observer");
+  const labelOf = ({ id, name }: Computer) => {
+    const person = capitalized(personName(id));
+    const hasSeveral = people.some(
+      (other) => other.id !== id && personName(other.id) === personName(id),
+    );
+    return hasSeveral ? `${person} (${name})` : person;
+  };
+
   return [
     other("person", ANY_PERSON, "Any person"),
-    ...people.map(({ id, name }) => other("person", personAt(id, people), `Person at ${name}`)),
+    ...people.map((computer) => other("person", personAt(computer.id, people), labelOf(computer))),
     ...models.map((model) => other("model", `model:${model}`, `Model ${model}`)),
     ...agents.map(({ id, capabilities }) => ({ ...other("agent", id, id), capabilities })),
   ];
@@ -153,7 +163,7 @@ export function describeSession(row: SessionRow): string {
 }
 
 /** States the result of a session in a sentence, or its progress. */
-export function describeResult(session: SessionView): string {
+export function describeResult(session: SessionView, personName: PersonName): string {
   const { row, end, tally, text } = session;
   const { winner, price } = parseFields(end?.kind === "finished" ? end.result : "");
   if (row.state === "settled" && typeof winner === "string") {
@@ -168,13 +178,13 @@ export function describeResult(session: SessionView): string {
     return `${count(leader.amount)} of ${pluralize(leader.max, "answer")} agree.`;
   }
   if (row.state === "settled" && row.protocol === "review" && text?.author) {
-    return `The reviewers accepted the text of ${speakerOf(session, text.author)}.`;
+    return `${speakerOf(session, text.author, personName)} wrote the text, and the reviewers accepted it.`;
   }
   return `${describeSession(row)}.`;
 }
 
 /** Explains in a sentence how a session reaches its result. */
-export function describeRules(session: SessionView): string {
+export function describeRules(session: SessionView, personName: PersonName): string {
   const { row, options, participants, tally } = session;
   const voters = participants.filter(({ advises }) => !advises);
   const advice = voters.length < participants.length ? " Models and agents only advise." : "";
@@ -183,12 +193,13 @@ export function describeRules(session: SessionView): string {
 
   const noun = participants.some(({ kind }) => kind !== undefined) ? "participant" : "agent";
   const agents = onlyPeople ? `${count(voters.length)} people` : pluralize(voters.length, noun);
+  const author = speakerOf(session, participants[0]?.agent ?? "One agent", personName);
   const rules: Record<string, string> = {
     vote: `Vote of ${agents}. An answer wins with ${tally.threshold ? `${tally.threshold.label} of the votes` : "the most votes"}.`,
     weighted: `Weighted vote of ${agents}. It passes with ${tally.threshold?.label ?? "enough support"}.`,
     contract_net: `Call for offers to ${agents}. The ${options["award"] === "highest_price" ? "highest" : "lowest"} price gets the task.`,
     allocation: `Resources are shared fairly among ${agents}.`,
-    review: `${speakerOf(session, participants[0]?.agent ?? "One agent")} writes, and every reviewer must accept. At most ${pluralize(Number(options["rounds"] ?? 1), "round")}.`,
+    review: `${author} ${verbFor(author, "write")}, and every reviewer must accept. At most ${pluralize(Number(options["rounds"] ?? 1), "round")}.`,
     panel: `${agents} answer and judge. The best score wins.`,
     majority: `Independent answers of ${agents}. An answer wins with more than half.`,
   };

@@ -91,6 +91,7 @@ const LINES = {
   "session.ask": `covey ask QUESTION`,
   "session.cancel": `covey session cancel NUMBER`,
   "session.assess": `covey session assess NUMBER NAME --accuracy PERCENT --efficiency PERCENT`,
+  "person.name": `covey node person NAME`,
   "person.answer": `covey question answer NUMBER ANSWER`,
   "auction.create": `covey auction create KIND LOT --for SPAN`,
   "auction.bid": `covey auction bid NUMBER CREDITS`,

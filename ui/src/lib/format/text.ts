@@ -14,7 +14,11 @@ export function withSpaces(name: string): string {
 
 /** Formats an identifier as a title: `first_price` → `First price`. */
 export function toTitle(name: string): string {
-  const words = withSpaces(name);
+  return capitalized(withSpaces(name));
+}
+
+/** Returns `words` as the beginning of a sentence. */
+export function capitalized(words: string): string {
   return words.charAt(0).toUpperCase() + words.slice(1);
 }
 

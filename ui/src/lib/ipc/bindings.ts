@@ -2744,7 +2744,7 @@ export type DeviceRole = "observer" | "responder" | "operator";
 /**
  * Paired device, without its key.
  */
-export type DeviceView = { name: string, role: DeviceRole, 
+export type DeviceView = { person?: string, name: string, role: DeviceRole, 
 /**
  * Time of the pairing, in milliseconds since the Unix epoch.
  */
@@ -6803,7 +6803,9 @@ export type NodeState = "alive" | "suspect" | "down" | "left" | "sleeping" | "re
 /**
  * Member as seen by this node.
  */
-export type NodeView = { id: string, name: string, 
+export type NamePerson = { name?: string, node?: string, device?: string, };
+
+export type NodeView = { person?: string, device_people?: { [key in string]: string }, id: string, name: string, 
 /**
  * `true` for the reporting node.
  */
@@ -7168,7 +7170,7 @@ name: string, };
 /**
  * Creates a link that pairs one browser, within ten minutes.
  */
-export type PairDevice = { 
+export type PairDevice = { person?: string, 
 /**
  * Name of the device, unique among those that this node lists.
  */
@@ -7203,7 +7205,7 @@ export type ParticipantKind = { "model": { model: string, } } | { "person": {
 /**
  * Node of the person; `None`: any operator.
  */
-node: string | null, } };
+node: string | null, name: string | null, } };
 
 /**
  * Record of one agent, for display.
@@ -7242,7 +7244,7 @@ export type ParticipantState = "idle" | "awaited" | "answered" | "failed";
 /**
  * Participant of a session.
  */
-export type ParticipantView = { agent: string, 
+export type ParticipantView = { device?: string, agent: string, 
 /**
  * Last known node of the agent.
  */
@@ -7795,7 +7797,7 @@ export type ProblemSeverity = "critical" | "warning" | "notice";
 /**
  * State that needs the attention of a person, or a quiet notice.
  */
-export type ProblemView = { kind: ProblemKind, subject: Subject, severity: ProblemSeverity, 
+export type ProblemView = { personal?: { own: string, others: string }, kind: ProblemKind, subject: Subject, severity: ProblemSeverity, 
 /**
  * Sentence that names the subject, without a full stop; the cause follows a colon.
  */
@@ -9697,7 +9699,7 @@ export type Sentence = Array<SentencePart>;
 /**
  * Text, or a reference that a client renders.
  */
-export type SentencePart = { "node": string } | { "agent": string } | { "schedule": string } | { "session": number } | { "auction": number } | { "time": number } | string;
+export type SentencePart = { "node": string } | { "person": { node: string, device: string | null, } } | { "agent": string } | { "schedule": string } | { "session": number } | { "auction": number } | { "time": number } | string;
 
 /**
  * Highest value of a series.
@@ -12561,6 +12563,7 @@ export type Commands = {
   "schedule.remove": { args: RemoveSchedule; reply: null };
   "person.ask": { args: AskPerson; reply: QuestionView };
   "person.answer": { args: AnswerQuestion; reply: null };
+  "person.name": { args: NamePerson; reply: null };
   "person.questions": { args: ListQuestions; reply: Array<QuestionView> };
   "address.status": { args: GetAddressStatus; reply: AddressStatus };
   "address.set": { args: SetAddress; reply: AddressStatus };
@@ -12890,6 +12893,7 @@ export const COMMANDS = [
   {"description":"Remove a schedule; its current run continues.","keywords":["cron","timer","delete"],"name":"schedule.remove","role":"operator","tier":"t1","title":"Remove a schedule"},
   {"description":"Ask people to approve, to choose or to fill in a form, and wait for the answer.","keywords":["approval","confirm","human","form"],"name":"person.ask","role":"worker","tier":"t0","title":"Ask people"},
   {"description":"Answer a question of an agent or a program; the first answer counts.","keywords":["approve","reject","choose","form"],"name":"person.answer","role":"worker","tier":"t0","title":"Answer a question"},
+  {"description":"Set or remove the name of the person who uses a computer or a paired device.","keywords":["user","owner","people","who"],"name":"person.name","role":"observer","tier":"t0","title":"Name a person"},
   {"description":"List open and recent questions with their answers.","keywords":["approval","waiting","human"],"name":"person.questions","role":"observer","tier":"read","title":"List questions to people"},
   {"description":"Show which computer holds each virtual IP address, and the address of each service.","keywords":["vip","floating","ip","domain"],"name":"address.status","role":"observer","tier":"read","title":"Show the addresses"},
   {"description":"Give the cluster or a stack an IP address that moves to another computer after a failure.","keywords":["vip","virtual","floating","keepalived"],"name":"address.set","role":"admin","tier":"t1","title":"Set an address"},

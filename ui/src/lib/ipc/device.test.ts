@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
-import { readDeviceRole, takeDeviceAccess } from "./device";
+import { readDevice, takeDeviceAccess } from "./device";
 
 const stored = new Map<string, string>();
 
@@ -44,10 +44,10 @@ test("device learns its own role from the node", async () => {
   stored.set("covey.device", "secret");
 
   open("", () => new Response("", { status: 503 }));
-  expect(await readDeviceRole()).toBeNull();
+  expect(await readDevice()).toBeNull();
 
-  open("", () => Response.json({ role: "responder" }));
-  expect(await readDeviceRole()).toBe("responder");
+  open("", () => Response.json({ name: "phone", role: "responder" }));
+  expect(await readDevice()).toEqual({ name: "phone", role: "responder" });
 });
 
 /** Imitates a page with the fragment `hash`, whose requests get the result of `respond`. */

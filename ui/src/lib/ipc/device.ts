@@ -32,8 +32,8 @@ export function takeDeviceAccess(): DeviceAccess {
   return { key: code, check: () => (attempt ??= pair(code).finally(() => (attempt = undefined))) };
 }
 
-/** Returns the role of this device, or null if it is not paired or the node is unreachable. */
-export async function readDeviceRole(): Promise<DeviceRole | null> {
+/** Returns the name and role of this device; null if it is unpaired or the node is unreachable. */
+export async function readDevice(): Promise<{ name: string; role: DeviceRole } | null> {
   const key = localStorage.getItem(STORAGE_KEY);
   if (key === null) return null;
 
@@ -41,8 +41,11 @@ export async function readDeviceRole(): Promise<DeviceRole | null> {
   if (response?.ok !== true) return null;
 
   const body: unknown = await response.json().catch(() => undefined);
-  const role = isRecord(body) ? body["role"] : undefined;
-  return role === "observer" || role === "responder" || role === "operator" ? role : null;
+  if (!isRecord(body)) return null;
+
+  const { name, role } = body;
+  const isRole = role === "observer" || role === "responder" || role === "operator";
+  return isRole && typeof name === "string" ? { name, role } : null;
 }
 
 async function pair(code: string): Promise<Responder> {

@@ -220,6 +220,7 @@ const OWN_ACTIONS: readonly Action[] = [
     reason: joinReason,
     run: () => go({ page: "computers", query: { do: "join" } }),
   }),
+  commandAction("person.name", { group: "Cluster", run: openThisComputer("person") }),
   commandAction("node.label", { group: "Cluster", run: openThisComputer("label") }),
   commandAction("node.programs", { group: "Cluster", run: openThisComputer("programs") }),
   commandAction("node.portable", { group: "Cluster", run: openThisComputer("portable") }),

@@ -297,6 +297,17 @@ export const readRetirement = (node: string) => tryCommand("node.retirement", { 
 export const retireNode = (node: string) => tryCommand("node.retire", { node });
 export const wakeNode = (node: string, name: string) =>
   runCommand(`Wake-up signal sent to ${name}`, "node.wake", { node });
+/** Names the person at a computer or a device, or removes the name if `name` is empty. */
+export function namePerson(
+  at: { node: string } | { device: string },
+  name: string,
+  previous: string,
+): Promise<boolean> {
+  const undo = () => namePerson(at, previous, name);
+  if (name === "") return runCommand("Name removed", "person.name", at, undo);
+  return runCommand("Name saved", "person.name", { ...at, name }, undo);
+}
+
 export function labelNode(labels: Record<string, string>): Promise<boolean> {
   const previous = cluster.self?.labels ?? labels;
   return runCommand("Labels saved", "node.label", { labels }, () => labelNode(previous));

@@ -1,6 +1,6 @@
-// Rights of this browser, if it is a paired device.
+// Name and rights of this browser, if it is a paired device.
 
-import { isOnOtherDevice, readDeviceRole } from "$lib/ipc/device";
+import { isOnOtherDevice, readDevice } from "$lib/ipc/device";
 
 import { repeat } from "./repeat";
 
@@ -8,13 +8,19 @@ import { repeat } from "./repeat";
 const POLL_MS = 60_000;
 
 let isRestricted = $state(false);
+let name = $state<string | null>(null);
+
+/** Returns the name of this device; null on the computer itself. */
+export const deviceName = (): string | null => name;
 
 /** Polls the role of a paired device. Returns a function that stops polling. */
 export function followDeviceRole(): (() => void) | undefined {
   if (!isOnOtherDevice()) return undefined;
 
-  return repeat(POLL_MS, readDeviceRole, (role) => {
-    if (role !== null) isRestricted = role !== "operator";
+  return repeat(POLL_MS, readDevice, (device) => {
+    if (device === null) return;
+    name = device.name;
+    isRestricted = device.role !== "operator";
   });
 }
 

@@ -15,6 +15,7 @@ import { span } from "$lib/format/time";
 
 import { byStamp } from "./cluster.svelte";
 import { queryEvents, readEventStatistics, traceEvents } from "./commands";
+import { personName } from "./people";
 
 /** Number of events in one page. */
 const PAGE_SIZE = 500;
@@ -46,7 +47,7 @@ export function matchesFilter(
 }
 
 function plainText(event: EventView, nodeName: (id: string) => string): string {
-  return `${sentenceText(eventSentence(event), nodeName)} ${eventLabel(event)}`.toLowerCase();
+  return `${sentenceText(eventSentence(event), nodeName, personName)} ${eventLabel(event)}`.toLowerCase();
 }
 
 function without(

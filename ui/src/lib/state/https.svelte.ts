@@ -42,8 +42,8 @@ class Https {
     return this.#reloadAfter(runCommand("Certificate removed", "secret.remove", { name: secret }));
   }
 
-  pairDevice(name: string, role: DeviceRole) {
-    return tryCommand("device.pair", { name, role });
+  pairDevice(name: string, role: DeviceRole, person: string) {
+    return tryCommand("device.pair", { name, role, ...(person === "" ? {} : { person }) });
   }
 
   async revokeDevice(name: string): Promise<void> {

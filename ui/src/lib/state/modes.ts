@@ -5,6 +5,7 @@ import { formatDateTime } from "$lib/format/time";
 import { appearance, setAppearance } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
 import { runCommand } from "./commands";
+import { ownerName } from "./people";
 import { go } from "./route.svelte";
 
 /** Mode that stays on until the user ends it. */
@@ -28,7 +29,7 @@ export function modes(): Mode[] {
   const candidates: (Mode | false | undefined)[] = [
     frozen && {
       label: "Placement frozen",
-      hint: `Running agents stay on their computers, since ${formatDateTime(frozen.since)} by ${cluster.nodeName(frozen.by)}. Click to resume.`,
+      hint: `Running agents stay on their computers, since ${formatDateTime(frozen.since)} by ${ownerName(frozen.by)}. Click to resume.`,
       end: () => freezePlacement(false),
     },
     cluster.status?.away && {

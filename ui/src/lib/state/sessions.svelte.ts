@@ -11,6 +11,7 @@ import type {
 } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
+import { cluster } from "./cluster.svelte";
 import { notifyError, tryCommand, runCommand, type Result } from "./commands";
 import { expiring } from "./expiry";
 import { link } from "./link.svelte";
@@ -101,7 +102,7 @@ class Sessions {
 
   /** Rates the answer of a participant, in percent. */
   assess = (session: number, agent: string, accuracy: number, efficiency: number) =>
-    runCommand(`${participantName(agent)} rated`, "session.assess", {
+    runCommand(`${participantName(agent, cluster.nodes)} rated`, "session.assess", {
       session,
       agent,
       accuracy,
