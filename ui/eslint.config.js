@@ -17,6 +17,7 @@ const features = [
   "address",
   "agents",
   "assistants",
+  "calls",
   "conflicts",
   "devices",
   "doctor",

@@ -107,7 +107,7 @@ test("dropped program starts on the chosen node, and its errors are shown", asyn
 
       await page.getByLabel("Method").fill("fail");
       await page.getByRole("button", { name: "Send" }).click();
-      await page.getByText('Its message is "no such method"').waitFor();
+      await page.getByText("fail failed: no such method").waitFor();
     },
   );
 });

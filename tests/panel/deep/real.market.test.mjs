@@ -170,10 +170,8 @@ async function runVickreyAuction(windows) {
     const { page } = studio;
     await go(page, `#/agents/${name}`);
     await page.getByRole("button", { name: "Try it" }).click();
-    await page.getByLabel("Method").fill("value");
-    await page
-      .getByLabel("Parameters (JSON)")
-      .fill(JSON.stringify({ lot, credits }));
+    await page.getByLabel("lot", { exact: true }).fill(lot);
+    await page.getByLabel("credits", { exact: true }).fill(String(credits));
     await page.getByRole("button", { name: "Send" }).click();
     await page.getByText(/^value answered by \w+ in/).waitFor();
   }

@@ -4,6 +4,8 @@ import { isDeepStrictEqual } from "node:util";
 
 import { readRecording } from "./recording.mjs";
 
+const NO_CALLS = { edges: [], agents: [], computers: [], unlisted_calls: 0 };
+
 export class ReplayNode {
   /** These functions are called after each change of a topic. */
   listeners = new Set();
@@ -92,6 +94,8 @@ export class ReplayNode {
     if (command === "leftover.list") return { reply: [] };
     if (command === "stack.list") return { reply: { stacks: [], error: null } };
     if (command === "stack.progress") return { reply: [] };
+    if (command === "agent.locks") return { reply: [] };
+    if (command === "agent.calls") return { reply: NO_CALLS };
     this.unanswered.add(command);
     const what = `No reply to ${command} was recorded.`;
     return { error: { code: "unknown_command", what, why: "", next: "" } };

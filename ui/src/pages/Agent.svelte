@@ -286,7 +286,7 @@
         >{#key specName}<ConnectAssistant server={specName} />{/key}</Section
       >
     {:else if tab === "try"}
-      <Section title="Send a message" card>
+      <Section title="Make a call" card>
         <Console
           name={id}
           runtime={agent.runtime}

@@ -16,6 +16,8 @@
   import StackServices from "$features/stacks/StackServices.svelte";
   import ToolList from "$features/agents/ToolList.svelte";
   import Uptime from "$features/agents/Uptime.svelte";
+  import AgentCalls from "$features/calls/AgentCalls.svelte";
+  import AgentLocks from "$features/calls/AgentLocks.svelte";
   import Images from "$features/stacks/Images.svelte";
   import Mounts from "$features/stacks/Mounts.svelte";
   import Networks from "$features/stacks/Networks.svelte";
@@ -23,8 +25,6 @@
   import { AGENT_RANGES, type AgentRange } from "$lib/state/availability.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { readAgentMethods } from "$lib/state/commands";
-  import { repeat } from "$lib/state/repeat";
   import { inspect, setQuery } from "$lib/state/route.svelte";
 
   import AgentCharts from "./AgentCharts.svelte";
@@ -35,11 +35,6 @@
     nodeName: (id: string) => string;
   };
   const { group, strategy, nodeName }: Props = $props();
-
-  type Profile = Awaited<ReturnType<typeof readAgentMethods>>;
-
-  /** Polling interval of the methods, whose totals change slowly. */
-  const POLL_MS = 30_000;
 
   const agent = $derived(group.agents[0]);
   /** Name of the agent; undefined for a set of replicas. */
@@ -53,18 +48,6 @@
     ),
   );
   let range = $state.raw<AgentRange>(AGENT_RANGES[0]);
-  let profile = $state.raw<Profile>();
-  const methods = $derived(acceptsCalls && profile?.ok ? profile.value : []);
-
-  $effect(() => {
-    const name = singleName;
-    if (name === undefined || !acceptsCalls) return;
-    return repeat(
-      POLL_MS,
-      () => readAgentMethods(name),
-      (result) => (profile = result),
-    );
-  });
 </script>
 
 <Figures {group} />
@@ -94,6 +77,11 @@
 {#if singleName !== undefined && agent.runtime.kind === "project" && !agent.runtime.standalone}
   {#key singleName}<StackServices name={singleName} project={agent.runtime} />{/key}
 {/if}
+{#if acceptsCalls}<Methods name={group.id} />{/if}
+{#if agent.runtime.kind !== "project" && agent.runtime.kind !== "endpoint"}
+  <AgentCalls name={group.id} members={group.agents.map(({ id }) => id)} {nodeName} />
+  {#if singleName !== undefined}<AgentLocks name={singleName} {nodeName} />{/if}
+{/if}
 <Uptime {group} {range} onrange={(next) => (range = next)} />
 {#if singleName !== undefined && agent.runtime.kind === "project"}
   {#key singleName}<Mounts name={singleName} />{/key}
@@ -116,7 +104,6 @@
   {#key singleName}<LatestLines name={singleName} />{/key}
 {/if}
 <AgentCharts {group} {range} {nodeName} />
-<Methods {methods} />
 
 {#if singleName !== undefined}
   <div class="cards">

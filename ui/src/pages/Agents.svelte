@@ -1,4 +1,4 @@
-<!-- @component Every agent as a table, or the page of one. -->
+<!-- @component Every agent as a table or on the map of calls, or the page of one. -->
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
 
@@ -14,11 +14,22 @@
   import { groupsOf } from "$features/agents/rows";
   import { isRelated } from "$features/agents/tree";
   import Tree from "$features/agents/Tree.svelte";
+  import CallMap from "$features/calls/CallMap.svelte";
+  import Summary from "$features/calls/Summary.svelte";
   import KeptData from "$features/data/KeptData.svelte";
-  import { kindOf, KINDS, runtimeLabel, STATUSES, statusOf } from "$lib/format/agent";
+  import {
+    acceptsMessages,
+    kindOf,
+    KINDS,
+    runtimeLabel,
+    servesMcp,
+    STATUSES,
+    statusOf,
+  } from "$lib/format/agent";
   import { count, pluralize } from "$lib/format/number";
   import { keysFor, operatorReason, perform } from "$lib/state/actions";
   import { followWeeks } from "$lib/state/availability.svelte";
+  import { followCalls } from "$lib/state/calls.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { inspect, route, setQuery } from "$lib/state/route.svelte";
@@ -30,6 +41,7 @@
   const VIEWS = [
     { value: "list", label: "List" },
     { value: "tree", label: "Groups", hint: "Supervision groups and dependencies" },
+    { value: "map", label: "Map", hint: "Live calls between agents" },
   ] as const;
 
   const id = $derived(route().id);
@@ -70,8 +82,26 @@
         )
       : groups,
   );
+  const matchingNames = $derived(
+    matchingGroups.flatMap(({ agents }) => agents.map(({ id }) => id)),
+  );
   const hasTree = $derived(id === null && cluster.agents.some(isRelated));
-  const isTree = $derived(hasTree && route().query["view"] === "tree");
+  const wantsMap = $derived(route().query["view"] === "map");
+  const hasCallable = $derived(
+    cluster.agents.some((agent) => acceptsMessages(agent.runtime) || servesMcp(agent)),
+  );
+  const calls = followCalls(() => (id === null && (wantsMap || hasCallable) ? null : undefined));
+  const agentsCooperate = $derived(
+    calls.value?.edges.some(({ from }) => from.kind === "agent") ?? false,
+  );
+  const views = $derived(
+    VIEWS.filter(
+      ({ value }) => ({ list: true, tree: hasTree, map: wantsMap || agentsCooperate })[value],
+    ),
+  );
+  const view = $derived(
+    views.find(({ value }) => value === route().query["view"])?.value ?? "list",
+  );
   const markedGroups = $derived(
     markedIds.size === 0 ? [] : groups.filter(({ id }) => markedIds.has(id)),
   );
@@ -116,13 +146,13 @@
         : count(groups.length)}
       text={route().query["q"] ?? ""}
       placeholder="Name, program or skill"
-      ontext={(q) => setQuery({ q })}
+      ontext={(q) => setQuery({ q, focus: null })}
       onclear={isFiltered ? clearFilters : undefined}
     >
       <select
         aria-label="Kind"
         value={kind}
-        onchange={(event) => setQuery({ kind: event.currentTarget.value })}
+        onchange={(event) => setQuery({ kind: event.currentTarget.value, focus: null })}
       >
         <option value="">Any kind</option>
         {#each Object.entries(KINDS) as [key, label] (key)}
@@ -132,7 +162,7 @@
       <select
         aria-label="State"
         value={statusFilter}
-        onchange={(event) => setQuery({ state: event.currentTarget.value })}
+        onchange={(event) => setQuery({ state: event.currentTarget.value, focus: null })}
       >
         <option value="">Any state</option>
         {#each Object.entries(STATUSES) as [key, { label }] (key)}
@@ -142,23 +172,23 @@
       <select
         aria-label="Computer"
         value={node}
-        onchange={(event) => setQuery({ node: event.currentTarget.value })}
+        onchange={(event) => setQuery({ node: event.currentTarget.value, focus: null })}
       >
         <option value="">Any computer</option>
         {#each nodeChoices as [id, name] (id)}
           <option value={id}>{name}</option>
         {/each}
       </select>
-      {#if hasTree}
+      {#if views.length > 1}
         <Segments
           label="View"
-          options={VIEWS}
-          value={isTree ? "tree" : "list"}
-          onchange={(view) => setQuery({ view: view === "tree" ? view : null })}
+          options={views}
+          value={view}
+          onchange={(view) => setQuery({ view: view === "list" ? null : view, focus: null })}
         />
       {/if}
       {#snippet tools()}
-        {#if groups.length > 0 && !isTree}
+        {#if groups.length > 0 && view === "list"}
           <span class="phone">
             <Button look="ghost" aria-pressed={marking} onclick={toggleMarking}>Mark</Button>
           </span>
@@ -189,9 +219,28 @@
       >
         <Button onclick={clearFilters}>Clear filters</Button>
       </Empty>
-    {:else if isTree}
+    {:else if view === "map"}
+      <div class="map">
+        {#if calls.fault}
+          <Empty title="No map of calls" text={calls.fault} />
+        {:else if calls.value}
+          <CallMap
+            graph={calls.value}
+            matches={isFiltered ? matchingNames : undefined}
+            {nodeName}
+          />
+        {/if}
+      </div>
+    {:else if view === "tree"}
       <Tree agents={matchingGroups.flatMap(({ agents }) => agents)} {nodeName} />
     {:else}
+      {#if agentsCooperate && calls.value && !calls.fault}
+        <div class="list-card">
+          <Summary graph={calls.value}>
+            <Button small onclick={() => setQuery({ view: "map" })}>Show the map</Button>
+          </Summary>
+        </div>
+      {/if}
       <AgentsTable
         card
         groups={matchingGroups}
@@ -217,6 +266,13 @@
     flex-direction: column;
     height: 100%;
     min-height: 0;
+  }
+
+  /* A scroll bar that came and went would change the width, and with it the layout. */
+  .map {
+    position: relative;
+    flex: 1;
+    overflow-y: scroll;
   }
 
   .phone {

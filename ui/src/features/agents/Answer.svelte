@@ -1,5 +1,6 @@
-<!-- @component Response to a call: value, node and latency. -->
+<!-- @component Response to a call: value, node and latency, or the error and its traceback. -->
 <script lang="ts">
+  import { agentErrorOf } from "$lib/format/fault";
   import { formatMicros } from "$lib/format/number";
   import type { callAgent } from "$lib/state/commands";
 
@@ -21,7 +22,9 @@
   </p>
   <pre>{formatValue(result.value.value)}</pre>
 {:else}
-  <p class="from fault"><code>{call}</code>: {result.text}</p>
+  {@const error = agentErrorOf(result.fault)}
+  <p class="from fault"><code>{call}</code> failed: {error?.message ?? result.text}</p>
+  {#if error?.traceback}<pre class="traceback">{error.traceback}</pre>{/if}
 {/if}
 
 <style>
@@ -44,5 +47,10 @@
     background: var(--color-sunken);
     white-space: pre-wrap;
     overflow-wrap: anywhere;
+  }
+
+  .traceback {
+    max-height: none;
+    border-left-color: var(--color-status-bad);
   }
 </style>

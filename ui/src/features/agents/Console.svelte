@@ -1,15 +1,12 @@
-<!--
-  @component
-  Console that calls an agent: method, JSON parameters, and the response with its node and latency.
--->
+<!-- @component Choice of an agent's method, with the form that calls it. -->
 <script lang="ts">
-  import Button from "$design/Button.svelte";
-  import Field from "$design/Field.svelte";
+  import SelectField from "$design/SelectField.svelte";
+  import TextField from "$design/TextField.svelte";
   import type { Runtime } from "$lib/ipc/bindings";
-  import { jsonFault } from "$lib/format/fault";
-  import { callAgent } from "$lib/state/commands";
+  import { followMethods } from "$lib/state/calls.svelte";
+  import { route } from "$lib/state/route.svelte";
 
-  import Answer from "./Answer.svelte";
+  import CallForm from "./CallForm.svelte";
   import { knownMethods } from "./methods";
 
   type Props = {
@@ -20,121 +17,60 @@
   };
   const { name, runtime, running, nodeName }: Props = $props();
 
-  const suggestions = $derived(knownMethods(runtime));
-  /** Call that the user entered or chose; until then, the first suggestion is shown. */
-  let userInput = $state<{ method: string; params: string }>();
-  let waiting = $state(false);
-  let response = $state.raw<{ call: string; result: Awaited<ReturnType<typeof callAgent>> }>();
+  const linked = route().query["method"];
+  /** Choice in the list; undefined for the first method. */
+  let chosen = $state(linked);
+  let typed = $state(linked ?? "");
 
-  const method = $derived(userInput?.method ?? suggestions[0]?.method ?? "");
-  const params = $derived(userInput?.params ?? suggestions[0]?.params ?? "{}");
-  const fault = $derived.by(() => {
-    try {
-      JSON.parse(params);
-      return undefined;
-    } catch (error) {
-      return jsonFault(params, error);
-    }
+  /** Stays true while the agent restarts, so that the form keeps its input. */
+  let hasRun = $state(false);
+  const profiles = followMethods(() => (hasRun ? name : undefined));
+
+  const methods = $derived(knownMethods(runtime, profiles.value ?? []));
+  const known = $derived(methods.find(({ method }) => method === (chosen ?? method)));
+  const options = $derived({
+    ...Object.fromEntries(
+      methods.map(({ method, description }) => [method, { label: method, hint: description }]),
+    ),
+    "": { label: "Another method…" },
   });
 
-  async function send(event: SubmitEvent) {
-    event.preventDefault();
-    if (waiting || fault !== undefined || method === "") return;
-
-    // The user may enter another method before the reply arrives.
-    const call = method;
-    waiting = true;
-    const result = await callAgent(name, call, JSON.parse(params));
-    response = { call, result };
-    waiting = false;
-  }
+  $effect(() => {
+    if (running) hasRun = true;
+  });
 </script>
 
-<form onsubmit={send}>
-  <div class="ask">
-    <Field label="Method">
-      {#snippet children({ id })}
-        <input
-          {id}
-          list="{id}-known"
-          value={method}
-          oninput={(event) => (userInput = { method: event.currentTarget.value, params })}
-          autocomplete="off"
-          spellcheck="false"
-        />
-        <datalist id="{id}-known">
-          {#each suggestions as { method } (method)}<option value={method}></option>{/each}
-        </datalist>
-      {/snippet}
-    </Field>
-    <Field label="Parameters (JSON)" {fault}>
-      {#snippet children({ id, describedby, invalid })}
-        <textarea
-          {id}
-          rows="1"
-          aria-describedby={describedby}
-          aria-invalid={invalid}
-          value={params}
-          oninput={(event) => (userInput = { method, params: event.currentTarget.value })}
-          onkeydown={(event) => {
-            if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
-              event.currentTarget.form?.requestSubmit();
-            }
-          }}
-          spellcheck="false"></textarea>
-      {/snippet}
-    </Field>
-    <Button
-      type="submit"
-      reason={method === "" ? "Enter a method." : running ? null : "The agent is not running."}
-      >{waiting ? "Sending…" : "Send"}</Button
-    >
+{#if running && profiles.value === undefined && profiles.fault === undefined}
+  <p class="quiet" role="status">Loading…</p>
+{:else}
+  <div class="method">
+    {#if methods.length > 0}
+      <SelectField
+        label="Method"
+        {options}
+        bind:value={() => known?.method ?? "", (method) => (chosen = method)}
+      />
+    {/if}
+    {#if !known}
+      <TextField label={methods.length > 0 ? "Name" : "Method"} code bind:value={typed} />
+    {/if}
   </div>
-  {#if suggestions.length > 1}
-    <p class="known">
-      Methods:
-      {#each suggestions as suggestion (suggestion.method)}
-        <button type="button" onclick={() => (userInput = suggestion)}
-          ><code>{suggestion.method}</code></button
-        >
-      {/each}
-    </p>
-  {/if}
-</form>
-
-<div aria-live="polite">
-  {#if response}<Answer {...response} {nodeName} />{/if}
-</div>
+  {#key known?.method}
+    <CallForm
+      agent={name}
+      method={known?.method ?? typed}
+      schema={known?.params ?? ""}
+      action="Send"
+      {running}
+      {nodeName}
+    />
+  {/key}
+{/if}
 
 <style>
-  .ask {
+  .method {
     display: grid;
-    grid-template-columns: minmax(0, 2fr) minmax(0, 3fr) auto;
-    align-items: start;
-    gap: var(--space-2);
-  }
-
-  .ask > :global(.button) {
-    margin-top: calc(var(--line-body) + var(--space-1));
-  }
-
-  .known {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: baseline;
-    gap: var(--space-1) var(--space-2);
-    margin-top: var(--space-2);
-    color: var(--color-text-quiet);
-    font-size: var(--text-small);
-  }
-
-  .known button {
-    padding: var(--space-half) var(--space-1);
-    border-radius: var(--radius-small);
-    color: var(--color-link);
-  }
-
-  .known button:hover {
-    background: var(--color-hover);
+    gap: var(--space-3);
+    max-width: var(--size-dialog);
   }
 </style>

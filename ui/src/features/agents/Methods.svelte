@@ -1,12 +1,16 @@
-<!-- @component Calls of each method since the instance started. Empty before the first call. -->
+<!-- @component Announced and called methods of an agent, with their calls since it started. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Table from "$design/Table.svelte";
-  import type { MethodProfile } from "$lib/ipc/bindings";
   import { count, formatMicros } from "$lib/format/number";
+  import { followMethods } from "$lib/state/calls.svelte";
+  import { agentHref } from "$lib/state/route.svelte";
 
-  type Props = { methods: readonly MethodProfile[] };
-  const { methods }: Props = $props();
+  type Props = { name: string };
+  const { name }: Props = $props();
+
+  const profiles = followMethods(() => name);
+  const methods = $derived(profiles.fault === undefined ? (profiles.value ?? []) : []);
 
   const formatLatency = (us: number | null): string => (us === null ? "–" : formatMicros(us));
 </script>
@@ -16,7 +20,7 @@
     <Table label="Methods" dense>
       <thead>
         <tr>
-          <th scope="col">Method</th>
+          <th scope="col" class="method">Method</th>
           <th scope="col" class="number" title="Since the last start">Calls</th>
           <th scope="col" class="number">Failed</th>
           <th scope="col" class="number" title="Half of the answers came within this time"
@@ -28,9 +32,12 @@
         </tr>
       </thead>
       <tbody>
-        {#each methods as { method, calls, failed, p50_us, p95_us } (method)}
+        {#each methods as { method, description, calls, failed, p50_us, p95_us } (method)}
           <tr>
-            <th scope="row" title={method}>{method}</th>
+            <th scope="row" class="wrap">
+              <a href={agentHref(name, { tab: "try", method })} title="Call {method}">{method}</a>
+              {#if description}<p class="quiet">{description.split("\n\n")[0]}</p>{/if}
+            </th>
             <td class="number">{count(calls)}</td>
             <td class="number">{count(failed)}</td>
             <td class="number">{formatLatency(p50_us)}</td>
@@ -41,3 +48,13 @@
     </Table>
   </Section>
 {/if}
+
+<style>
+  .method {
+    width: 44%;
+  }
+
+  a {
+    font-weight: var(--weight-strong);
+  }
+</style>

@@ -4,7 +4,7 @@
   import { readAgentTools } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
 
-  import ToolForm from "./ToolForm.svelte";
+  import CallForm from "./CallForm.svelte";
 
   type Props = { name: string; running: boolean; nodeName: (id: string) => string };
   const { name, running, nodeName }: Props = $props();
@@ -42,7 +42,16 @@
     {options}
     bind:value={() => tool.name, (name) => (chosenName = name)}
   />
-  {#key tool.name}<ToolForm {tool} {running} {nodeName} />{/key}
+  {#key tool.name}
+    <CallForm
+      agent={tool.agent}
+      method={tool.name}
+      schema={tool.schema}
+      action="Run"
+      {running}
+      {nodeName}
+    />
+  {/key}
 {:else}
   <p class="quiet" role="status">
     {toolsResult === undefined ? "Loading…" : toolsResult.ok ? NO_TOOLS_TEXT : toolsResult.text}

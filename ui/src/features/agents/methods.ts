@@ -1,22 +1,35 @@
-// Methods of the built-in agents; other programs do not list theirs.
+// Methods that the call form offers.
 
-import type { Builtin, Runtime } from "$lib/ipc/bindings";
+import type { Builtin, MethodProfile, Runtime } from "$lib/ipc/bindings";
 
-export type Method = { method: string; params: string };
+type Method = Pick<MethodProfile, "method" | "description" | "params">;
 
-const BUILTIN = {
-  echo: [{ method: "echo", params: '{ "text": "hello" }' }],
+function describe(method: string, description: string, types: Record<string, string>): Method {
+  const properties = Object.fromEntries(
+    Object.entries(types).map(([name, type]) => [name, { type }]),
+  );
+  const params = JSON.stringify({ properties, required: Object.keys(types) });
+  return { method, description, params };
+}
+
+/** Methods of the built-in agents, which announce none. */
+const BUILTIN: Record<Builtin, readonly Method[]> = {
+  echo: [describe("echo", "Returns what you send.", { text: "string" })],
   counter: [
-    { method: "add", params: '{ "by": 1 }' },
-    { method: "get", params: "{}" },
+    describe("add", "Adds to the count.", { by: "integer" }),
+    describe("get", "Returns the count.", {}),
   ],
-  ticker: [{ method: "get", params: "{}" }],
-  bidder: [{ method: "value", params: `{ "lot": "a vase", "credits": 70 }` }],
+  ticker: [describe("get", "Returns the counted seconds.", {})],
+  bidder: [describe("value", "Sets what a lot is worth.", { lot: "string", credits: "integer" })],
   delegate: [
-    { method: "session.vote", params: `{ "body": { "options": ["approve", "reject"] } }` },
+    describe("session.vote", 'Votes on a body such as {"options": ["yes", "no"]}.', {
+      body: "object",
+    }),
   ],
-} as const satisfies Record<Builtin, readonly Method[]>;
+};
 
-export function knownMethods(runtime: Runtime): readonly Method[] {
-  return runtime.kind === "builtin" ? BUILTIN[runtime.agent] : [];
+/** Returns the described methods. A method that was merely called may be a typing error. */
+export function knownMethods(runtime: Runtime, profiles: readonly Method[]): readonly Method[] {
+  if (runtime.kind === "builtin") return BUILTIN[runtime.agent];
+  return profiles.filter(({ description, params }) => description !== "" || params !== "");
 }

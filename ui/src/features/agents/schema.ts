@@ -1,8 +1,8 @@
-// Forms of tools, generated from the JSON Schema of their arguments.
+// Forms of methods and tools, generated from the JSON Schema of their arguments.
 
 import { jsonFault } from "$lib/format/fault";
 
-/** Argument of a tool. The user enters its value as JSON, except for the type `string`. */
+/** Argument of a call. The user enters its value as JSON, except for the type `string`. */
 export type Argument = {
   name: string;
   /** JSON type; undefined if several or all types are allowed. */

@@ -20,6 +20,14 @@ export function faultSentence(
   );
 }
 
+/** Returns the error with which an agent answered a call; undefined for an error of Covey. */
+export function agentErrorOf(fault: CommandFault) {
+  if (fault.code !== "agent_error") return undefined;
+  const { message, data } = fault.fields["remote"] as { message: string; data?: unknown };
+  const { traceback } = (data ?? {}) as { traceback?: unknown };
+  return { message, traceback: typeof traceback === "string" ? traceback : undefined };
+}
+
 /** Names the position of a syntax error. The message itself differs between browsers. */
 export function jsonFault(text: string, error: unknown): string {
   const position = /position (\d+)/.exec(String(error))?.[1];

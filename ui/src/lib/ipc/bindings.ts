@@ -6065,7 +6065,16 @@ export type MergeStrategy = "last_write_wins" | "max" | "min" | "union" | "keep_
 /**
  * Calls of one method since the start of the agent's instance.
  */
-export type MethodProfile = { method: string, 
+export type GetCalls = { name?: string };
+export type GetAgentLocks = { name: string };
+export type CallGraph = { edges: Array<CallEdge>, agents: Array<CallGraphAgent>, computers: Array<CountingComputer>, unlisted_calls: number };
+export type CountingComputer = { node: string, since: number | null };
+export type CallSource = { kind: "agent", name: string } | { kind: "jobs", node: string } | { kind: "client", node: string };
+export type CallEdge = { from: CallSource, to: string, stats: CallStats, last_error: string | null };
+export type CallStats = { calls: number, errors: number, timeouts: number, calls_per_s: number, errors_per_s: number, mean_us: number | null, max_us: number | null, pending: number, oldest_pending_ms: number | null, idle_ms: number | null };
+export type CallGraphAgent = { name: string, exists: boolean, node: string | null, replica_of: string | null, received: CallStats, own_us: number | null };
+
+export type MethodProfile = { method: string, description: string, params: string, 
 /**
  * Calls, failures included.
  */
@@ -12350,6 +12359,8 @@ export type Commands = {
   "agent.explain": { args: ExplainAgent; reply: PlacementView };
   "agent.spec": { args: GetAgentSpec; reply: AgentSpec };
   "agent.lease": { args: GetAgentLease; reply: AgentLeaseView | null };
+  "agent.calls": { args: GetCalls; reply: CallGraph };
+  "agent.locks": { args: GetAgentLocks; reply: Array<LockView> };
   "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
   "agent.services": { args: GetAgentServices; reply: Array<ServiceView> };
   "stack.service": { args: ActOnService; reply: null };
@@ -12681,6 +12692,8 @@ export const COMMANDS = [
   {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"read","title":"Show an agent's specification"},
   {"description":"Show the fencing token and the lease of an exclusive agent.","keywords":["exclusive","token","lease","fencing"],"name":"agent.lease","role":"observer","tier":"read","title":"Show an agent's lease"},
   {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"read","title":"Show an agent's methods"},
+  {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.calls","role":"observer","tier":"read","title":"Show an agent's methods"},
+  {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.locks","role":"observer","tier":"read","title":"Show an agent's methods"},
   {"description":"Show the state, restarts and memory of each service of a stack.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a stack's services"},
   {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"operator","tier":"t1","title":"Restart one service"},
   {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},

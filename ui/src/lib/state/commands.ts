@@ -192,7 +192,6 @@ export function moveAgent(name: string, to: string | null): Promise<boolean> {
 export const readAgentSpec = (name: string) => tryCommand("agent.spec", { name });
 export const readAgentSeries = (agent: string, metrics: readonly Metric[], spanS: number) =>
   tryCommand("metrics.get", { subject: { agent }, metrics: [...metrics], span_s: spanS });
-export const readAgentMethods = (name: string) => tryCommand("agent.methods", { name });
 export const readAgentServices = (name: string) => tryCommand("agent.services", { name });
 export const readAgentTools = (name: string) => tryCommand("agent.tools", { name });
 export const readAgentState = (name: string) => tryCommand("agent.state", { name });

@@ -53,7 +53,7 @@ export function inspect(id: string | null): void {
 
 function routeTo(id: string | null): Route {
   const query = Object.fromEntries(
-    Object.entries(currentRoute.query).filter(([key]) => key !== "tab"),
+    Object.entries(currentRoute.query).filter(([key]) => key !== "tab" && key !== "method"),
   );
   return { ...currentRoute, id, query };
 }

@@ -1,31 +1,50 @@
-<!-- @component Form of a tool, generated from the schema of its arguments, with the response. -->
+<!-- @component Form of a method or a tool, made from the schema of its arguments, and the reply. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
-  import type { ToolView } from "$lib/ipc/bindings";
   import { callAgent } from "$lib/state/commands";
 
   import Answer from "./Answer.svelte";
   import { type Argument, argumentsOf, valuesOf } from "./schema";
 
-  type Props = { tool: ToolView; running: boolean; nodeName: (id: string) => string };
-  const { tool, running, nodeName }: Props = $props();
+  type Props = {
+    agent: string;
+    method: string;
+    /** JSON Schema of the arguments; if empty, they are entered as one JSON value. */
+    schema: string;
+    /** Label of the button. */
+    action: string;
+    running: boolean;
+    nodeName: (id: string) => string;
+  };
+  const { agent, method, schema, action, running, nodeName }: Props = $props();
+
+  const ALL_PARAMETERS: Argument = {
+    name: "Parameters",
+    type: undefined,
+    hint: undefined,
+    required: false,
+    preset: "{}",
+    choices: [],
+  };
 
   const texts = $state<Record<string, string>>({});
   let waiting = $state(false);
-  let result = $state.raw<Awaited<ReturnType<typeof callAgent>>>();
+  let response = $state.raw<{ call: string; result: Awaited<ReturnType<typeof callAgent>> }>();
 
-  const args = $derived(argumentsOf(tool.schema));
+  const args = $derived(schema === "" ? [ALL_PARAMETERS] : argumentsOf(schema));
   const parsed = $derived(valuesOf(args, texts));
   const missingArgument = $derived(args.find(({ name, required }) => required && !texts[name]));
   const reason = $derived.by(() => {
+    if (method === "") return "Enter a method.";
     if (missingArgument) return `Enter ${missingArgument.name}.`;
     return running ? null : "The agent is not running.";
   });
 
   function labelOf({ name, type, choices, required }: Argument): string {
+    if (schema === "") return `${name} (JSON)`;
     const isJson = choices.length === 0 && !["string", "number", "integer"].includes(type ?? "");
     const notes = [isJson ? "JSON" : "", required ? "" : "optional"].filter((note) => note !== "");
     return notes.length === 0 ? name : `${name} (${notes.join(", ")})`;
@@ -43,8 +62,12 @@
   async function send(event: SubmitEvent) {
     event.preventDefault();
     if (waiting || reason !== null || Object.keys(parsed.faults).length > 0) return;
+
+    const params = schema === "" ? (parsed.values[ALL_PARAMETERS.name] ?? {}) : parsed.values;
+    // The user may enter another method before the reply arrives.
+    const call = method;
     waiting = true;
-    result = await callAgent(tool.agent, tool.name, parsed.values);
+    response = { call, result: await callAgent(agent, call, params) };
     waiting = false;
   }
 </script>
@@ -75,22 +98,28 @@
             aria-describedby={describedby}
             aria-invalid={invalid}
             bind:value={text, change}
+            onkeydown={(event) => {
+              if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
+                event.currentTarget.form?.requestSubmit();
+              }
+            }}
             spellcheck="false"></textarea>
         {/snippet}
       </Field>
     {/if}
   {/each}
-  <div><Button type="submit" {reason}>{waiting ? "Running…" : "Run"}</Button></div>
+  <div><Button type="submit" {reason}>{waiting ? "Waiting…" : action}</Button></div>
 </form>
 
 <div aria-live="polite">
-  {#if result}<Answer call={tool.name} {result} {nodeName} />{/if}
+  {#if response}<Answer {...response} {nodeName} />{/if}
 </div>
 
 <style>
   form {
     display: grid;
     gap: var(--space-3);
+    max-width: var(--size-dialog);
     margin-top: var(--space-3);
   }
 </style>
