@@ -10,6 +10,7 @@ import { COMPUTERS, kitchen } from "./computers.mjs";
 import * as address from "./scenes/address.mjs";
 import * as alone from "./scenes/alone.mjs";
 import * as backup from "./scenes/backup.mjs";
+import * as calls from "./scenes/calls.mjs";
 import * as compose from "./scenes/compose.mjs";
 import * as decisions from "./scenes/decisions.mjs";
 import * as household from "./scenes/household.mjs";
@@ -29,6 +30,7 @@ const SCENES = [
   settings,
   overview,
   decisions,
+  calls,
   trouble,
   address,
 ];
