@@ -89,6 +89,7 @@ test("restart names the edits that the agent has not received", async () => {
   await restartAgent("web");
 
   expect(await noticesAfter(1)).toMatch(/warn: .* changes to web\.py.* in \/srv: covey start web/);
+  expect(await noticesAfter(60)).toBe("");
 });
 
 test("stop replaces a start, and is done only when the program has ended", async () => {
