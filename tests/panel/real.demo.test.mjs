@@ -1,8 +1,11 @@
 // Walks through the demo, from the button on the empty Home of a real node.
 
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { test } from "node:test";
+import { promisify } from "node:util";
 
+import { BINARY } from "./support/cluster.mjs";
 import {
   expectNothingLeft,
   exposedSocketsOf,
@@ -54,6 +57,15 @@ test("newcomer sees a failover, votes and wins an auction, and the demo leaves n
       await book.getByText(ENTRY).waitFor();
 
       await expect(banner).toContainText("You won time on studio", SLOW);
+
+      // The bread comes from the baker, which ran on the computer that is off.
+      await expect(async () => {
+        const args = ["demo", "logs", "guests", "--since", "5s"];
+        const { stdout } = await promisify(execFile)(BINARY, args, {
+          env: { TMPDIR: folder },
+        });
+        assert.match(stdout, /got bread/);
+      }).toPass(SLOW);
 
       for (const list of [
         "agent.list",

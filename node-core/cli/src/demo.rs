@@ -5,6 +5,7 @@
 //! the demo's folder looks like a node's data folder, so ordinary Covey commands work with it.
 
 mod auction;
+mod cafe;
 mod cluster;
 mod computer;
 mod failover;
@@ -55,6 +56,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: DemoArgs) -> C
         Some(DemoVerb::Process(process)) => match process {
             DemoProcess::Computer { folder, name } => computer::run_node(&folder, name).await,
             DemoProcess::Guestbook => guestbook::serve().await,
+            DemoProcess::Cafe { role } => Box::pin(cafe::run(&role)).await,
             DemoProcess::Primes => {
                 primes::count(out).await;
                 Ok(())

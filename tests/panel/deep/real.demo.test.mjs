@@ -41,6 +41,22 @@ test("commands that the demo prints complete its three steps, as its guide says"
 
   assert.match(await runDocumented("covey demo nodes"), /studio/);
   await runDocumented("covey demo job ls");
+  const order = `covey demo agent call waiter order '{"dish": "pizza"}'`;
+  assert.match(
+    await eventually(() => runDocumented(order)),
+    /pizza with 80 g of cheese/,
+  );
+  await expect
+    .poll(() => run("covey demo logs guests"), SLOW)
+    .toMatch(/got bread/);
+  for (const agent of ["baker", "cook"])
+    await expect
+      .poll(() => run(`covey demo logs ${agent}`), SLOW)
+      .toMatch(/has the oven/);
+  assert.doesNotMatch(
+    await run("covey demo problem ls || :"),
+    /^problem.*(guests|waiter|baker|cook|pantry)/m,
+  );
   await assert.rejects(
     run("covey demo node invite"),
     /keeps its three computers/,

@@ -61,6 +61,11 @@ pub(crate) enum DemoProcess {
     },
     /// Serve the guest book
     Guestbook,
+    /// Run an agent of the café
+    Cafe {
+        /// guests, waiter, baker, cook or pantry
+        role: String,
+    },
     /// Count prime numbers, to make some load
     Primes,
     /// Delete the folder of the demo once standard input closes

@@ -12,6 +12,7 @@ use tokio::{
 
 use super::{
     auction::{self, Rivals},
+    cafe,
     cluster::Cluster,
     computer::Computer,
     failover, primes,
@@ -32,6 +33,7 @@ pub(super) async fn prepare(cluster: &Cluster) -> CliResult<()> {
     tokio::try_join!(
         failover::start_guestbook(cluster),
         vote::start_advisers(cluster),
+        cafe::open(cluster),
         primes::schedule(cluster)
     )?;
     Ok(())
