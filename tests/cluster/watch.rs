@@ -20,6 +20,8 @@ for line in sys.stdin:
     method = message["method"]
     if method == "shutdown":
         break
+    if "id" not in message:
+        continue
     if method == "covey/restore":
         count = message["params"]["state"]
     count += method == "count"

@@ -258,9 +258,9 @@ impl Host {
             .table
             .latest(name)
             .filter(|agent| agent.instance.handoff.is_some())?;
-        
-let is_final = false;
-Some(agent.snapshot(is_final).await)
+
+        let is_final = false;
+        Some(agent.snapshot(is_final).await)
     }
 
     /// Holds back new calls to an instance, and lets it finish those in progress. Emits

@@ -142,8 +142,12 @@ impl DecisionInputs<'_> {
         }
 
         // The summary of a returning member arrives before its other records.
-        let is_syncing = node != self.me && self.view.membership.is_present(node) && !gossip.is_equal(node);
-        is_syncing && gossip.agent_records_version(node).is_none_or(|known| known.version == 0)
+        let is_syncing =
+            node != self.me && self.view.membership.is_present(node) && !gossip.is_equal(node);
+        is_syncing
+            && gossip
+                .agent_records_version(node)
+                .is_none_or(|known| known.version == 0)
     }
 
     /// Returns the reason to wait for the return of an offline member; `None` once its time has

@@ -204,7 +204,9 @@ async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
     }
 
     // With its state restored, the instance may accept calls.
-if let InstanceRuntime::Process(mailbox) = &agent.runtime { mailbox.send_ready(); }
+    if let InstanceRuntime::Process(mailbox) = &agent.runtime {
+        mailbox.send_ready();
+    }
     if !handoff.open() {
         return;
     }
@@ -283,7 +285,7 @@ async fn export(
     handoff: &HandOffState,
 ) -> Result<AgentState, String> {
     // Calls are held back only for a move or a stop.
-let is_final = !handoff.is_open();
+    let is_final = !handoff.is_open();
     let error = match agent.snapshot(is_final).await {
         Ok(state) if state.len() <= AgentState::MAX_LEN => {
             handoff.record_export(None);

@@ -219,7 +219,7 @@ impl Mailbox {
 
     /// Requests the state of the program. `is_final` tells it that a move or a stop follows.
     pub(crate) async fn snapshot(&self, is_final: bool) -> Result<AgentState, String> {
-let params = if is_final { r#"{"final":true}"# } else { "" };
+        let params = if is_final { r#"{"final":true}"# } else { "" };
         let state = self.request(json_rpc::SNAPSHOT, params.as_bytes()).await?;
         Ok(Vec::from(state).into())
     }

@@ -21,6 +21,7 @@ mod format;
 pub(crate) mod job;
 mod node_requests;
 mod pipes;
+mod python_library;
 pub(crate) mod run;
 #[cfg_attr(windows, path = "program/windows/terminal.rs")]
 mod terminal;

@@ -2,7 +2,7 @@
 
 use covey_runner::{HostEvent, LocalCallError};
 use covey_types::{
-    agent::{AgentSpec, ExitReason, Handoff, MethodDescription, ProjectHealth},
+    agent::{AgentSpec, ExitReason, Handoff, MethodDescription, ProjectHealth, Runtime},
     secret::SecretName,
 };
 use serde_json::json;
@@ -93,6 +93,22 @@ async fn failing_snapshot_is_reported_until_one_succeeds() {
     world.call_json("shop", "set", "7").await;
     assert_eq!(next_snapshot(&mut world).await, "7");
     assert_eq!(world.host.project_health()[0].health, ProjectHealth::Ready);
+}
+
+#[tokio::test]
+async fn program_imports_the_library_beside_its_own_search_path() {
+    let mut world = World::new();
+    let script = "import covey, own; agent = covey.Agent(); agent.method(own.seat); agent.run()";
+    let files = [("lib/own.py", "def seat(): return 7")];
+    let mut spec = program("shop", &["python3", "-c", script], &files);
+    let Runtime::Program(runtime) = &mut spec.runtime else { panic!() };
+    runtime.env.insert("PYTHONPATH".to_owned(), "lib".to_owned());
+
+    world.run(&spec).await;
+
+    assert_eq!(world.call_json("shop", "seat", "").await, 7);
+    world.stop("shop", WAIT_TIMEOUT);
+    assert_eq!(world.exit().await.reason, ExitReason::Stopped);
 }
 
 fn shop(mode: &str) -> AgentSpec {

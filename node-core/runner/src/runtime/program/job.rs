@@ -23,7 +23,7 @@ use tokio::{
     time,
 };
 
-use super::{
+use super::{python_library,
     confinement::confine,
     files::RunPaths,
     run::{TERM_GRACE, UNBUFFERED, check_cpu_limit, isolated, prepare},
@@ -108,6 +108,7 @@ pub(crate) async fn run(
         .envs(secrets.iter().map(|(name, value)| (name.variable(), value.reveal())))
         .env(HostConfig::TOKEN_VARIABLE, token.reveal())
         .stdin(input?);
+python_library::provide(&mut command, &programs.home).await?;
 
     let paths = RunPaths {
         home: programs.home.clone(),

@@ -30,7 +30,7 @@ use super::{
     environment::{default_variables, is_inherited},
     files::{self, PreparedProgram, RunPaths},
     node_requests::NodeRequests,
-    pipes,
+    pipes, python_library,
     working_folder::WorkingFolder,
 };
 use crate::{
@@ -289,8 +289,8 @@ async fn register_group(
     Ok(())
 }
 
-/// Adds the agent's access token to `command`, and sets up its sandbox if the specification asks
-/// for one. All other environment variables must be set before this call.
+/// Adds the agent's access token and the Python library to `command`, and sets up its sandbox if
+/// the specification asks for one. All other environment variables must be set before this call.
 pub(super) async fn grant_rights(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -301,6 +301,7 @@ pub(super) async fn grant_rights(
     let RunContext { spec, instance, .. } = context;
     let token = programs.tokens.issue(ProgramIdentity::Agent(instance.identity()))?;
     command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
+python_library::provide(command, &programs.home).await?;
 
     let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
     let scratch = files::scratch_of(&folder);
