@@ -101,7 +101,9 @@ async fn program_imports_the_library_beside_its_own_search_path() {
     let script = "import covey, own; agent = covey.Agent(); agent.method(own.seat); agent.run()";
     let files = [("lib/own.py", "def seat(): return 7")];
     let mut spec = program("shop", &["python3", "-c", script], &files);
-    let Runtime::Program(runtime) = &mut spec.runtime else { panic!() };
+    let Runtime::Program(runtime) = &mut spec.runtime else {
+        panic!()
+    };
     runtime.env.insert("PYTHONPATH".to_owned(), "lib".to_owned());
 
     world.run(&spec).await;

@@ -23,9 +23,10 @@ use tokio::{
     time,
 };
 
-use super::{python_library,
+use super::{
     confinement::confine,
     files::RunPaths,
+    python_library,
     run::{TERM_GRACE, UNBUFFERED, check_cpu_limit, isolated, prepare},
 };
 use crate::{
@@ -108,7 +109,7 @@ pub(crate) async fn run(
         .envs(secrets.iter().map(|(name, value)| (name.variable(), value.reveal())))
         .env(HostConfig::TOKEN_VARIABLE, token.reveal())
         .stdin(input?);
-python_library::provide(&mut command, &programs.home).await?;
+    python_library::provide(&mut command, &programs.home).await?;
 
     let paths = RunPaths {
         home: programs.home.clone(),

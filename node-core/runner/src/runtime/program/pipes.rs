@@ -4,7 +4,7 @@
 //! mailbox, the node or the log. They run as separate tasks, so that a full pipe in one direction
 //! does not block the other.
 
-use std::{future, io, pin::pin, sync::Arc};
+use std::{io, pin::pin, sync::Arc};
 
 use covey_types::agent::{AgentState, ExitReason, LogStream};
 use tokio::{

@@ -61,8 +61,12 @@ pub(super) async fn provide(command: &mut Command, home: &Path) -> io::Result<()
 fn append_to_search_path(command: &mut Command, packages: &Path) {
     let mut search_path = OsString::new();
     for (name, value) in command.as_std().get_envs() {
-        let is_search_path = name == VARIABLE || (cfg!(windows) && name.eq_ignore_ascii_case(VARIABLE));
-        if is_search_path && let Some(folders) = value && !folders.is_empty() {
+        let is_search_path =
+            name == VARIABLE || (cfg!(windows) && name.eq_ignore_ascii_case(VARIABLE));
+        if is_search_path
+            && let Some(folders) = value
+            && !folders.is_empty()
+        {
             search_path.push(folders);
             search_path.push(SEPARATOR);
         }
@@ -76,7 +80,9 @@ fn append_to_search_path(command: &mut Command, packages: &Path) {
 fn install(packages: &Path) -> io::Result<()> {
     let _installation = INSTALLATION.lock();
     let package = packages.join("covey");
-    let is_current = FILES.iter().all(|(name, text)| fs::read(package.join(name)).is_ok_and(|bytes| bytes == text.as_bytes()));
+    let is_current = FILES.iter().all(|(name, text)| {
+        fs::read(package.join(name)).is_ok_and(|bytes| bytes == text.as_bytes())
+    });
     if is_current {
         return Ok(());
     }
@@ -123,6 +129,10 @@ mod tests {
     }
 
     fn file_names(package: &Path) -> BTreeSet<OsString> {
-        fs::read_dir(package).unwrap().map(|entry| entry.unwrap().file_name()).filter(|name| name != "__pycache__").collect()
+        fs::read_dir(package)
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name())
+            .filter(|name| name != "__pycache__")
+            .collect()
     }
 }

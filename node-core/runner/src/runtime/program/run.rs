@@ -301,7 +301,7 @@ pub(super) async fn grant_rights(
     let RunContext { spec, instance, .. } = context;
     let token = programs.tokens.issue(ProgramIdentity::Agent(instance.identity()))?;
     command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
-python_library::provide(command, &programs.home).await?;
+    python_library::provide(command, &programs.home).await?;
 
     let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
     let scratch = files::scratch_of(&folder);
