@@ -30,8 +30,8 @@ const SCENES = [
   settings,
   overview,
   decisions,
-  calls,
   trouble,
+  calls,
   address,
 ];
 

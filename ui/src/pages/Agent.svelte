@@ -287,12 +287,7 @@
       >
     {:else if tab === "try"}
       <Section title="Make a call" card>
-        <Console
-          name={id}
-          runtime={agent.runtime}
-          {nodeName}
-          running={statusOf(agent) === "running"}
-        />
+        <Console name={id} {nodeName} running={statusOf(agent) === "running"} />
       </Section>
       {#if spec?.handoff.state && statusOf(agent) === "running"}
         <Section title="State" card><ExportedState name={id} /></Section>

@@ -79,8 +79,9 @@
 {/if}
 {#if acceptsCalls}<Methods name={group.id} />{/if}
 {#if agent.runtime.kind !== "project" && agent.runtime.kind !== "endpoint"}
-  <AgentCalls name={group.id} members={group.agents.map(({ id }) => id)} {nodeName} />
-  {#if singleName !== undefined}<AgentLocks name={singleName} {nodeName} />{/if}
+  {@const members = group.agents.map(({ id }) => id)}
+  <AgentCalls name={group.id} {members} {nodeName} />
+  <AgentLocks name={group.id} {members} {nodeName} />
 {/if}
 <Uptime {group} {range} onrange={(next) => (range = next)} />
 {#if singleName !== undefined && agent.runtime.kind === "project"}

@@ -2,14 +2,20 @@
 
 import { setTimeout as pause } from "node:timers/promises";
 
+import { waitUntil } from "../../support/seed.mjs";
 import { findSection, photograph, see, show } from "../camera.mjs";
-import { kitchen } from "../computers.mjs";
+import { kitchen, laptop } from "../computers.mjs";
 
 /** Time until the rates cover their whole period. */
 const RATE_MS = 12_000;
 
 export const pictures = {
   async calls(page) {
+    await laptop.restorePower();
+    await waitUntil("the laptop is back", async () =>
+      (await kitchen.call("node.list")).every(({ state }) => state === "alive"),
+    );
+
     await kitchen.run(`
       run() { name=$1 on=$2; shift 2; covey start $name --on $on --messages "$@"; }
       run prices attic -- python3 caller.py 0.4

@@ -2,20 +2,17 @@
 <script lang="ts">
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
-  import type { Runtime } from "$lib/ipc/bindings";
   import { followMethods } from "$lib/state/calls.svelte";
   import { route } from "$lib/state/route.svelte";
 
   import CallForm from "./CallForm.svelte";
-  import { knownMethods } from "./methods";
 
   type Props = {
     name: string;
-    runtime: Runtime;
     running: boolean;
     nodeName: (id: string) => string;
   };
-  const { name, runtime, running, nodeName }: Props = $props();
+  const { name, running, nodeName }: Props = $props();
 
   const linked = route().query["method"];
   /** Choice in the list; undefined for the first method. */
@@ -26,7 +23,10 @@
   let hasRun = $state(false);
   const profiles = followMethods(() => (hasRun ? name : undefined));
 
-  const methods = $derived(knownMethods(runtime, profiles.value ?? []));
+  /** Announced methods. A method that was merely called may be a typing error. */
+  const methods = $derived(
+    (profiles.value ?? []).filter(({ description, params }) => description !== "" || params !== ""),
+  );
   const known = $derived(methods.find(({ method }) => method === (chosen ?? method)));
   const options = $derived({
     ...Object.fromEntries(

@@ -7,8 +7,13 @@
   import { listOrCount } from "$lib/format/text";
   import { followLocks } from "$lib/state/calls.svelte";
 
-  type Props = { name: string; nodeName: (id: string) => string };
-  const { name, nodeName }: Props = $props();
+  type Props = {
+    name: string;
+    /** Names of the replicas, or only `name`. */
+    members: readonly string[];
+    nodeName: (id: string) => string;
+  };
+  const { name, members, nodeName }: Props = $props();
 
   const locks = followLocks(() => name);
   /** Most locks are held briefly. The card stays, so that the page does not jump. */
@@ -18,7 +23,7 @@
     if (locks.value?.length) hasSeenLock = true;
   });
 
-  const isOwn = ({ agent, session }: LeaseHolder) => agent && session === name;
+  const isOwn = ({ agent, session }: LeaseHolder) => agent && members.includes(session);
 
   function list(holders: readonly LeaseHolder[]): string {
     const names = new Set(holders.map((holder) => formatHolder(holder, nodeName)));

@@ -38,7 +38,7 @@ test("slow agent is told from those that wait for it or for a lock", () => {
   expect(labelsOf(agents, [edge("shop", "prices", SLOW)])).toEqual([
     "prices: Slow",
     "shop: Waits for prices",
-    "till: Waits for a lock",
+    "till: Waits for others",
   ]);
 });
 

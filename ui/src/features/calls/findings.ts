@@ -95,7 +95,7 @@ function delayOf(subject: CallGraphAgent, callees: readonly CallEdge[]): Finding
   if (costliest) return waitsFor(costliest.to);
 
   if (subject.own_us === null || meanUs - ownUs < SLOW_US) return undefined;
-  return waitsFor(callees.length === 0 ? "a lock" : "calls or locks");
+  return waitsFor("others");
 }
 
 const recentMean = ({ mean_us, idle_ms }: CallStats): number =>
