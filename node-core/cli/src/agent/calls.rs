@@ -41,15 +41,25 @@ pub(super) struct Cooperation {
 }
 
 impl Cooperation {
-    pub(super) async fn fetch(client: &Client, out: &Out, agent: &AgentView) -> Self {
+    /// Fetches the methods and the locks, and takes the calls from the result of [`graph_of`].
+    pub(super) async fn fetch(
+        client: &Client,
+        out: &Out,
+        agent: &AgentView,
+        graph: Option<&CallGraph>,
+    ) -> Self {
         let name = &agent.id;
         let methods = if agent.node.is_some() {
             fetch_part(client, out, "methods", GetAgentMethods { name: name.clone() }).await
         } else {
             None
         };
-        let calls = fetch_part(client, out, "calls", GetCalls { name: Some(name.clone()) }).await;
         let locks = fetch_part(client, out, "locks", GetAgentLocks { name: name.clone() }).await;
+
+        let mut calls = graph.cloned();
+        if let Some(calls) = &mut calls {
+            calls.narrow_to(name);
+        }
 
         Self { methods, calls, locks }
     }
@@ -74,6 +84,11 @@ impl Cooperation {
         }
         paragraphs
     }
+}
+
+/// Fetches the calls of an agent and all its replicas at once, because the request asks every node.
+pub(super) async fn graph_of(client: &Client, out: &Out, name: &Name) -> Option<CallGraph> {
+    fetch_part(client, out, "calls", GetCalls { name: Some(name.clone()) }).await
 }
 
 /// Sends a request. A failure is only noted, so that the rest of the agent is still shown.

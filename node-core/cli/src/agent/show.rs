@@ -18,7 +18,11 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::{
-    addresses_at, agent_table, calls::Cooperation, instances, services::service_table, traffic,
+    addresses_at, agent_table,
+    calls::{self, Cooperation},
+    instances,
+    services::service_table,
+    traffic,
 };
 use crate::{
     CliError, CliResult, backup_age,
@@ -51,12 +55,13 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         return Err(CliError::Failed(format!("there is no agent {name}; `covey ls` lists all")));
     };
 
+    let graph = calls::graph_of(client, out, name).await;
     let mut details = Vec::new();
     for agent in &agents {
         let lease = client.request(&GetAgentLease { name: agent.id.clone() }).await?;
         let services = services_of(client, out, agent).await;
         let mounts = mounts_of(client, out, agent).await;
-        let cooperation = Cooperation::fetch(client, out, agent).await;
+        let cooperation = Cooperation::fetch(client, out, agent, graph.as_ref()).await;
         details.push(AgentDetails { agent, lease, services, mounts, cooperation });
     }
 
@@ -84,7 +89,12 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         parts.extend(agents.iter().filter_map(slowdown_line));
 
         for replica in &details {
-            parts.extend(replica.cooperation.paragraphs(&names));
+            let paragraphs = replica.cooperation.paragraphs(&names);
+            if details.len() > 1 && !paragraphs.is_empty() {
+                parts.push(format!("Replica {}:", replica.agent.id));
+            }
+            parts.extend(paragraphs);
+
             if let Some(lease) = &replica.lease {
                 parts.push(lease_line(lease, &names));
             }

@@ -95,7 +95,7 @@ pub struct CallGraphAgent {
 
 impl CallGraph {
     /// Keeps only the edges from and to an agent or its replicas, and the agents at their ends.
-    pub(crate) fn narrow_to(&mut self, name: &Name) {
+    pub fn narrow_to(&mut self, name: &Name) {
         let instances: BTreeSet<&Name> = self
             .agents
             .iter()
