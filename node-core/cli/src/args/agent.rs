@@ -55,7 +55,8 @@ pub(crate) enum EverydayVerb {
     },
     /// Restart agents
     ///
-    /// Volumes and data folders are kept, and so is the state of an agent with `--keep-state`. A program keeps the files that it was sent: `covey start --replace` sends your edits.
+    /// Volumes and data folders are kept, and so is the state of an agent with `--keep-state`.
+    /// A program keeps the files that it was sent: `covey start --replace` sends your edits.
     Restart {
         /// Names of the agents
         #[arg(value_name = "AGENT", required = true)]
