@@ -9,7 +9,7 @@ mod listing;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fs::{self, File, Metadata},
+    fs::{self, Metadata},
     io,
     path::{Path, PathBuf},
 };
@@ -158,9 +158,7 @@ fn hash_file(path: &Path, metadata: &Metadata) -> io::Result<String> {
         return Ok(format!("{} {:?}", metadata.len(), metadata.modified()?));
     }
 
-    let mut hasher = blake3::Hasher::new();
-    io::copy(&mut File::open(path)?, &mut hasher)?;
-    Ok(hasher.finalize().to_string())
+    Ok(blake3::hash(&fs::read(path)?).to_string())
 }
 
 fn records_path(control: &Control, name: &Name) -> PathBuf {
