@@ -6,13 +6,13 @@ order it. The notices of each method or topic therefore run one after the other,
 
 from __future__ import annotations
 
-import contextvars
 import inspect
 import os
 import sys
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor, wait
-from typing import Any, Callable, NoReturn
+from functools import partial
+from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from . import _connection, _json
 from ._connection import Call, check_size, handled_call
@@ -20,7 +20,10 @@ from ._errors import METHOD_NOT_FOUND, BadCall, to_rpc
 from ._handler import Handler, Method
 from ._pipe import Message
 from ._state import State
-from ._threads import event_loop, spawn
+from ._threads import event_loop, post, spawn
+
+if TYPE_CHECKING:
+    from asyncio import Task
 
 Reply = Callable[[bytes], object]
 
@@ -49,7 +52,8 @@ class Dispatcher:
         self._pool = ThreadPoolExecutor(1 if concurrency == 1 else MAX_THREADS)
         self._lanes: dict[Handler, ThreadPoolExecutor] = {}
         self._notices: set[Future[None]] = set()
-        self._tasks: set[Future[None]] = set()
+        # The event loop keeps only weak references to its tasks.
+        self._tasks: set[Task[None]] = set()
         self._is_stopping = False
 
     def announce(self, message: Message, reply: Reply) -> None:
@@ -82,7 +86,7 @@ class Dispatcher:
         elif "id" not in message:
             self._enqueue(handler, message, reply)
         elif handler.is_async and self._concurrency > 1:
-            _track(self._tasks, _on_loop(_run_async(handler, message, reply)))
+            post(partial(self._start_task, handler, message, reply))
         else:
             self._pool.submit(_run, handler, message, reply)
 
@@ -92,9 +96,19 @@ class Dispatcher:
 
     def close(self) -> None:
         """Waits for all handlers."""
-        wait(self._tasks.copy())
         for executor in (self._pool, *self._lanes.values()):
             executor.shutdown()
+        if any(handler.is_async for handler in self._handlers.values()):
+            _on_loop(self._finish_tasks()).result()
+
+    def _start_task(self, handler: Handler, message: Message, reply: Reply) -> None:
+        task = event_loop().create_task(_run_async(handler, message, reply))
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def _finish_tasks(self) -> None:
+        for task in list(self._tasks):
+            await task
 
     def _find(self, message: Message) -> Handler | None:
         if message["method"] == "topic.message":
@@ -115,7 +129,9 @@ class Dispatcher:
 
         if handler not in self._lanes:
             self._lanes[handler] = self._pool if self._concurrency == 1 else ThreadPoolExecutor(1)
-        _track(self._notices, self._lanes[handler].submit(_run, handler, message, reply))
+        notice = self._lanes[handler].submit(_run, handler, message, reply)
+        self._notices.add(notice)
+        notice.add_done_callback(self._notices.discard)
 
     def _export(self, message: Message, earlier_notices: set[Future[None]], reply: Reply) -> None:
         # Before a move, the node waits for the calls, but takes a delivered notice for done.
@@ -150,16 +166,10 @@ class Dispatcher:
         threading.Thread(target=run, daemon=True).start()
 
 
-def _track(futures: set[Future[None]], future: Future[None]) -> None:
-    futures.add(future)
-    future.add_done_callback(futures.discard)
-
-
 def _on_loop(coroutine: Any) -> Future[None]:
     import asyncio
 
-    # In a test, the caller runs in this process, and the handler must not inherit its locks.
-    return contextvars.Context().run(asyncio.run_coroutine_threadsafe, coroutine, event_loop())
+    return asyncio.run_coroutine_threadsafe(coroutine, event_loop())
 
 
 def _run(handler: Handler, message: Message, reply: Reply) -> None:

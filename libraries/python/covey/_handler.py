@@ -35,8 +35,8 @@ class Subscription(Handler):
     """A function that gets the body of a message, converted to the type of its parameter."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
-        name = next(iter(inspect.signature(function).parameters), None)
-        if name is None:
+        name = next(iter(inspect.signature(function).parameters), "")
+        if not name:
             raise TypeError(f"{function.__name__}() needs a parameter for the message")
 
         hint = typing.get_type_hints(function).get(name, Any)

@@ -19,6 +19,7 @@ from typing import Any, Callable
 
 from ._connection import Connection, encode_request, handled_call
 from ._errors import Error, from_api
+from ._threads import event_loop, is_on_loop, post
 
 Message = dict[str, Any]
 
@@ -44,6 +45,7 @@ class Pipe(Connection):
             sys.stdout.reconfigure(line_buffering=True)
 
         self._output_mutex = threading.Lock()
+        self._batch: list[bytes] = []
         self._process = os.getpid()
         self._ids = itertools.count(1)
         # Guards the fields below.
@@ -56,6 +58,19 @@ class Pipe(Connection):
         self.write(b"")
 
     def write(self, line: bytes) -> None:
+        if not is_on_loop():
+            return self._write_now(line)
+
+        # The lines of one turn of the event loop share a system call.
+        if not self._batch:
+            event_loop().call_soon(self._write_batch)
+        self._batch.append(line)
+
+    def _write_batch(self) -> None:
+        lines, self._batch = self._batch, []
+        self._write_now(b"\n".join(lines))
+
+    def _write_now(self, line: bytes) -> None:
         # If the node is gone, the input ends too, which stops the agent.
         with self._output_mutex, suppress(BrokenPipeError):
             self._output.write(line + b"\n")
@@ -86,12 +101,15 @@ class Pipe(Connection):
 
         loop = asyncio.get_running_loop()
         future: asyncio.Future[Message] = loop.create_future()
+        is_handler = is_on_loop()
 
         def settle(answer: Message) -> None:
             if not future.cancelled():
                 future.set_result(answer)
 
         def wake(answer: Message) -> None:
+            if is_handler:
+                return post(lambda: settle(answer))
             # The loop of an `asyncio.run` may have closed since.
             with suppress(RuntimeError):
                 loop.call_soon_threadsafe(settle, answer)

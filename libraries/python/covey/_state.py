@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import threading
 from collections import deque
-from typing import Any, Callable, Generic, TypeVar
+from typing import Any, Callable, Generic, TypeVar, cast
 
 from . import _json
 
@@ -30,7 +30,7 @@ class State(Generic[T]):
         # Refuses now what could not be restored after a failover.
         _json.schema(kind)
 
-        self._hints = _json.field_hints(kind)
+        self._hints = _json.field_hints(cast(Any, kind))
         # Fields that another version of the agent has stored, kept for a rollback.
         self._unknown: dict[str, Any] = {}
         self._mutex = threading.Lock()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextvars
 import threading
+from collections import deque
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Callable, TypeVar
 
@@ -18,6 +19,8 @@ T = TypeVar("T")
 _loop: AbstractEventLoop | None = None
 _loop_thread: threading.Thread | None = None
 _loop_mutex = threading.Lock()
+_posted: deque[Callable[[], object]] = deque()
+_is_waking = False
 
 
 def event_loop() -> AbstractEventLoop:
@@ -33,9 +36,31 @@ def event_loop() -> AbstractEventLoop:
         return _loop
 
 
+def is_on_loop() -> bool:
+    return threading.current_thread() is _loop_thread
+
+
+def post(work: Callable[[], object]) -> None:
+    """Runs `work` on the event loop. Waking that costs a system call, which a burst shares."""
+    global _is_waking
+    _posted.append(work)
+    if not _is_waking:
+        _is_waking = True
+        # In a test, the caller runs in this process, and a handler must not inherit its locks.
+        event_loop().call_soon_threadsafe(_run_posted, context=contextvars.Context())
+
+
+def _run_posted() -> None:
+    global _is_waking
+    # Whatever is posted after this line wakes the loop again.
+    _is_waking = False
+    while _posted:
+        _posted.popleft()()
+
+
 def forbid_blocking(alternative: str) -> None:
     """Raises in an `async` handler, where waiting would hold up all the others."""
-    if threading.current_thread() is _loop_thread:
+    if is_on_loop():
         raise RuntimeError(f"in an async function, write `{alternative}`")
 
 
