@@ -92,7 +92,7 @@ pub(super) async fn change(
 }
 
 /// Waits until the agent is no longer active, or no longer listed.
-pub(super) async fn wait_for_stop(
+async fn wait_for_stop(
     client: &Client,
     out: &Out,
     before: &AgentView,

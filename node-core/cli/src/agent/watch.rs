@@ -9,7 +9,7 @@ mod progress;
 use std::{path::Path, time::Duration};
 
 use covey_node::control::{
-    ErrorCode, GetStatus, RestartAgent, ResumeAgent, Sources, StopAgent, UpdateAgent,
+    ErrorCode, GetStatus, RestartAgent, ResumeAgent, Sources,  UpdateAgent,
 };
 use covey_os::clock;
 use covey_types::{
@@ -20,8 +20,8 @@ use tokio::time::sleep;
 
 use self::{files::WatchedFiles, progress::Progress};
 use super::{
-    START_MARGIN, choose_pin, complete_spec, edits, instances, is_running, lifecycle, log, submit,
-    wait_for,
+     choose_pin, complete_spec, edits, instances,   log, submit,
+    
 };
 use crate::{
     CliError, CliResult,
@@ -158,26 +158,13 @@ impl<'a> Watch<'a> {
         self.notes = notes;
         complete_spec(self.client, self.args, spec).await?;
 
-        // Only a running agent passes its state on to a new version.
-        if spec.handoff.state {
-            for agent in instances(self.client, &self.name).await? {
-                if !agent.should_run && agent.phase.is_none() {
-                    self.client.request(&ResumeAgent { name: agent.id.clone() }).await?;
-                    // If the old version can't run, the new one is needed all the more.
-                    let _ =
-                        wait_for(self.client, self.out, &agent.id, None, START_MARGIN, is_running)
-                            .await;
-                }
-            }
-        }
-
         self.progress.remember_instances().await
     }
 
     /// Makes the version that was just sent take effect now.
     async fn activate(&mut self, spec: &AgentSpec, sources: Sources) -> CliResult<()> {
         let name = self.name.clone();
-        let was_up = self.progress.was_up(spec.handoff.state);
+        let was_up = self.progress.was_up();
         self.progress.refresh().await?;
 
         if self.progress.is_stopped() {
@@ -189,28 +176,14 @@ impl<'a> Watch<'a> {
                 self.client.request(&RestartAgent { name }).await?;
             }
         } else if was_up && runs_in_place(spec) {
-            self.reload(spec).await?;
+            // The program reads its files in place, so an edit doesn't change its specification.
+            self.client.request(&RestartAgent { name }).await?;
         } else if was_up {
             self.progress.keep_instances();
         }
 
         edits::record(self.client, &self.name, sources).await;
         Ok(())
-    }
-
-    /// Restarts a program that reads its files in place, whose specification an edit doesn't change.
-    async fn reload(&self, spec: &AgentSpec) -> CliResult<()> {
-        let name = self.name.clone();
-        if !spec.handoff.state {
-            return self.client.request(&RestartAgent { name }).await;
-        }
-
-        // A restart would drop the state.
-        self.client.request(&StopAgent { name: name.clone() }).await?;
-        for agent in instances(self.client, &name).await? {
-            lifecycle::wait_for_stop(self.client, self.out, &agent, None).await?;
-        }
-        self.client.request(&ResumeAgent { name }).await
     }
 }
 

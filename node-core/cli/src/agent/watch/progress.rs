@@ -66,13 +66,13 @@ impl<'a> Progress<'a> {
     }
 
     /// Returns `true` if the agent was up before the latest save, so that the node has not restarted
-    /// it. An agent with state counts as up between two crashes too.
-    pub(super) fn was_up(&self, has_state: bool) -> bool {
+    /// it.
+    pub(super) fn was_up(&self) -> bool {
         self.outdated
             .iter()
             .filter(|agent| agent.should_run)
             .filter_map(|agent| agent.phase)
-            .any(|phase| phase.is_active() || (has_state && phase == AgentPhase::BackingOff))
+            .any(AgentPhase::is_active)
     }
 
     pub(super) fn is_stopped(&self) -> bool {

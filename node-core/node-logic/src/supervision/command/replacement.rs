@@ -7,7 +7,7 @@
 //! agent would not find its data.
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, ContinuityError, Intent, SpecError, image::ServiceImages},
+    agent::{AgentSpec, ContinuityError, Intent, SpecError, image::ServiceImages},
     certificate::Role,
     event::EventKind,
     ids::{Name, NodeId},
@@ -141,15 +141,9 @@ impl Supervision {
     ) -> EditPlan {
         let actor = restart.owner;
         let update = Update::of(view.gossip, &spec.name);
-
-        // A restart drops the state. An agent with state therefore counts as up between two crashes
-        // too, so that the version that mends it gets the state.
-        let counts_as_active = |phase: AgentPhase| {
-            phase.is_active() || (phase == AgentPhase::BackingOff && previous.spec.handoff.state)
-        };
         let has_active_instance = previous.spec.instances().any(|instance| {
             self.host_of(&instance, view)
-                .is_some_and(|(_, status)| counts_as_active(status.phase))
+                .is_some_and(|(_, status)| status.phase.is_active())
         });
         let is_up = restart.run && previous.intent.run && has_active_instance;
         let keeps_pin = restart.pin == previous.intent.pin;
