@@ -8,9 +8,7 @@ mod progress;
 
 use std::{path::Path, time::Duration};
 
-use covey_node::control::{
-    ErrorCode, GetStatus, RestartAgent, ResumeAgent, Sources,  UpdateAgent,
-};
+use covey_node::control::{ErrorCode, GetStatus, RestartAgent, ResumeAgent, Sources, UpdateAgent};
 use covey_os::clock;
 use covey_types::{
     Name, Wall,
@@ -19,10 +17,7 @@ use covey_types::{
 use tokio::time::sleep;
 
 use self::{files::WatchedFiles, progress::Progress};
-use super::{
-     choose_pin, complete_spec, edits, instances,   log, submit,
-    
-};
+use super::{choose_pin, complete_spec, edits, instances, log, submit};
 use crate::{
     CliError, CliResult,
     args::{LogsArgs, StartArgs},
