@@ -426,6 +426,27 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         })
     }
 
+    /// Waits until calls to `name` reach its instance `epoch`.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::request_route`].
+    pub(crate) async fn await_instance(
+        &self,
+        name: &Name,
+        epoch: Epoch,
+        timeout: Duration,
+    ) -> Result<(), AgentCallError> {
+        let deadline = Instant::now() + timeout;
+        let mut route = self.request_route(name, PreviousAttempt::Nothing, deadline).await?;
+        while route.epoch != epoch {
+            route = self
+                .request_route(name, PreviousAttempt::NotHere(route), deadline)
+                .await?;
+        }
+        Ok(())
+    }
+
     /// Returns the agents on this node.
     pub(crate) fn agents(&self) -> &A {
         &self.shared.agents

@@ -107,7 +107,11 @@ class Client(unittest.TestCase):
         for starts, line in enumerate([f"move ann {THERE}", "restart ann", update], start=2):
             succeed(line)
             until(lambda: covey.call("ann", "remember")[0] == starts)
-            self.assertEqual(covey.call("ann", "remember"), [starts, 1])
+            self.assertEqual(covey.call("ann", "remember"), [starts, starts - 1])
+            self.assertEqual(covey.publish("news", 0), 3)
+
+        # A subscription that fails ends the agent, which a restart would hide.
+        self.assertNotIn("covey.Error", command("logs ann").stdout)
 
 
 unittest.main(argv=["client.py"])

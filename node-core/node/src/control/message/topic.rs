@@ -102,6 +102,17 @@ pub(crate) async fn subscribe(caller: &Caller, request: Subscribe) -> ApiResult<
     let group = topic_group(&request.topic)?;
     let metadata = Default::default();
 
+    // An agent subscribes as it starts, but a subscription belongs to the instance that owns the
+    // name. Until this instance does, we would fail, or subscribe its predecessor.
+    if let Some(instance) = caller.agent() {
+        let timeout = call_timeout(None, caller)?;
+        caller
+            .messages()
+            .rpc
+            .await_instance(&instance.name, instance.epoch, timeout)
+            .await?;
+    }
+
     caller
         .messages()
         .change_group(NameCommand::Join { group, agent, metadata })
