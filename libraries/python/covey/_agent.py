@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import os
 import sys
 from collections.abc import Awaitable
@@ -47,6 +48,7 @@ class Agent:
         self._background: list[Callable[[], Any]] = []
         self._state: State[Any] | None = None
         self._is_running = False
+        atexit.register(_remind_of_run)
 
     def method(self, function: Function) -> Function:
         """Lets others call the function by its name. Its type hints check the arguments."""
@@ -160,6 +162,12 @@ class Agent:
     def _check_not_running(self) -> None:
         if self._is_running:
             raise RuntimeError("declare everything before agent.run()")
+
+
+def _remind_of_run() -> None:
+    # `run` removes the variable, and `last_value` exists after an uncaught exception.
+    if "COVEY_MESSAGES" in os.environ and not hasattr(sys, "last_value"):
+        print("This program has ended without calling agent.run().", file=sys.stderr)
 
 
 def _check_name(name: object, usage: str) -> None:

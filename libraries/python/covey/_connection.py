@@ -6,7 +6,9 @@ A running agent uses its standard input and output, any other program uses HTTP,
 
 from __future__ import annotations
 
+import json
 import os
+import re
 from abc import ABC, abstractmethod
 from contextvars import ContextVar
 from typing import Any, NamedTuple
@@ -17,6 +19,7 @@ from ._threads import in_thread
 
 # Bytes of the parameters of a call, and of its result.
 MAX_MESSAGE_SIZE = 1 << 20
+_LONG_NUMBER = re.compile(rb"\d{19}")
 
 
 class Call(NamedTuple):
@@ -81,12 +84,20 @@ def connect(address: str | os.PathLike[str] | None = None, *, token: str | None 
 
 
 def encode_request(request: dict[str, Any]) -> bytes:
-    return check_size(_json.encode(request).encode(), "The request", "message_too_large")
+    return check_message(_json.encode(request).encode(), "The request", "message_too_large")
 
 
-def check_size(data: bytes, what: str, code: str) -> bytes:
-    """Returns `data` if it fits into a message."""
+def check_message(data: bytes, what: str, code: str) -> bytes:
+    """Returns `data` if a message can carry it unchanged."""
     if len(data) > MAX_MESSAGE_SIZE:
         limit = f"the limit is {MAX_MESSAGE_SIZE:,}. Send it in parts."
         raise Error(f"{what} has {len(data):,} bytes, but {limit}", code)
+
+    if _LONG_NUMBER.search(data):
+        json.loads(data, parse_int=_check_integer)
     return data
+
+
+def _check_integer(digits: str) -> None:
+    if not -(2**63) <= int(digits) < 2**64:
+        raise ValueError("Covey would round an integer of more than 64 bits: send it as text")

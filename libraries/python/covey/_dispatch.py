@@ -15,7 +15,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, NoReturn
 
 from . import _connection, _json
-from ._connection import Call, check_size, handled_call
+from ._connection import Call, check_message, handled_call
 from ._errors import METHOD_NOT_FOUND, BadCall, to_rpc
 from ._handler import Handler, Method
 from ._pipe import Message
@@ -139,7 +139,7 @@ class Dispatcher:
             wait(earlier_notices)
 
         try:
-            reply(_answer(message, b"result", self._state._snapshot().encode()))
+            reply(_answer(message, b"result", self._state._snapshot()))
         except Exception as error:
             _fail(message, error, reply)
 
@@ -197,7 +197,7 @@ def _start(handler: Handler, message: Message) -> Any:
 def _succeed(handler: Handler, message: Message, result: Any, reply: Reply) -> None:
     if "id" in message:
         data = _json.encode(handler.write(message.get("params"), result)).encode()
-        reply(_answer(message, b"result", check_size(data, "The result", "answer_too_large")))
+        reply(_answer(message, b"result", check_message(data, "The result", "answer_too_large")))
 
 
 def _fail(message: Message, error: BaseException, reply: Reply) -> None:

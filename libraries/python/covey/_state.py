@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 import threading
 from collections import deque
 from typing import Any, Callable, Generic, TypeVar, cast
@@ -13,6 +14,8 @@ T = TypeVar("T")
 
 # Seconds after which we take a wait for the state to be a deadlock.
 WAIT_TIMEOUT = 10
+# Bytes of JSON up to which we can afford to encode the state after each block.
+MAX_CHECKED_SIZE = 32_000
 
 
 @dataclasses.dataclass
@@ -37,6 +40,10 @@ class State(Generic[T]):
         self._owner: int | None = None
         self._is_dirty = False
         self._on_dirty: Callable[[], None] | None = None
+        # The latest encoding, while the state is small enough for each block to renew it.
+        self._checked: bytes | None = None
+        self._is_unsavable = False
+        self._encode()
 
     def __enter__(self) -> T:
         if self._on_dirty is None:
@@ -47,10 +54,33 @@ class State(Generic[T]):
 
     def __exit__(self, *exception: object) -> None:
         was_dirty, self._is_dirty = self._is_dirty, True
-        self._release()
+        try:
+            if self._checked or self._is_unsavable:
+                self._check()
+        finally:
+            self._release()
+            if not was_dirty and self._on_dirty:
+                self._on_dirty()
 
-        if not was_dirty and self._on_dirty:
-            self._on_dirty()
+    def _check(self) -> None:
+        """Fails a block whose changes can't be saved, so that nobody relies on them."""
+        try:
+            self._encode()
+        except (TypeError, ValueError) as error:
+            if not self._checked:
+                raise TypeError(f"the state can't be saved: {error}") from None
+
+            self._restore(json.loads(self._checked))
+            raise TypeError(f"this block's changes to the state are undone: {error}") from None
+
+    def _encode(self) -> bytes:
+        self._is_unsavable = True
+        fields = {name: getattr(self._value, name) for name in self._hints}
+        data = _json.encode({**self._unknown, **fields}).encode()
+
+        self._is_unsavable = False
+        self._checked = data if len(data) <= MAX_CHECKED_SIZE else None
+        return data
 
     def _acquire(self) -> None:
         if self._owner == threading.get_ident() or not self._mutex.acquire(timeout=WAIT_TIMEOUT):
@@ -61,13 +91,12 @@ class State(Generic[T]):
         self._owner = None
         self._mutex.release()
 
-    def _snapshot(self) -> str:
+    def _snapshot(self) -> bytes:
         """Returns the value between two blocks, as JSON."""
         self._acquire()
         try:
             self._is_dirty = False
-            fields = {name: getattr(self._value, name) for name in self._hints}
-            return _json.encode({**self._unknown, **fields})
+            return self._encode()
         finally:
             self._release()
 
@@ -88,3 +117,5 @@ class State(Generic[T]):
                 default.extend(value)
             else:
                 object.__setattr__(self._value, name, value)
+
+        self._encode()

@@ -143,7 +143,8 @@ class Cluster(_connection.Connection):
         if command not in self.commands:
             raise Error(f"Add {command} to `commands` of the test's cluster.", "unknown_command")
 
-        return _json.plain(self.commands[command](json.loads(_connection.encode_request(params))))
+        result = self.commands[command](_relay(_connection.encode_request(params)))
+        return _relay(_json.encode(result))
 
     def _dispatcher(self, name: str) -> Dispatcher:
         if name not in self._instances:
@@ -226,6 +227,11 @@ class Cluster(_connection.Connection):
                 raise _rejection("too_large")
 
             self._variables[name] = {"value": value, "version": next(self._revisions)}
+
+
+def _relay(text: str | bytes) -> Any:
+    """Reads JSON as it leaves a node, which sorts the keys of objects."""
+    return json.loads(text, object_hook=lambda members: dict(sorted(members.items())))
 
 
 def _error(code: str, what: str, **details: Any) -> Error:

@@ -75,7 +75,7 @@ class Methods(InCluster):
             self.cluster.stub("shop", book=book)
 
     def test_result_that_is_no_json_is_an_error(self):
-        for result in (b"bytes", float("nan"), "\udc80"):
+        for result in (b"bytes", float("nan"), "\udc80", [2**70]):
             self.cluster.stub("shop", get=lambda: result)
             self.assertRaises(covey.RemoteError, covey.call, "shop", "get")
 
@@ -250,6 +250,30 @@ class State(InCluster):
 
         with self.start_hall() as after:
             self.assertEqual(repr(after), repr(before))
+
+    def test_block_that_cannot_be_saved_fails_and_is_undone(self):
+        state = self.start_hall()
+        with state as hall:
+            hall.takings = 1
+
+        with self.assertRaisesRegex(TypeError, "undone"), state as hall:
+            hall.seats[1].append(datetime.date.min)
+            hall.takings = 2
+
+        with self.start_hall() as hall:
+            self.assertEqual(hall, Hall(takings=1))
+
+    def test_large_state_that_cannot_be_saved_confirms_no_further_change(self):
+        state = self.start_hall()
+        for entry in ("x" * 50_000, datetime.date.min):
+            with state as hall:
+                hall.recent.append((entry, 1))
+
+        self.assertRaises(covey.RemoteError, self.start_hall)
+        with self.assertRaisesRegex(TypeError, "can't be saved"), state as hall:
+            hall.takings = 1
+        with state as hall:
+            hall.recent.pop()
 
     def test_state_cannot_be_changed_before_it_is_restored(self):
         self.assertRaisesRegex(RuntimeError, "in handlers", covey.Agent().state(Hall).__enter__)

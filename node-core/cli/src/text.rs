@@ -248,7 +248,7 @@ pub(super) const MISSING_MODULE_ADVICE: &str = "If the module is yours, send its
 fn exit_advice(exit: &AgentExit) -> Option<&'static str> {
     let mentions = |part: &str| exit.tail.iter().any(|line| line.contains(part));
 
-    if exit.reason == (ExitReason::Exited { code: 0 }) {
+    if exit.reason == (ExitReason::Exited { code: 0 }) && !mentions("agent.run()") {
         Some(
             "If it's a server, it probably went into the background. Keep it in the foreground, as \
              with `nginx -g 'daemon off;'`. For a command that finishes, use `covey run`.",
