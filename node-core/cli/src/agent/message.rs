@@ -14,7 +14,7 @@ use covey_node::{
 };
 use covey_os::entropy;
 use covey_types::{
-    Name,
+    Name, NodeId,
     ids::{SpanId, TraceId},
     trace::TraceContext,
 };
@@ -52,9 +52,8 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
         let name = call.name.clone();
         let result = client.request_within(&NotifyAgent(call), limit).await?;
         let duration = text::span(Duration::from_micros(result.duration_us));
-        out.result(&result, || {
-            format!("delivered to {name} on computer {} in {duration}", result.node.short())
-        });
+        let computer = computer_name(client, out, result.node).await;
+        out.result(&result, || format!("delivered to {name} on {computer} in {duration}"));
         return Ok(());
     }
 
@@ -65,7 +64,7 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
     }
 
     let response = client.request_within(&call, limit).await?;
-    print_response(out, &response);
+    print_response(client, out, &response).await;
     Ok(())
 }
 
@@ -93,7 +92,7 @@ pub(super) async fn result(
 
     let response = response_of(&state)?;
     if !out.json {
-        print_response(out, response);
+        print_response(client, out, response).await;
     }
     Ok(())
 }
@@ -107,7 +106,7 @@ fn response_of(state: &CallState) -> CliResult<&CallAnswer> {
     }
 }
 
-fn print_response(out: &Out, response: &CallAnswer) {
+async fn print_response(client: &Client, out: &Out, response: &CallAnswer) {
     if out.json {
         out.result(response, String::new);
         return;
@@ -115,7 +114,13 @@ fn print_response(out: &Out, response: &CallAnswer) {
 
     out.text(&format!("{:#}", response.value));
     let duration = text::span(Duration::from_micros(response.duration_us));
-    out.note(&format!("computer {} answered in {duration}", response.node.short()));
+    let computer = computer_name(client, out, response.node).await;
+    out.note(&format!("{computer} answered in {duration}"));
+}
+
+/// Returns the name of a computer, or its id: a call that has succeeded must not fail over this.
+async fn computer_name(client: &Client, out: &Out, node: NodeId) -> String {
+    node::names_for(client, out).await.unwrap_or_default().of(node)
 }
 
 /// Sends one message to many agents, and prints the outcome for each of them.

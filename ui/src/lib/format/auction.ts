@@ -103,7 +103,7 @@ export function describePayment(
 ): string {
   const [payer, payee] = [accountTitle(from, personName), formatAccount(to, personName)];
   return {
-    payment: `${payer} ${verbFor(payer, "pay")} ${payee}`,
+    payment: `${payer} ${verbFor(payer, "pay")} ${to === "fees" ? "a fee" : payee}`,
     refund: `Returned to ${payee}`,
     forfeit: `${payer} ${verbFor(payer, "lose")} the deposit`,
   }[reason];

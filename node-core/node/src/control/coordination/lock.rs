@@ -130,6 +130,7 @@ pub(crate) async fn renew(caller: &Caller, request: RenewLease) -> ApiResult<()>
 
 pub(crate) async fn release(caller: &Caller, request: ReleaseLease) -> ApiResult<()> {
     let ReleaseLease { lock, token, key } = request;
+    let _waiting = caller.begin_wait();
     propose(caller, CoordinationCommand::Release { lock, token }, key).await?;
     Ok(())
 }
