@@ -119,7 +119,7 @@ class Agent:
         if not os.environ.pop("COVEY_MESSAGES", None):
             script = os.path.basename(sys.argv[0])
             command = f"covey start {self.name or 'NAME'} --messages -- python3 {script}"
-            sys.exit(f"This program is an agent. Start it with: {command}")
+            sys.exit(f"Error: this program is an agent. Start it with: {command}")
 
         pipe = Pipe()
         dispatcher = self._dispatcher(lambda: pipe.write(b'{"method":"covey/changed"}'))
@@ -129,7 +129,7 @@ class Agent:
             if message["method"] == "initialize":
                 keeps_state = message["params"]["keeps_state"]
                 if self._state and not keeps_state:
-                    sys.exit("This agent has a state. Start it with --keep-state.")
+                    sys.exit("Error: this agent has a state. Start it with --keep-state.")
 
                 dispatcher.announce(message, pipe.write)
                 if not keeps_state:
@@ -167,7 +167,7 @@ class Agent:
 def _remind_of_run() -> None:
     # `run` removes the variable, and `last_value` exists after an uncaught exception.
     if "COVEY_MESSAGES" in os.environ and not hasattr(sys, "last_value"):
-        print("This program has ended without calling agent.run().", file=sys.stderr)
+        print("Error: this program has ended without calling agent.run().", file=sys.stderr)
 
 
 def _check_name(name: object, usage: str) -> None:

@@ -5,6 +5,9 @@ import contextlib
 import datetime
 import enum
 import io
+import os
+import subprocess
+import sys
 import threading
 import unittest
 from collections import defaultdict, deque
@@ -293,3 +296,20 @@ class State(InCluster):
         params = {"session": 1, "round": 1, "subject": "Go?", "deadline": 0}
 
         self.assertEqual(people.vote({**params, "body": {"options": ["go"]}}), {"option": "go"})
+
+
+class Start(unittest.TestCase):
+    def test_agent_names_what_its_start_lacks(self):
+        greeter = (EXAMPLES / "python/agent.py").read_text()
+        initialize = '{"id": 0, "method": "initialize", "params": {"keeps_state": false}}\n'
+
+        for code, variables, missing in [
+            (greeter, {}, "--messages"),
+            (greeter, {"COVEY_MESSAGES": "1"}, "--keep-state"),
+            (greeter.replace("agent.run()", ""), {"COVEY_MESSAGES": "1"}, "agent.run()"),
+        ]:
+            command, environment = [sys.executable, "-Bc", code], {**os.environ, **variables}
+            run = subprocess.run(
+                command, input=initialize, env=environment, capture_output=True, text=True
+            )
+            self.assertIn(missing, run.stderr)

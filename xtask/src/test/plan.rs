@@ -153,6 +153,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::panel::", Load::ONE_CORE),
         ("::content::", Load::ONE_CORE),
         ("::cooperating_agents::", Load::Percent(66)),
+        ("::python_library::", Load::Percent(66)),
         ("::seats::", Load::Percent(66)),
         ("::coordination::", Load::Percent(66)),
         ("::histories::", Load::Percent(66)),

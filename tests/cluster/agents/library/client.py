@@ -36,14 +36,6 @@ def setUpModule():
 
 
 class Client(unittest.TestCase):
-    def test_missing_option_is_named(self):
-        self.assertIn(
-            "--keep-state", command("start lost --messages -- python3 clumsy.py 1").stderr
-        )
-        command("start deaf -- python3 clumsy.py 1")
-        until(lambda: "--messages" in command("logs deaf").stdout)
-        succeed("rm lost deaf")
-
     def test_wrong_arguments(self):
         with self.assertRaisesRegex(covey.RemoteError, "b must be int, not 'two'"):
             covey.call("bob", "divide", a=1, b="two")
