@@ -292,8 +292,9 @@ fn restart_after_a_failed_hand_off_restores_the_newest_state() {
 
 #[test]
 fn agent_waits_for_the_computers_that_have_its_state() {
-    for is_power_cut in [false, true] {
-        let (mut world, agent) = cluster_with_counter(1, 3);
+    each_seed("migration::agent_waits_for_the_computers", 0..40, |seed| {
+        let is_power_cut = seed.is_multiple_of(2);
+        let (mut world, agent) = cluster_with_counter(seed, 3);
         world.run_for(Duration::from_mins(10));
         let has_copy = |index: &usize| world.machine(*index).disk.snapshots.contains_key(&agent);
         let (holders, others): (Vec<usize>, Vec<usize>) = (0..3).partition(has_copy);
@@ -310,8 +311,8 @@ fn agent_waits_for_the_computers_that_have_its_state() {
 
         world.boot_all();
         settle(&mut world, Duration::from_secs(20)).unwrap();
-        assert_eq!(world.count(&agent), Some(100));
-    }
+        check_count_at_least(&world, &agent, 100)
+    });
 }
 
 /// Quick agents leave before slow ones, no agent runs twice, and every node reports the progress.

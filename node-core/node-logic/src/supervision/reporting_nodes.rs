@@ -31,6 +31,8 @@ pub struct ReportingNodes {
     /// Stacks of containers whose node has just restarted, and has not yet reported whether they
     /// still run.
     returning: BTreeMap<Name, ReturningHost>,
+    /// Agents whose state was on a node that has just restarted, and may not have reported it again.
+    returning_states: BTreeMap<Name, ReturningHost>,
 }
 
 #[derive(Debug)]
@@ -83,8 +85,10 @@ impl ReportingNodes {
     /// Removes the moves whose agents are known to have arrived, or should have by now.
     pub fn sweep(&mut self, view: LocalView<'_>) {
         self.moved.retain(|_, forwarding| forwarding.is_under_way(view));
-        self.returning
-            .retain(|_, host| view.now.at.since(host.returned_at) < ForwardingRecord::LIFETIME);
+        for hosts in [&mut self.returning, &mut self.returning_states] {
+            hosts
+                .retain(|_, host| view.now.at.since(host.returned_at) < ForwardingRecord::LIFETIME);
+        }
     }
 
     /// Handles the disappearance of an agent from the records of `node`.
@@ -92,12 +96,7 @@ impl ReportingNodes {
     /// A node that restarts begins with empty records, although the containers of its stacks may
     /// still be running. We remember such stacks, so that they are not started a second time.
     pub(super) fn record_withdrawal(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
-        let is_member = view.roster.role(node).is_some();
-        let has_restarted = view
-            .gossip
-            .agent_records_version(node)
-            .is_none_or(|records| records.version == 0);
-        if !is_member || !has_restarted {
+        if !has_no_records_yet(node, view) {
             return;
         }
 
@@ -107,6 +106,22 @@ impl ReportingNodes {
             self.returning
                 .insert(name.clone(), ReturningHost { node, returned_at: view.now.at });
         }
+    }
+
+    /// Handles a change of the record by which `node` reports a snapshot of an agent's state. A
+    /// restart withdraws that record for a moment, although the snapshot is still on its disk.
+    pub(super) fn record_snapshot(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
+        if has_no_records_yet(node, view) {
+            self.returning_states
+                .insert(name.clone(), ReturningHost { node, returned_at: view.now.at });
+        } else if self.returning_state(name) == Some(node) {
+            self.returning_states.remove(name);
+        }
+    }
+
+    /// Returns the restarted node that had the state of `name`, and has yet to report it again.
+    pub(super) fn returning_state(&self, name: &Name) -> Option<NodeId> {
+        self.returning_states.get(name).map(|host| host.node)
     }
 
     /// Forgets the stacks that `record_withdrawal` remembered for a restarted `node`. Called once
@@ -183,6 +198,12 @@ impl Forwarding {
             && view.membership.is_present(to)
             && !has_reported
     }
+}
+
+/// Returns `true` for a member of which no record about agents has arrived since it started.
+pub(super) fn has_no_records_yet(node: NodeId, view: LocalView<'_>) -> bool {
+    let records = view.gossip.agent_records_version(node);
+    view.roster.role(node).is_some() && records.is_none_or(|records| records.version == 0)
 }
 
 /// Returns the status of an agent, as reported by `node`.

@@ -15,6 +15,7 @@ use covey_types::{
     time::Wall,
 };
 
+use super::reporting_nodes::has_no_records_yet;
 use crate::{
     gossip::GossipState,
     membership::{Loss, Membership},
@@ -119,7 +120,8 @@ impl DecisionInputs<'_> {
                 None => {}
             }
         }
-        if let Some((_, node)) = offline_copies.into_iter().max() {
+        let newest_offline = offline_copies.into_iter().max().map(|(_, node)| node);
+        if let Some(node) = newest_offline.or(self.reporters.returning_state(&desired.name)) {
             return Some(HoldReason::DataAway(node));
         }
 
@@ -142,12 +144,7 @@ impl DecisionInputs<'_> {
         }
 
         // The summary of a returning member arrives before its other records.
-        let is_syncing =
-            node != self.me && self.view.membership.is_present(node) && !gossip.is_equal(node);
-        is_syncing
-            && gossip
-                .agent_records_version(node)
-                .is_none_or(|known| known.version == 0)
+        node != self.me && !gossip.is_equal(node) && has_no_records_yet(node, self.view)
     }
 
     /// Returns the reason to wait for the return of an offline member; `None` once its time has
