@@ -223,7 +223,7 @@ fn coverage_text(graph: &CallGraph, names: &NodeNameTable, now: Wall) -> String 
         match computer.since {
             Some(since) => starts.push(format!("{name} {} ago", text::ago(now, since))),
             None => {
-                gaps.push(format!("{name} didn't answer, so the calls made there are missing."))
+                gaps.push(format!("{name} didn't answer, so the calls made there are missing."));
             }
         }
     }

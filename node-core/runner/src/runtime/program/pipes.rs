@@ -133,7 +133,7 @@ pub(crate) async fn read(
                 }
             }
             ProgramMessage::Answer { id: Some(id), result } => {
-                mailbox.answer(id, result.map_err(|error| masked(error, &log)))
+                mailbox.answer(id, result.map_err(|error| masked(error, &log)));
             }
             ProgramMessage::Answer { id: None, result } => {
                 let has_call =
