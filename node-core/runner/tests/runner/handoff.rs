@@ -7,7 +7,6 @@ use covey_types::{
     Epoch,
     agent::{AgentSpec, AgentState, Builtin, ExitReason, Handoff},
 };
-use serde_json::json;
 use tokio::task::JoinSet;
 
 use crate::support::{WAIT_TIMEOUT, World, builtin, call, name, program, request};
@@ -121,29 +120,6 @@ async fn changed_state_is_snapshotted_automatically() {
 }
 
 #[tokio::test]
-async fn python_example_continues_in_another_instance() {
-    let mut world = World::new();
-    let spec = crate::examples::example("python");
-    start_with_state(&mut world, spec.clone(), None).await;
-    world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await;
-    world
-        .call_json("greeter", "count", r#"{"text": "a rose is a rose"}"#)
-        .await;
-    world.host.suspend_agent(&name("greeter"), Epoch(1));
-    let exported_state = wait_for_suspension(&mut world).await.unwrap();
-    world.stop("greeter", WAIT_TIMEOUT);
-    world.exit().await;
-
-    let mut next_world = World::new();
-    start_with_state(&mut next_world, spec, Some(exported_state)).await;
-
-    let greeting = next_world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await;
-    assert_eq!(greeting, "Hello again, Ada! That makes 2.");
-    assert_eq!(next_world.call_json("greeter", "top", r#"{"limit": 1}"#).await, json!([["a", 2]]));
-}
-
-/// An agent that lacks the methods for its state fails to suspend, and keeps running on its node.
-#[tokio::test]
 async fn stateless_program_reports_no_state_and_keeps_running() {
     let mut world = World::new();
     let text = include_str!("agent.py");
@@ -194,7 +170,7 @@ pub(crate) async fn start_with_state(
     assert!(matches!(world.event().await, HostEvent::Started { .. }));
 }
 
-async fn wait_for_suspension(world: &mut World) -> Result<AgentState, String> {
+pub(crate) async fn wait_for_suspension(world: &mut World) -> Result<AgentState, String> {
     loop {
         if let HostEvent::Suspended { result, .. } = world.event().await {
             return result;
