@@ -199,10 +199,14 @@ impl Tickets {
     /// Waits for `count` further tickets, among them some of each shop.
     fn await_more(&self, count: usize) {
         let before = self.0.lock().unwrap().len();
-        until(&format!("both shops sell, {count} seats in all"), || {
+        // Each sale has a deadline of its own, so that the machine's speed doesn't matter.
+        for number in before..before + count {
+            until(&format!("ticket {number} is sold"), || self.0.lock().unwrap().len() > number);
+        }
+
+        until("both shops sell", || {
             let new = &self.0.lock().unwrap()[before..];
-            new.len() >= count
-                && SHOPS.iter().all(|shop| new.iter().any(|ticket| ticket.shop == *shop))
+            SHOPS.iter().all(|shop| new.iter().any(|ticket| ticket.shop == *shop))
         });
     }
 }

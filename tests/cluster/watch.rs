@@ -88,6 +88,8 @@ mod variants {
         for word in ["mended", "edited"] {
             save(folder, "app.sh", &format!("echo {word} | tee notes; exec sleep 600"));
             watch.await_text(word);
+            // A restart after the crash may run the mended file before the save is noticed.
+            watch.await_text("changed: ");
         }
         cluster.first().cli_ok(&["rm", "app"]);
 

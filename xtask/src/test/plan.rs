@@ -154,6 +154,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::content::", Load::ONE_CORE),
         ("::cooperating_agents::", Load::Percent(66)),
         ("::python_library::", Load::Percent(66)),
+        ("::seats::variants::", Load::Percent(150)),
         ("::seats::", Load::Percent(66)),
         ("::coordination::", Load::Percent(66)),
         ("::histories::", Load::Percent(66)),

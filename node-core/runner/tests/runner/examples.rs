@@ -1,9 +1,15 @@
 //! The example agents, run unchanged.
 
 use covey_cluster_logic::market::auction::commitment;
-use covey_types::{Epoch, agent::{AgentSpec, ExitReason}};
+use covey_types::{
+    Epoch,
+    agent::{AgentSpec, ExitReason},
+};
 
-use crate::{handoff::{start_with_state, wait_for_suspension}, support::{WAIT_TIMEOUT, World, name}};
+use crate::{
+    handoff::{start_with_state, wait_for_suspension},
+    support::{WAIT_TIMEOUT, World, name},
+};
 
 #[tokio::test]
 async fn python_example_greets_counts_and_crashes() {
@@ -49,7 +55,10 @@ async fn python_example_continues_in_another_instance() {
 
     let greeting = next_world.call_json("greeter", "greet", r#"{"name": "Ada"}"#).await;
     assert_eq!(greeting, "Hello again, Ada! That makes 2.");
-    assert_eq!(next_world.call_json("greeter", "top", r#"{"limit": 1}"#).await, serde_json::json!([["a", 2]]));
+    assert_eq!(
+        next_world.call_json("greeter", "top", r#"{"limit": 1}"#).await,
+        serde_json::json!([["a", 2]])
+    );
 }
 
 /// An agent that lacks the methods for its state fails to suspend, and keeps running on its node.
