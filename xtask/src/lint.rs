@@ -41,10 +41,19 @@ pub(crate) fn lint(arguments: &[String]) -> Result<(), Failure> {
     Check { task: "lint".to_owned(), scope, stages, journal: None }.run()
 }
 
-/// Returns all stages, in the order in which they follow the tests. The long ones come first: they
+/// Stages that would take CI beyond its time, and that `deep platforms` runs instead.
+const DEEP_STAGES: [&str; 2] = ["doc", "deb"];
+
+/// Runs the stages that CI leaves out.
+pub(crate) fn deep() -> Result<(), Failure> {
+    lint(&DEEP_STAGES.map(str::to_owned))
+}
+
+/// Returns CI's stages, in the order in which they follow the tests. The long ones come first: they
 /// then share the queue of the tests, and use the CPU time in which real nodes wait.
 pub(crate) fn stages_after_tests() -> Vec<Stage> {
     let mut stages = STAGES.to_vec();
+    stages.retain(|stage| !DEEP_STAGES.contains(&stage.name));
     stages.sort_by_key(|stage| !stage.has_tests());
     stages
 }

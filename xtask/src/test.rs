@@ -27,7 +27,7 @@ use crate::{
 
 const USAGE: &str = "cargo xtask test [quick | --lint | deep RUN] [STAGE…] [-- PART_OF_A_TEST_NAME…]\n\n\
     RUN is behaviour, platforms or soak. `cargo xtask test deep` does all three.\n\
-    --lint adds the stages of `cargo xtask lint`.";
+    --lint adds the stages of `cargo xtask lint`, except doc and deb.";
 
 /// All stages. Their tests start in this order: the long ones first, so that the short ones fill
 /// the gaps at the end.
@@ -73,6 +73,7 @@ const STAGES: &[Stage] = &[
         bindings::check_generated()
     })
     .needs(&[COMPILER]),
+    Stage::step("lints", "doc comments, and the package for Debian", |_| lint::deep()),
     Stage::step("site", "documents as a site, and a client of the HTTP API", |_| site::check())
         .needs(&[COMPILER, NODE_JS, BROWSER]),
     Stage::step("cross", "lints for Windows and macOS", |_| cross::lint()).needs(&[MINGW]),
@@ -125,7 +126,8 @@ const DEEP: [Run; 3] = [
     Run {
         words: &["deep", "platforms"],
         depth: Depth::Full,
-        stages: "servers models versions bindings site cross systems workflows installers arm64",
+        stages: "servers models versions bindings lints site cross systems workflows installers \
+                 arm64",
     },
     // Has each stage of `behaviour` whose plan can leave a test out.
     Run {
@@ -448,8 +450,8 @@ mod tests {
 
     #[test]
     fn long_lints_share_the_queue_of_the_tests() {
-        assert!(parse("--lint").unwrap().contains(" logic clippy ui doc format "));
-        assert_eq!(parse("--lint doc -- comments").unwrap(), r#"Standard doc ["comments"]"#);
+        assert!(parse("--lint").unwrap().contains(" logic clippy ui format "));
+        assert_eq!(parse("--lint clippy -- work").unwrap(), r#"Standard clippy ["work"]"#);
     }
 
     #[test]
