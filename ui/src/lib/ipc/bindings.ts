@@ -1,7 +1,5 @@
 // Generated from the tables of commands. Do not edit; run `cargo xtask bindings`.
 
-export type RemoteError = { code: number, message: string, data: unknown, };
-
 /**
  * Accepts a join request.
  */
@@ -86,8 +84,9 @@ lock: LockKey,
  */
 permits?: number, 
 /**
- * Session that identifies the holder on this node; default: a new session. A repeated request
- * of one session is granted once.
+ * Session that identifies the holder on this node, or within the calling agent. A repeated
+ * request of one session is granted once. Default: a new session, or on an agent's standard
+ * output the agent as a whole.
  */
 session?: string, 
 /**
@@ -432,6 +431,7 @@ start_ms: number,
 mailbox: number, 
 /**
  * Messages that a program handles concurrently; further messages wait in the mailbox.
+ * `None`: the number that the program announces when it starts, or else one.
  */
 concurrency: number | null, 
 /**
@@ -1899,6 +1899,58 @@ value: unknown, node: string,
 duration_us: number, };
 
 /**
+ * Calls of one caller to one agent.
+ */
+export type CallEdge = { from: CallSource, to: string, stats: CallStats, 
+/**
+ * Beginning of the latest error's text.
+ */
+last_error: string | null, };
+
+/**
+ * Calls to agents, over all computers.
+ */
+export type CallGraph = { 
+/**
+ * One edge for each caller and called agent, sorted by both.
+ */
+edges: Array<CallEdge>, 
+/**
+ * Agents and replicas at the ends of the edges, sorted by name.
+ */
+agents: Array<CallGraphAgent>, 
+/**
+ * All members.
+ */
+computers: Array<CountingComputer>, 
+/**
+ * Calls that are missing from the totals, because a computer had too many edges.
+ */
+unlisted_calls: number, };
+
+/**
+ * Agent that calls or is called.
+ */
+export type CallGraphAgent = { name: string, 
+/**
+ * `false` for a called name that no agent has.
+ */
+exists: boolean, 
+/**
+ * Current node.
+ */
+node: string | null, replica_of: string | null, 
+/**
+ * Calls from all callers.
+ */
+received: CallStats, 
+/**
+ * Estimated part of the mean response time in which the agent did not wait for other agents or
+ * for locks; `None` until its current instance was called.
+ */
+own_us: number | null, };
+
+/**
  * Handle of a submitted call.
  */
 export type CallHandle = { 
@@ -1906,6 +1958,11 @@ export type CallHandle = {
  * Handle for `agent.result`: valid on this node only, until ten minutes after the call ended.
  */
 handle: string, };
+
+/**
+ * Caller in the graph.
+ */
+export type CallSource = { "kind": "agent", name: string, } | { "kind": "jobs", node: string, } | { "kind": "client", node: string, };
 
 /**
  * State of a submitted call: `answer` or `error` is set once the call has ended.
@@ -1923,6 +1980,52 @@ answer?: CallAnswer,
  * Reason for the missing reply.
  */
 error?: ApiError, };
+
+/**
+ * Calls as their callers saw them. Notifications, topic messages and tasks count as calls.
+ */
+export type CallStats = { 
+/**
+ * Ended calls, errors included.
+ */
+calls: number, 
+/**
+ * Failed calls, timeouts included.
+ */
+errors: number, 
+/**
+ * Calls whose agent did not answer, or did not become reachable, in time.
+ */
+timeouts: number, 
+/**
+ * Rate over the last ten seconds.
+ */
+calls_per_s: number, 
+/**
+ * Rate over the last ten seconds.
+ */
+errors_per_s: number, 
+/**
+ * Mean response time in the last minute that had calls; `None` if no call that expects a
+ * response has reached the agent and ended.
+ */
+mean_us: number | null, 
+/**
+ * Longest response time in the same period.
+ */
+max_us: number | null, 
+/**
+ * Calls in progress.
+ */
+pending: number, 
+/**
+ * Age of the oldest call in progress.
+ */
+oldest_pending_ms: number | null, 
+/**
+ * Time since the last call ended.
+ */
+idle_ms: number | null, };
 
 /**
  * Cancels an auction without a sale, before sealed bids are revealed. Only the seller may do this.
@@ -2473,6 +2576,15 @@ value: string,
 version: number, };
 
 /**
+ * Member, which counts the calls that are made on it.
+ */
+export type CountingComputer = { node: string, 
+/**
+ * Start of its totals; `None` if it did not answer, so that its calls are missing.
+ */
+since: number | null, };
+
+/**
  * Opens an auction; the seller is this node's user or the requesting agent.
  */
 export type CreateAuction = { 
@@ -2744,7 +2856,7 @@ export type DeviceRole = "observer" | "responder" | "operator";
 /**
  * Paired device, without its key.
  */
-export type DeviceView = { person?: string, name: string, role: DeviceRole, 
+export type DeviceView = { name: string, role: DeviceRole, 
 /**
  * Time of the pairing, in milliseconds since the Unix epoch.
  */
@@ -2756,7 +2868,11 @@ url: string,
 /**
  * Reason why the device has to be paired again; `None` if its key is valid.
  */
-fault: string | null, };
+fault: string | null, 
+/**
+ * Name of the person who uses the device.
+ */
+person?: string, };
 
 /**
  * Dials an address to find the node there.
@@ -3091,7 +3207,15 @@ export type EventKind = { "kind": "node_started", version: string, } | { "kind":
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
-confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, round: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "problem_opened", rule: AlertRule, subject: Subject, severity: AlertSeverity, text: Excerpt, episode: number, } | { "kind": "problem_ended", rule: AlertRule, subject: Subject, text: Excerpt, episode: number, } | { "kind": "problem_dismissed", subject: Subject, text: Excerpt, } | { "kind": "problem_restored", subject: Subject, text: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "backup_configured", repository: string, } | { "kind": "backup_turned_off" } | { "kind": "backup_ended", outcome: BackupOutcome, } | { "kind": "backup_checked", outcome: BackupOutcome, } | { "kind": "backups_forgotten", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, is_synchronous: boolean, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, } | { "kind": "domain_set", domain: string, } | { "kind": "domain_removed", domain: string, } | { "kind": "domain_certified", domain: string, } | { "kind": "address_set", ip: string, stack: string | null, } | { "kind": "address_removed", ip: string, stack: string | null, } | { "kind": "address_raised", ip: string, stack: string | null, } | { "kind": "internet_opened", name: string, } | { "kind": "internet_closed", name: string, };
+confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, round: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "problem_opened", rule: AlertRule, subject: Subject, severity: AlertSeverity, text: Excerpt, episode: number, } | { "kind": "problem_ended", rule: AlertRule, subject: Subject, text: Excerpt, episode: number, } | { "kind": "problem_dismissed", subject: Subject, text: Excerpt, } | { "kind": "problem_restored", subject: Subject, text: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "backup_configured", repository: string, } | { "kind": "backup_turned_off" } | { "kind": "backup_ended", outcome: BackupOutcome, } | { "kind": "backup_checked", outcome: BackupOutcome, } | { "kind": "backups_forgotten", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, is_synchronous: boolean, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, 
+/**
+ * Node of the person who answered.
+ */
+by?: string, 
+/**
+ * Paired device on which that person answered.
+ */
+device?: string, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, } | { "kind": "domain_set", domain: string, } | { "kind": "domain_removed", domain: string, } | { "kind": "domain_certified", domain: string, } | { "kind": "address_set", ip: string, stack: string | null, } | { "kind": "address_removed", ip: string, stack: string | null, } | { "kind": "address_raised", ip: string, stack: string | null, } | { "kind": "internet_opened", name: string, } | { "kind": "internet_closed", name: string, };
 
 /**
  * Replication lag of a member.
@@ -3847,7 +3971,17 @@ export type GetAgentLease = {
 name: string, };
 
 /**
- * Reads the calls of each method of an agent.
+ * Lists the locks, elections and semaphores that an agent holds or awaits. Needs no majority, and
+ * may therefore be stale.
+ */
+export type GetAgentLocks = { 
+/**
+ * Name of the agent, or of one replica.
+ */
+name: string, };
+
+/**
+ * Lists the methods that an agent describes or has handled, with their calls.
  */
 export type GetAgentMethods = { 
 /**
@@ -3944,6 +4078,15 @@ folder: string, };
  * Reads the task queues, their strategies and the load of the agents.
  */
 export type GetBalancer = Record<symbol, never>;
+
+/**
+ * Reads the graph of the calls to agents from all computers.
+ */
+export type GetCalls = { 
+/**
+ * Selects the calls from and to this agent, or its replicas; default: all calls.
+ */
+name?: string, };
 
 /**
  * Reads the consensus state, as applied by this node.
@@ -4190,6 +4333,16 @@ export type GetTask = { task: number, };
  * Reads a trace.
  */
 export type GetTrace = { trace: string, };
+
+/**
+ * Compares the sources of an agent with the version that is in effect. The reply is `None` if they
+ * are the same, or if this computer has not recorded the sources of that version.
+ */
+export type GetUnsentEdits = { 
+/**
+ * Name of the agent, or of one of its replicas.
+ */
+name: string, };
 
 /**
  * Reads a workflow.
@@ -5165,7 +5318,12 @@ session: string,
  * `true` if the holder is an agent. An agent and a session of the same name are different
  * holders.
  */
-agent: boolean, };
+agent: boolean, 
+/**
+ * Session within the agent. Each is a holder of its own, so that the concurrent calls of one
+ * agent exclude each other. Absent if the agent as a whole is the holder.
+ */
+agent_session?: string, };
 
 /**
  * Lease of one holder.
@@ -6063,18 +6221,9 @@ since: number, };
 export type MergeStrategy = "last_write_wins" | "max" | "min" | "union" | "keep_all" | "consensus";
 
 /**
- * Calls of one method since the start of the agent's instance.
+ * Method of an agent, with its calls since the start of the agent's instance.
  */
-export type GetCalls = { name?: string };
-export type GetAgentLocks = { name: string };
-export type CallGraph = { edges: Array<CallEdge>, agents: Array<CallGraphAgent>, computers: Array<CountingComputer>, unlisted_calls: number };
-export type CountingComputer = { node: string, since: number | null };
-export type CallSource = { kind: "agent", name: string } | { kind: "jobs", node: string } | { kind: "client", node: string };
-export type CallEdge = { from: CallSource, to: string, stats: CallStats, last_error: string | null };
-export type CallStats = { calls: number, errors: number, timeouts: number, calls_per_s: number, errors_per_s: number, mean_us: number | null, max_us: number | null, pending: number, oldest_pending_ms: number | null, idle_ms: number | null };
-export type CallGraphAgent = { name: string, exists: boolean, node: string | null, replica_of: string | null, received: CallStats, own_us: number | null };
-
-export type MethodProfile = { method: string, description: string, params: string, 
+export type MethodProfile = { method: string, 
 /**
  * Calls, failures included.
  */
@@ -6090,7 +6239,15 @@ p50_us: number | null,
 /**
  * 95th percentile of the response time in microseconds; `None` without responses.
  */
-p95_us: number | null, };
+p95_us: number | null, 
+/**
+ * Description by the agent; may be empty.
+ */
+description: string, 
+/**
+ * JSON Schema of the parameters, as text; empty unless the agent has announced it.
+ */
+params: string, };
 
 /**
  * Metric. The position in the list is the number on disk and on the wire.
@@ -6526,6 +6683,23 @@ scanned: number,
 indexed: boolean, };
 
 /**
+ * Names the person who uses a computer or a paired device. A name grants no rights.
+ */
+export type NamePerson = { 
+/**
+ * Name of 1 to 40 characters; without it, the name is removed.
+ */
+name?: string, 
+/**
+ * Computer of the person; default: this one. Another computer needs the role `admin`.
+ */
+node?: string, 
+/**
+ * Device of the person, among those that this node lists; excludes `node`.
+ */
+device?: string, };
+
+/**
  * Filter and page of a search. Names of agents that do not run are left out unless a term filters
  * by state.
  */
@@ -6812,9 +6986,7 @@ export type NodeState = "alive" | "suspect" | "down" | "left" | "sleeping" | "re
 /**
  * Member as seen by this node.
  */
-export type NamePerson = { name?: string, node?: string, device?: string, };
-
-export type NodeView = { person?: string, device_people?: { [key in string]: string }, id: string, name: string, 
+export type NodeView = { id: string, name: string, 
 /**
  * `true` for the reporting node.
  */
@@ -6915,7 +7087,15 @@ disk_used_mib?: number,
 /**
  * Received plus sent bytes per second; `None` if not measured.
  */
-network_bytes_per_s?: number, gpus?: Array<GpuView>, };
+network_bytes_per_s?: number, gpus?: Array<GpuView>, 
+/**
+ * Name of the person who uses the computer. It grants no rights.
+ */
+person?: string, 
+/**
+ * Names of the people who open the computer's panel on a paired device, by device.
+ */
+device_people?: { [key in string]: string }, };
 
 /**
  * Journal entry.
@@ -7179,11 +7359,15 @@ name: string, };
 /**
  * Creates a link that pairs one browser, within ten minutes.
  */
-export type PairDevice = { person?: string, 
+export type PairDevice = { 
 /**
  * Name of the device, unique among those that this node lists.
  */
-name: string, role: DeviceRole, };
+name: string, role: DeviceRole, 
+/**
+ * Name of the person who uses the device; default: none.
+ */
+person?: string, };
 
 /**
  * State of pairing, shown on the page Computers above the members.
@@ -7214,7 +7398,11 @@ export type ParticipantKind = { "model": { model: string, } } | { "person": {
 /**
  * Node of the person; `None`: any operator.
  */
-node: string | null, name: string | null, } };
+node: string | null, 
+/**
+ * Name of that person at the start, for the texts that the session stores.
+ */
+name: string | null, } };
 
 /**
  * Record of one agent, for display.
@@ -7253,7 +7441,7 @@ export type ParticipantState = "idle" | "awaited" | "answered" | "failed";
 /**
  * Participant of a session.
  */
-export type ParticipantView = { device?: string, agent: string, 
+export type ParticipantView = { agent: string, 
 /**
  * Last known node of the agent.
  */
@@ -7269,7 +7457,11 @@ kind?: ParticipantKind,
 /**
  * `true` if the response is advice for the people, and is not counted.
  */
-advises: boolean, };
+advises: boolean, 
+/**
+ * Device, paired with `node`, on which a person answered.
+ */
+device?: string, };
 
 /**
  * Behaviour of an agent during a network partition.
@@ -7345,6 +7537,20 @@ missing: Array<string>,
  * `true` if the confirmation also brings back the schedules, the settings and the backup.
  */
 is_whole_cluster: boolean, };
+
+/**
+ * Sentence about a person. A paired device chooses the form itself, because it may belong to
+ * another person than its computer does.
+ */
+export type PersonalText = { 
+/**
+ * Form for that person, with "you".
+ */
+own: string, 
+/**
+ * Form for all others, with the name.
+ */
+others: string, };
 
 /**
  * Constraints on the node of an agent, and the strategy that selects a permitted node.
@@ -7806,7 +8012,7 @@ export type ProblemSeverity = "critical" | "warning" | "notice";
 /**
  * State that needs the attention of a person, or a quiet notice.
  */
-export type ProblemView = { personal?: { own: string, others: string }, kind: ProblemKind, subject: Subject, severity: ProblemSeverity, 
+export type ProblemView = { kind: ProblemKind, subject: Subject, severity: ProblemSeverity, 
 /**
  * Sentence that names the subject, without a full stop; the cause follows a colon.
  */
@@ -7839,7 +8045,11 @@ dismissed: boolean,
 /**
  * Agents that a lost computer ran, or that wait for it.
  */
-affects: Array<string>, };
+affects: Array<string>, 
+/**
+ * Both forms of `text`, if the problem concerns the person at the computer `subject`.
+ */
+personal?: PersonalText, };
 
 /**
  * Program that runs as an agent: its command, environment, files and use of the standard streams.
@@ -8546,6 +8756,19 @@ immovable: Array<ImmovableAgents>, };
 export type RebalanceStep = "pause" | "resume" | "abort";
 
 /**
+ * Records the sources of the latest version of an agent.
+ */
+export type RecordAgentSources = { name: string, sources: Sources, 
+/**
+ * Shell command that sends the files again.
+ */
+command: string, 
+/**
+ * Folder in which `command` has to run.
+ */
+folder: string, };
+
+/**
  * State of the domain's wildcard record.
  */
 export type RecordState = "correct" | "no_address" | "missing" | "wrong" | "filtered" | "unknown";
@@ -8792,6 +9015,15 @@ snapshot_taken: number | null, };
  * Effect of a button: it opens a page of the panel, or runs a command of the control interface.
  */
 export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
+
+/**
+ * Error with which an agent answered a call, as in JSON-RPC 2.0.
+ */
+export type RemoteError = { code: number, message: string, 
+/**
+ * Further details. For an exception, an object with its `type` and its `traceback`.
+ */
+data: unknown, };
 
 /**
  * Removes a virtual address.
@@ -10672,6 +10904,19 @@ error: string | null, };
 export type SourceState = "off" | "searching" | "found" | "none_found" | "only_self" | "failing";
 
 /**
+ * Files and folders of this computer from which an agent is made. They need not exist.
+ */
+export type Sources = { 
+/**
+ * Absolute paths of files, and of folders that count with all their files.
+ */
+paths: Array<string>, 
+/**
+ * Absolute paths of folders in which only scripts count, because they may also hold data.
+ */
+script_folders: Array<string>, };
+
+/**
  * File shipped with a specification.
  */
 export type SpecFile = { 
@@ -10995,7 +11240,8 @@ stored_subject?: string,
  */
 options?: { [key in string]: string }, 
 /**
- * Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`. A
+ * Participants: the name of an agent, `model:NAME`, `person:NAME`, `person:COMPUTER` or
+ * `person:anyone`. A
  * model may be listed several times.
  */
 participants?: Array<string>, 
@@ -11853,6 +12099,23 @@ export type UnknownSettingView = { key: string, target: SettingTarget, value: st
 export type UnprotectedLocation = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string };
 
 /**
+ * Edits that an agent has not received.
+ */
+export type UnsentEdits = { 
+/**
+ * Changed, new and deleted files, relative to `folder` if they are in it.
+ */
+files: Array<string>, 
+/**
+ * Shell command that sends them.
+ */
+command: string, 
+/**
+ * Folder in which `command` has to run.
+ */
+folder: string, };
+
+/**
  * Unsubscribes an agent of this node from a topic.
  */
 export type Unsubscribe = { 
@@ -12334,8 +12597,8 @@ export type Commands = {
   "agent.start": { args: StartAgent; reply: null };
   "agent.preview": { args: PreviewAgent; reply: PlacementView };
   "agent.pack": { args: PackAgentFiles; reply: PackedFiles };
-  "agent.record_sources": { args: { name: string }; reply: null };
-  "agent.unsent_edits": { args: { name: string }; reply: { files: Array<string>, command: string, folder: string } | null };
+  "agent.record_sources": { args: RecordAgentSources; reply: null };
+  "agent.unsent_edits": { args: GetUnsentEdits; reply: UnsentEdits | null };
   "agent.update": { args: UpdateAgent; reply: Array<FieldChange> };
   "agent.history": { args: GetAgentHistory; reply: Array<SpecVersionView> };
   "agent.rollback": { args: RollBackAgent; reply: Array<FieldChange> };
@@ -12359,9 +12622,9 @@ export type Commands = {
   "agent.explain": { args: ExplainAgent; reply: PlacementView };
   "agent.spec": { args: GetAgentSpec; reply: AgentSpec };
   "agent.lease": { args: GetAgentLease; reply: AgentLeaseView | null };
+  "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
   "agent.calls": { args: GetCalls; reply: CallGraph };
   "agent.locks": { args: GetAgentLocks; reply: Array<LockView> };
-  "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
   "agent.services": { args: GetAgentServices; reply: Array<ServiceView> };
   "stack.service": { args: ActOnService; reply: null };
   "agent.state": { args: GetAgentState; reply: AgentStateText };
@@ -12691,9 +12954,9 @@ export const COMMANDS = [
   {"description":"Compare all computers as hosts of an agent, with scores and exclusions.","keywords":["why","candidates","score","waiting","unplaced"],"name":"agent.explain","role":"observer","tier":"read","title":"Explain a placement"},
   {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"read","title":"Show an agent's specification"},
   {"description":"Show the fencing token and the lease of an exclusive agent.","keywords":["exclusive","token","lease","fencing"],"name":"agent.lease","role":"observer","tier":"read","title":"Show an agent's lease"},
-  {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"read","title":"Show an agent's methods"},
-  {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.calls","role":"observer","tier":"read","title":"Show an agent's methods"},
-  {"description":"Show the calls, errors and response times of each method of an agent.","keywords":["profile","latency","messages","slow"],"name":"agent.locks","role":"observer","tier":"read","title":"Show an agent's methods"},
+  {"description":"List the methods of an agent with their parameters, calls, errors and response times.","keywords":["profile","latency","messages","slow"],"name":"agent.methods","role":"observer","tier":"read","title":"Show an agent's methods"},
+  {"description":"Show who calls which agent, with rates, errors and response times.","keywords":["map","graph","callers","latency","slow"],"name":"agent.calls","role":"observer","tier":"read","title":"Show calls between agents"},
+  {"description":"List the locks that an agent holds or awaits, with their holders.","keywords":["lease","blocked","deadlock","waiting"],"name":"agent.locks","role":"observer","tier":"read","title":"Show an agent's locks"},
   {"description":"Show the state, restarts and memory of each service of a stack.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a stack's services"},
   {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"operator","tier":"t1","title":"Restart one service"},
   {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
@@ -12981,4 +13244,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: ccc79e1ec3d03d96
+// Checksum of this file and its sources: 2abd4d5de9d1bbaf
