@@ -85,11 +85,12 @@ mod variants {
         let watch = Watch::start(cluster.first(), folder, "app --folder . -- sh app.sh");
         watch.await_text("exited with code 7");
 
-        for word in ["mended", "edited"] {
+        for (saves, word) in [(1, "mended"), (2, "edited")] {
             save(folder, "app.sh", &format!("echo {word} | tee notes; exec sleep 600"));
-            watch.await_text(word);
-            // A restart after the crash may run the mended file before the save is noticed.
-            watch.await_text("changed: ");
+            // An earlier restart may run the saved file before the save is noticed.
+            covey_cluster::until("the save is noticed", || {
+                watch.await_text(word).matches("changed: ").count() >= saves
+            });
         }
         cluster.first().cli_ok(&["rm", "app"]);
 
