@@ -48,6 +48,7 @@ mod macos;
 mod meter;
 mod method_counters;
 mod node_api;
+pub mod probe;
 mod process_guard;
 mod process_setup;
 mod recent;

@@ -22,6 +22,7 @@ mod mcp;
 mod placement;
 mod port;
 mod precedence;
+pub mod probe;
 mod project;
 mod protocol;
 mod queue;

@@ -145,6 +145,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
         lease: covey_types::agent::StackLease::Unlimited,
         last_exit: None,
         last_exit_at: None,
+        probes: Vec::new(),
     };
     let record = NodeRecord::Agent(Arc::new(status));
     gossip.write_record(NOW, NodeRecordKey::Agent(name.clone()), Some(record), out);

@@ -15,7 +15,9 @@ use covey_cluster_logic::{
 use covey_types::{
     ContentId,
     address::AddressReport,
-    agent::{AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements},
+    agent::{
+        AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements, probe::ProbeStatus,
+    },
     domain::RecordFinding,
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
@@ -200,6 +202,8 @@ pub enum Input {
     Images { name: Name, finding: ImageFinding },
     /// Health of the services of a project on this node; reported with every sample.
     ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
+    /// Probes of an instance on this node, reported about once a second.
+    Probes { name: Name, epoch: Epoch, probes: Vec<ProbeStatus> },
     /// Services of a project on this node that a person has stopped; reported with every sample.
     StoppedServices { name: Name, epoch: Epoch, services: BTreeSet<String> },
 }

@@ -292,6 +292,9 @@ impl Node {
             Input::DomainRecord(finding) => self.virtual_addresses.dns_record = Some(*finding),
             Input::Unmet(unmet) => self.on_unmet(unmet),
             Input::Images { name, finding } => self.on_images(name, finding),
+            Input::Probes { name, epoch, probes } => {
+                self.supervision.on_probes(&name, epoch, probes, &mut self.out);
+            }
             Input::ProjectHealth { name, epoch, health } => {
                 self.supervision
                     .on_project_health(now, &name, epoch, health, &mut self.out);

@@ -13,14 +13,14 @@ use std::{
 use covey_os::timer;
 use covey_types::agent::{ExitReason, HealthCheck, LogStream, Port, PortProtocol};
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    io::AsyncReadExt as _,
     net::TcpStream,
     sync::mpsc,
     time::{sleep, timeout},
 };
 
 use super::lifecycle::{TerminateOrder, ended_by};
-use crate::log::InstanceLog;
+use crate::{log::InstanceLog, probe};
 
 /// Port of a server on loopback.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,8 +33,6 @@ pub(crate) struct LocalPort {
     health: HealthCheck,
 }
 
-/// Maximum length of the first line of an HTTP response that is read, in bytes.
-const MAX_STATUS_LINE_LEN: usize = 64;
 /// Time to wait for a container engine's proxy to close a connection. The proxy accepts every
 /// connection, and closes it if nothing in the container listens.
 const PROXY_CLOSE_TIMEOUT: Duration = Duration::from_millis(100);
@@ -159,7 +157,8 @@ impl LocalPort {
     async fn probe(&self) -> io::Result<Option<u16>> {
         let mut stream = self.connect().await?;
         if let Some(path) = &self.health.path {
-            return status(&mut stream, path).await.map(Some);
+            let (status, _) = probe::request(&mut stream, "localhost", path).await?;
+            return Ok(Some(status));
         }
 
         // The engine's proxy accepts every connection, so the connection also has to stay open.
@@ -174,35 +173,9 @@ impl LocalPort {
     }
 }
 
-/// Sends a GET request, and returns the status of the response (RFC 9112, section 4).
-async fn status(stream: &mut TcpStream, path: &str) -> io::Result<u16> {
-    let request = format!(
-        "GET {path} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: covey\r\nConnection: close\r\n\r\n"
-    );
-    stream.write_all(request.as_bytes()).await?;
-
-    let mut line = Vec::with_capacity(MAX_STATUS_LINE_LEN);
-    while line.len() < MAX_STATUS_LINE_LEN && !line.contains(&b'\n') {
-        if stream.read_buf(&mut line).await? == 0 {
-            break;
-        }
-    }
-
-    let text = String::from_utf8_lossy(&line);
-    // Some servers omit the space and the text after the status.
-    if text.starts_with("HTTP/")
-        && let Some(second_word) = text.split_ascii_whitespace().nth(1)
-        && let Ok(status) = second_word.parse::<u16>()
-    {
-        return Ok(status);
-    }
-
-    Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is not HTTP"))
-}
-
 #[cfg(test)]
 mod tests {
-    use tokio::{net::TcpListener, time::Instant};
+    use tokio::{io::AsyncWriteExt as _, net::TcpListener, time::Instant};
 
     use super::*;
 

@@ -8,7 +8,17 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{DurationExt as _, agent::StackLease, ansi, excerpt::Excerpt, ids::Epoch, time::Wall};
+use crate::{
+    DurationExt as _,
+    agent::{
+        StackLease,
+        probe::{ProbeState, ProbeStatus},
+    },
+    ansi,
+    excerpt::Excerpt,
+    ids::Epoch,
+    time::Wall,
+};
 
 /// Status of an agent instance, reported by its node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +52,20 @@ pub struct AgentStatus {
     /// Time of `last_exit`.
     #[serde(default)]
     pub last_exit_at: Option<Wall>,
+    /// Probes of the instance's ports, made on its own computer.
+    #[serde(default)]
+    pub probes: Vec<ProbeStatus>,
+}
+
+impl AgentStatus {
+    /// Returns the oldest probe in the given state; `None` unless the instance is running.
+    #[must_use]
+    pub fn probe_in(&self, state: ProbeState) -> Option<&ProbeStatus> {
+        self.probes
+            .iter()
+            .filter(|probe| probe.state == state && self.phase == AgentPhase::Running)
+            .min_by_key(|probe| probe.since)
+    }
 }
 
 /// Phase of an agent instance on its node.

@@ -15,7 +15,7 @@ use covey_types::{
     DurationExt as _,
     agent::{
         AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
-        ProjectHealth, RestartPolicy, StackLease,
+        ProjectHealth, RestartPolicy, StackLease, probe::ProbeStatus,
     },
     event::{EventKind, PlacementReason},
     ids::{Epoch, Name},
@@ -71,9 +71,10 @@ impl Supervision {
             }
             HostReport::Started => {}
             HostReport::Exited(exit) => {
-                // These two describe a running instance, and must not carry over to the next one.
+                // These describe a running instance, and must not carry over to the next one.
                 hosted.status.service_fault = None;
                 hosted.status.needs_data_folder = false;
+                hosted.status.probes.clear();
                 self.cancel_successor(name, out);
                 self.on_exit(now, name, exit, out);
             }
@@ -115,6 +116,26 @@ impl Supervision {
         if has_changed {
             hosted.status.service_fault = fault;
             hosted.status.needs_data_folder = needs_data_folder;
+            publish_status(name, Some(&hosted.status), out);
+            self.dirty.insert(name.clone());
+        }
+    }
+
+    /// Handles a report on the probes of an instance.
+    pub(crate) fn on_probes(
+        &mut self,
+        name: &Name,
+        epoch: Epoch,
+        probes: Vec<ProbeStatus>,
+        out: &mut Outbox,
+    ) {
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
+
+        let status = &mut hosted.status;
+        if status.epoch == epoch && status.phase.is_active() && status.probes != probes {
+            status.probes = probes;
             publish_status(name, Some(&hosted.status), out);
             self.dirty.insert(name.clone());
         }
@@ -395,6 +416,7 @@ impl Supervision {
             service_fault: None,
             needs_data_folder: false,
             lease: StackLease::Unlimited,
+            probes: Vec::new(),
         };
 
         if let Some(ended) = self.ended_agents.get(name)

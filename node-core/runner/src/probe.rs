@@ -1,0 +1,117 @@
+//! The request of a probe: one `GET`, without credentials, whose redirect is not followed.
+//!
+//! The caller makes the connection, because it chooses the address apart from the host name.
+
+use std::{io, time::Duration};
+
+use covey_types::agent::probe::{ProbeAnswer, TIMEOUT, USER_AGENT};
+use tokio::{
+    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
+    time::timeout,
+};
+
+/// Maximum length of a response that is read, in bytes. A start page may be an endless stream.
+const MAX_RESPONSE_LEN: u64 = 1 << 20;
+/// Maximum length of the status line that is read, in bytes.
+const MAX_STATUS_LINE_LEN: usize = 64;
+/// Time for the rest of a response. Servers log an error if their client leaves before the end.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Connects, and requests `path` from the server `host`. Both together may take [`TIMEOUT`].
+pub async fn get<S: AsyncRead + AsyncWrite + Unpin>(
+    connect: impl Future<Output = io::Result<S>>,
+    host: &str,
+    path: &str,
+) -> ProbeAnswer {
+    get_within(TIMEOUT, connect, host, path).await
+}
+
+/// Works like [`get`], with the timeout `limit`.
+pub(crate) async fn get_within<S: AsyncRead + AsyncWrite + Unpin>(
+    limit: Duration,
+    connect: impl Future<Output = io::Result<S>>,
+    host: &str,
+    path: &str,
+) -> ProbeAnswer {
+    let exchange = async {
+        let mut stream = connect.await?;
+        let status = request(&mut stream, host, path).await?;
+        io::Result::Ok((stream, status))
+    };
+    let (stream, (status, mut response)) = match timeout(limit, exchange).await {
+        Ok(Ok(answered)) => answered,
+        Ok(Err(error)) if error.kind() == io::ErrorKind::InvalidData => {
+            return ProbeAnswer::NotHttp;
+        }
+        Ok(Err(_)) => return ProbeAnswer::Closed,
+        Err(_elapsed) => return ProbeAnswer::Silence,
+    };
+
+    let mut rest = stream.take(MAX_RESPONSE_LEN);
+    let _incomplete = timeout(DRAIN_TIMEOUT, rest.read_to_end(&mut response)).await;
+
+    // Every browser opens a start page without credentials, so servers do not count that as a failed
+    // login. Transmission does, and locks everybody out after 100. Other paths are not safe either:
+    // Home Assistant bans the clients that get status 401 from its API.
+    let is_counted = status == 401
+        && (path != "/" || String::from_utf8_lossy(&response).contains("realm=\"Transmission\""));
+    if is_counted {
+        ProbeAnswer::CountedLogin
+    } else {
+        ProbeAnswer::Status(status)
+    }
+}
+
+/// Sends the request. Returns the status (RFC 9112, section 4), and the bytes read so far.
+pub(crate) async fn request<S: AsyncRead + AsyncWrite + Unpin>(
+    stream: &mut S,
+    host: &str,
+    path: &str,
+) -> io::Result<(u16, Vec<u8>)> {
+    let request = format!(
+        "GET {path} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: {USER_AGENT}\r\nAccept: */*\r\n\
+         Connection: close\r\n\r\n"
+    );
+    stream.write_all(request.as_bytes()).await?;
+    stream.flush().await?;
+
+    let mut line = Vec::with_capacity(MAX_STATUS_LINE_LEN);
+    while line.len() < MAX_STATUS_LINE_LEN && !line.contains(&b'\n') {
+        if stream.read_buf(&mut line).await? == 0 {
+            break;
+        }
+    }
+    if line.is_empty() {
+        return Err(io::Error::other("the connection ended without an answer"));
+    }
+
+    // Some servers omit the space and the text after the status.
+    let text = String::from_utf8_lossy(&line).into_owned();
+    match text.split_ascii_whitespace().nth(1).map(str::parse::<u16>) {
+        Some(Ok(status)) if text.starts_with("HTTP/") => Ok((status, line)),
+        _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is not HTTP")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn answer_to(path: &str, response: &str) -> ProbeAnswer {
+        let (client, mut server) = tokio::io::duplex(1 << 10);
+        server.write_all(response.as_bytes()).await.unwrap();
+        get(async { Ok(client) }, "localhost", path).await
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn responses_become_answers() {
+        let login = "HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"Wiki\"\r\n\r\n";
+        let transmission = login.replace("Wiki", "Transmission");
+
+        assert_eq!(answer_to("/", login).await, ProbeAnswer::Status(401));
+        assert_eq!(answer_to("/api/", login).await, ProbeAnswer::CountedLogin);
+        assert_eq!(answer_to("/", &transmission).await, ProbeAnswer::CountedLogin);
+        assert_eq!(answer_to("/", "SSH-2.0-OpenSSH\r\n").await, ProbeAnswer::NotHttp);
+        assert_eq!(answer_to("/", "").await, ProbeAnswer::Silence);
+    }
+}
