@@ -47,14 +47,10 @@ fn faults_of_the_target_are_reported_and_cost_no_backup() {
 
     disk.flip_byte("data/*/*");
     assert_eq!(check(&node), BackupOutcome::Damaged);
-    assert!(
-        node.await_problem(ProblemKind::BackupDamaged)
-            .detail
-            .contains("notes")
-    );
+    assert!(node.await_problem(ProblemKind::DataDamaged).detail.contains("notes"));
     await_backup(&node, |view| view.agents[0].taken.is_some());
     assert_eq!(check(&node), BackupOutcome::Complete);
-    node.await_no_problem(ProblemKind::BackupDamaged);
+    node.await_no_problem(ProblemKind::DataDamaged);
     disk.expect_intact();
 
     disk.shell("echo other >new; restic key passwd --new-password-file new");
@@ -142,7 +138,7 @@ mod variants {
         for file in ["keys/*", "config"] {
             disk.flip_byte(file);
             assert_eq!(back_up(&node).last_run.unwrap().outcome, BackupOutcome::Complete);
-            node.await_problem(ProblemKind::BackupDamaged);
+            node.await_problem(ProblemKind::DataDamaged);
             disk.expect_intact();
             assert_eq!(check(&node), BackupOutcome::Complete);
         }
@@ -238,7 +234,7 @@ mod variants {
         assert_eq!(back_up(&kitchen).agents[0].taken, taken);
         assert!(
             kitchen
-                .await_problem(ProblemKind::BackupPartial)
+                .await_problem(ProblemKind::BackupFailed)
                 .detail
                 .contains("notes")
         );

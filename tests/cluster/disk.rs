@@ -108,7 +108,7 @@ fn flipped_bit_in_one_raft_store_of_three_is_repaired_by_peers() {
     repaired_node.await_raft_group("it votes again", |group| {
         matches!(group.role, RaftRole::Voter | RaftRole::Leader) && group.members.len() == 3
     });
-    repaired_node.await_no_problem(ProblemKind::GroupFilling);
+    repaired_node.await_no_problem(ProblemKind::DataDamaged);
     assert_eq!(increment_counter(repaired_node), Ok(22));
     assert_no_panic(repaired_node);
 }
@@ -124,14 +124,14 @@ fn damaged_raft_store_of_a_lone_node_is_quarantined_by_one_command() {
     corrupt_raft_store(node);
 
     node.start();
-    node.await_problem(ProblemKind::GroupDamaged);
+    node.await_problem(ProblemKind::DataDamaged);
     assert!(increment_counter(node).is_err());
     let output: GroupQuarantined = node.cli_as(&["coordination", "quarantine", "--yes"]);
 
     assert!(fs::exists(&output.path).unwrap(), "{output:?}");
     let first_value = await_ok("a new Raft group commits", || increment_counter(node));
     assert_eq!(first_value, 1, "the new Raft group starts empty");
-    node.await_no_problem(ProblemKind::GroupDamaged);
+    node.await_no_problem(ProblemKind::DataDamaged);
     node.kill();
     node.start();
     await_eq("the new group lasts", || read_counter(node), Ok(1));
@@ -179,7 +179,7 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
     }
 
     await_read_only(broken_node);
-    broken_node.await_problem(ProblemKind::DiskReadOnly);
+    broken_node.await_problem(ProblemKind::DiskFailing);
     await_disk_state(first, broken_node, DiskState::ReadOnly);
     assert_eq!(increment_counter(first), Ok(21));
     assert_no_panic(broken_node);
@@ -200,9 +200,9 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
 fn await_disk_state(node: &Node, peer: &Node, disk: DiskState) {
     await_eq("the state of the disk is known", || node.member(peer.id()).disk, disk);
     if disk == DiskState::Healthy {
-        node.await_no_problem(ProblemKind::NodeDisk);
+        node.await_no_problem(ProblemKind::DiskFailing);
     } else {
-        node.await_problem(ProblemKind::NodeDisk);
+        node.await_problem(ProblemKind::DiskFailing);
     }
 }
 

@@ -92,7 +92,7 @@ fn certificate_is_renewed_without_its_first_issuer_and_drops_no_connection() {
 
     connection.assert_open();
     assert!(servers.has_challenge_from(stand_in));
-    stand_in.await_no_problem(ProblemKind::DomainFailing);
+    stand_in.await_no_problem(ProblemKind::HttpsFailing);
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn wrong_token_and_unreachable_authority_are_problems_and_the_certificate_stays(
     assert_eq!(served_serial(&servers), first_serial);
 
     servers.set_up(node);
-    node.await_no_problem(ProblemKind::DomainFailing);
+    node.await_no_problem(ProblemKind::HttpsFailing);
     assert_eq!(served_serial(&servers), first_serial, "a new token needs no new certificate");
     node.cli_ok(&["address", "renew"]);
     until("a new certificate is served", || served_serial(&servers) != first_serial);
@@ -179,7 +179,7 @@ fn await_phone_listed(cluster: &Cluster, is_listed: bool) {
 /// Checks that the command's error, the problem and the doctor all name the `cause`, and no secret.
 fn assert_failure_is_explained(node: &Node, stderr: &str, cause: &str) {
     let (_, error) = stderr.split_once("covey: ").unwrap();
-    let problem = node.await_problem(ProblemKind::DomainFailing);
+    let problem = node.await_problem(ProblemKind::HttpsFailing);
     let report = node.doctor();
     let check = report
         .checks

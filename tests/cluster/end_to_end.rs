@@ -150,13 +150,13 @@ fn check_crash_loop_ends_as_failed(node: &Node) {
     assert_eq!((agent.phase, agent.restarts), (Some(AgentPhase::Failed), 3), "{agent:?}");
     assert_eq!(agent.last_exit.unwrap().tail, ["born to fail"]);
 
-    node.await_problem(ProblemKind::AgentFailed);
+    node.await_problem(ProblemKind::AgentUnhealthy);
     let status_output = node.cli(&["status"]);
     assert_eq!(status_output.code, Some(5), "{status_output:?}");
     let problems = from_json::<StatusView>(&status_output.json).problems;
     let failure = problems
         .iter()
-        .find(|problem| problem.kind == ProblemKind::AgentFailed);
+        .find(|problem| problem.kind == ProblemKind::AgentUnhealthy);
     assert_eq!(failure.unwrap().subject, Subject::Agent(named("flapper")));
     node.cli_ok(&["agent", "rm", "flapper"]);
 }

@@ -166,10 +166,10 @@ fn snapshot_of_a_stopped_agent_is_repaired_after_a_start() {
 
     host_node.kill();
     standby.start();
-    standby.await_problem(ProblemKind::SnapshotDamaged);
+    standby.await_problem(ProblemKind::DataDamaged);
     host_node.start();
 
-    standby.await_no_problem(ProblemKind::SnapshotDamaged);
+    standby.await_no_problem(ProblemKind::DataDamaged);
     eventually("all chunks are intact", TIMEOUT, || {
         let is_damaged =
             |(chunk, bytes): &(&PathBuf, &Vec<u8>)| fs::read(chunk).ok().as_ref() != Some(*bytes);

@@ -108,7 +108,7 @@ fn truncated_database_log_is_refilled_by_peers() {
     let next = await_ok("the other node has the new event", || latest_seq(second, id, "a.b"));
     assert!(next > last_order.0);
     assert_eq!(order_seq(second, id), Ok(last_order.0), "acknowledged events keep their positions");
-    first.await_no_problem(ProblemKind::StoreDamaged);
+    first.await_no_problem(ProblemKind::DataDamaged);
 }
 
 /// A database that is intact or in use is not quarantined.

@@ -56,7 +56,7 @@ test("page of a stack offers to send the files edited at home", async () => {
       snapshot_taken: null,
     };
     const problem = {
-      kind: "originals_edited",
+      kind: "originals_differ",
       subject: { agent: name },
       severity: "warning",
       text: `The original folders of ${name} on desk have changes that the stack doesn't have`,
@@ -81,9 +81,7 @@ test("page of a stack offers to send the files edited at home", async () => {
 
 test("waiting agent names its computer, and starts after a confirmation", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    const [, secondName, thirdName] = node
-      .rows("nodes")
-      .map(({ name }) => name);
+    const [, secondName, thirdName] = node.rows("nodes").map(({ name }) => name);
     const offer = { node: nodeId(1), taken: Date.now() - 22 * MINUTE_MS };
     historyOf(node).wait = { primary: nodeId(2), offer };
     node.patch("agents", "notes", {
@@ -95,17 +93,11 @@ test("waiting agent names its computer, and starts after a confirmation", async 
     await go("#/agents/notes");
     const card = page.getByRole("region", { name: `Waiting for ${thirdName}` });
 
-    const label = new RegExp(
-      `^Start on ${secondName} from the snapshot of .*\\d:\\d`,
-    );
+    const label = new RegExp(`^Start on ${secondName} from the snapshot of .*\\d:\\d`);
     await card.getByRole("button", { name: label }).click();
-    await page
-      .getByRole("button", { name: `Start without ${thirdName}` })
-      .click();
+    await page.getByRole("button", { name: `Start without ${thirdName}` }).click();
 
-    await expect
-      .poll(() => node.requestsOf("data.accept_loss"))
-      .toEqual([{ name: "notes" }]);
+    await expect.poll(() => node.requestsOf("data.accept_loss")).toEqual([{ name: "notes" }]);
   });
 });
 
@@ -128,9 +120,7 @@ test("synchronous replication shows its refusal, its limits and its state", asyn
     await turnOn.click();
     await page.getByText("Restarts notes.").waitFor();
     await page.getByRole("button", { name: "Turn on", exact: true }).click();
-    await expect
-      .poll(() => node.requestsOf("agent.update")[0]?.spec.data.synchronous)
-      .toBe(true);
+    await expect.poll(() => node.requestsOf("agent.update")[0]?.spec.data.synchronous).toBe(true);
 
     const text = "In sync with attic.";
     node.patch("agents", "notes", {

@@ -194,7 +194,7 @@ fn foreign_owner_is_a_problem_until_it_leaves() {
     home.printer = Some([0xab; 6]);
     home.set_address(AddressUse::Cluster);
     assert!(
-        problem(&home, ProblemKind::AddressConflict)
+        problem(&home, ProblemKind::AddressDown)
             .unwrap()
             .contains("ab:ab:ab:ab:ab:ab")
     );
@@ -203,7 +203,7 @@ fn foreign_owner_is_a_problem_until_it_leaves() {
     home.run_for(SOON);
 
     assert_all_show(&home, home.holder());
-    assert_eq!(problem(&home, ProblemKind::AddressConflict), None);
+    assert_eq!(problem(&home, ProblemKind::AddressDown), None);
 }
 
 #[test]

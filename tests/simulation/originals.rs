@@ -46,7 +46,7 @@ fn stack_returns_by_itself_after_a_crash_for_every_seed() {
         let mut world = taken_over(seed);
         world.write_unasked(0, &notes());
         world.write_unasked(1, &notes());
-        assert!(has_problem(&world, ProblemKind::OriginalsOutdated));
+        assert!(has_problem(&world, ProblemKind::OriginalsDiffer));
         assert!(
             !world
                 .node(1)
@@ -61,7 +61,7 @@ fn stack_returns_by_itself_after_a_crash_for_every_seed() {
 
         assert_eq!((machine_of(&world, &notes()), world.folder(0, &notes())), (0, current));
         assert_eq!(conflicts(&world).len(), 1);
-        assert!(!has_problem(&world, ProblemKind::OriginalsOutdated));
+        assert!(!has_problem(&world, ProblemKind::OriginalsDiffer));
         Ok(())
     });
 }
@@ -82,7 +82,7 @@ fn edit_waits_for_a_person_even_beside_an_idle_stack_for_every_seed() {
         world.run_for(LATER);
 
         assert_eq!(world.instances(&notes()), instance);
-        assert!(has_problem(&world, ProblemKind::OriginalsEdited));
+        assert!(has_problem(&world, ProblemKind::OriginalsDiffer));
         let spec = Box::new(stack(world.id(0), "serve", 1));
         execute(&mut world, Command::UpdateAgent { spec });
         world.run_for(SOON);
@@ -138,7 +138,7 @@ fn stack_is_still_updated_after_its_home_is_revoked() {
 
     assert_eq!(world.agent(1, &notes()).unwrap().node, Some(to));
     assert_eq!((world.count(&notes()), world.original_folder(0, &notes()).len()), (Some(1), 1));
-    assert!(has_problem(&world, ProblemKind::OriginalsOutdated));
+    assert!(has_problem(&world, ProblemKind::OriginalsDiffer));
 }
 
 /// Returns a stack with one bind mount, whose service runs `script` in a version.

@@ -59,7 +59,7 @@ fn profile_option_overrides_the_data_folder_variable() {
 fn status_begins_with_the_headline_and_the_problems() {
     let name = Name::new("web").unwrap();
     let subject = covey_types::alert::Subject::Agent(name.clone());
-    let problem = ProblemView::new(ProblemKind::AgentFailed, subject, "web keeps crashing");
+    let problem = ProblemView::new(ProblemKind::AgentUnhealthy, subject, "web keeps crashing");
     let status = StatusView {
         network: None,
         away: false,

@@ -121,7 +121,7 @@ impl ProblemSource for SaveProblem {
         let text = format!("Cannot save the list of models: {error}");
         let detail = "Free some space, or repair the disk. After a restart before then, a hosted \
                       API may get the prompts for a local model of the same name.";
-        let problem = ProblemView::new(ProblemKind::ModelsNotSaved, Subject::Node(self.me), text);
+        let problem = ProblemView::new(ProblemKind::OperationFailed, Subject::Node(self.me), text);
         let remedy = Remedy::view_node(self.me, "this computer");
         vec![problem.detail(detail.to_owned()).remedy(remedy)]
     }

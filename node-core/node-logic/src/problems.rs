@@ -42,5 +42,5 @@ pub(crate) use key::{alerts, dismissals};
 pub(crate) use notification::Deliveries;
 pub use notification::{DeliveryOutcome, Notification, NotificationContent};
 pub use remedy::{Remedy, RemedyAction};
-pub use view::{PersonalText, ProblemView, rule_title};
+pub use view::{NextStep, PersonalText, ProblemView, rule_title};
 pub(crate) use watch::ProblemWatch;

@@ -441,7 +441,7 @@ mod tests {
 
     fn crashing(agent: &str, alerted: Option<u64>) -> Value {
         json!({
-            "kind": "agent_restarting", "subject": {"agent": agent}, "severity": "critical",
+            "kind": "agent_unhealthy", "subject": {"agent": agent}, "severity": "critical",
             "text": format!("{agent} keeps crashing"), "detail": "cause", "rule": "restarts",
             "alerted": alerted,
         })
@@ -470,7 +470,7 @@ mod tests {
         let row = json!({
             "name": "wren", "headline": "1 problem is open",
             "problems": [
-                {"kind": "one_admin", "severity": "notice"},
+                {"kind": "no_failover", "severity": "notice"},
                 {"kind": "node_down", "severity": "critical", "since": 1},
             ],
         });

@@ -84,13 +84,13 @@ fn address_of_a_printer_is_refused_and_later_yielded() {
     let lan = &cluster.lan;
     lan.configure_interfaces(DEVICE, &printer("add"));
 
-    let problem = cluster.nodes[0].await_problem(ProblemKind::AddressConflict);
+    let problem = cluster.nodes[0].await_problem(ProblemKind::AddressDown);
     assert!(format!("{problem:?}").contains(PRINTER_MAC), "{problem:?}");
     assert_holders_stay(lan, ADDRESS, &[DEVICE], OBSERVATION);
 
     lan.configure_interfaces(DEVICE, &printer("del"));
     cluster.await_holder(ADDRESS);
-    cluster.nodes[0].await_no_problem(ProblemKind::AddressConflict);
+    cluster.nodes[0].await_no_problem(ProblemKind::AddressDown);
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn house_burns_and_the_sheet_brings_everything_back_on_one_new_computer() {
         .node
         .await_log_line("till", "found: ok, first rows: 3, pin: True");
     assert_eq!(studio.node.await_reply(&ListSchedules {}).len(), 1);
-    studio.node.await_no_problem(ProblemKind::RestorePending);
+    studio.node.await_no_problem(ProblemKind::DataUnconfirmed);
     assert_eq!(run(&studio.node, folder, "find new -name .env -printf %m"), "600");
     assert_eq!(run(&studio.node, folder, "find new -name compose.yaml -printf %m"), "600");
 
@@ -150,7 +150,7 @@ fn rehearsal_beside_the_living_cluster_runs_nothing_and_leaves_nothing() {
     run(&laptop, folder, "printf new | covey secret set EDITED");
     laptop.cli_ok(&["backup", "discard", "--yes"]);
 
-    laptop.await_no_problem(ProblemKind::RestorePending);
+    laptop.await_no_problem(ProblemKind::DataUnconfirmed);
     assert!(laptop.agents().is_empty());
     assert_eq!(laptop.ask("data.list", &json!({})).unwrap(), json!([]));
     let secrets = run(&laptop, folder, "covey secret ls");
@@ -291,7 +291,7 @@ fn await_starts(folder: &Path, expected: &str) {
 
 /// Checks that a node has `count` agents, and that neither they nor any schedule is on.
 fn assert_waits_for_confirmation(node: &Node, count: usize) {
-    node.await_problem(ProblemKind::RestorePending);
+    node.await_problem(ProblemKind::DataUnconfirmed);
 
     let agents = node.agents();
     assert!(agents.len() == count && agents.iter().all(|agent| !agent.should_run), "{agents:?}");

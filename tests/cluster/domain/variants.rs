@@ -28,7 +28,7 @@ fn back_off_continues_after_all_admins_restart() {
     };
     servers.try_set_up(&cluster.nodes[0], WRONG_SECRET).unwrap_err();
     let due = domain(&cluster.nodes[0]).next_attempt.unwrap();
-    cluster.nodes[1].await_problem(ProblemKind::DomainFailing);
+    cluster.nodes[1].await_problem(ProblemKind::HttpsFailing);
     cluster.await_all();
 
     cluster.nodes.iter_mut().for_each(|node| node.inject(Fault::Stop));

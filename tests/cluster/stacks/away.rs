@@ -45,7 +45,7 @@ fn file_edited_after_a_takeover_survives(engine: EngineKind) {
     wiki.home.write("wiki/pages/new", "added");
     wiki.desk.power_on();
 
-    wiki.desk.node.await_problem(ProblemKind::OriginalsEdited);
+    wiki.desk.node.await_problem(ProblemKind::OriginalsDiffer);
     assert_ne!(wiki.desk.node.cli(&["move", "wiki", "desk"]).code, Some(0));
     assert_eq!(wiki.attic.node.agent("wiki").since, instance.since);
     wiki.attic.site(8080).await_page("/motd", "first");
@@ -59,7 +59,7 @@ fn file_edited_after_a_takeover_survives(engine: EngineKind) {
     site.await_page("/motd", "edited");
     copied.assert_kept(&site);
     assert!(site.rows().contains(&row));
-    wiki.desk.node.await_no_problem(ProblemKind::OriginalsOutdated);
+    wiki.desk.node.await_no_problem(ProblemKind::OriginalsDiffer);
 
     // An editor replaces the file, which a running container does not notice.
     wiki.run(&wiki.desk, "sed -i s/edited/again/ motd");
@@ -108,7 +108,7 @@ fn compose_up_and_down_by_habit_lose_nothing(engine: EngineKind) {
     let stray = desk.site(8081).add_row();
     desk.engine.compose(&file, &["down"]);
 
-    attic.node.await_problem(ProblemKind::OriginalsEdited);
+    attic.node.await_problem(ProblemKind::OriginalsDiffer);
     let refusal = desk.node.cli(&["data", "send", "wiki"]);
     assert!(format!("{refusal:?}").contains("has also changed"), "{refusal:?}");
     assert_eq!(attic.node.agent("wiki").since, instance.since);

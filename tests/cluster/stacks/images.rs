@@ -46,7 +46,7 @@ fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
         .publish_version("web", Image::Busybox, "2", &format!("{RUIN}; exit 1"));
     let images = desk.engine.run(&["images", "--quiet"]).lines().count();
     clock.set(2, 13);
-    desk.node.await_problem(ProblemKind::UpdateAvailable);
+    desk.node.await_problem(ProblemKind::UpdatePending);
     assert_eq!(desk.engine.run(&["images", "--quiet"]).lines().count(), images);
     clock.set(3, 3);
     desk.node.await_problem(ProblemKind::UpdateFailed);

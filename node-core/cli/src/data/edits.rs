@@ -92,10 +92,9 @@ pub(super) async fn send(client: &Client, out: &Out, name: Name) -> CliResult<()
 
 /// Warns in `covey show` if the stack's original folders are out of date, or have been edited.
 pub(super) async fn print_originals(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
-    let kinds = [ProblemKind::OriginalsOutdated, ProblemKind::OriginalsEdited];
-
-    for problem in client.request(&GetStatus {}).await?.problems {
-        if !kinds.contains(&problem.kind) || problem.subject.agent() != Some(name) {
+    let status = client.request(&GetStatus {}).await?;
+    for problem in status.all_problems() {
+        if problem.kind != ProblemKind::OriginalsDiffer || problem.subject.agent() != Some(name) {
             continue;
         }
 

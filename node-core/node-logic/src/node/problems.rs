@@ -171,7 +171,7 @@ impl Node {
 
         if nodes.len() > 1 && self.admin_count() == 1 {
             let cluster = Subject::Cluster(self.cluster());
-            let problem = ProblemView::new(ProblemKind::OneAdmin, cluster, "Only one admin")
+            let problem = ProblemView::new(ProblemKind::NoFailover, cluster, "Only one admin")
                 .detail(
                     "If you lose that computer, no new computer can join. Give another \
                     computer the role Admin.",
@@ -207,8 +207,7 @@ impl Node {
 /// Returns `true` for a problem that the shell of every node derives from the Raft group.
 fn is_from_raft(problem: &ProblemView) -> bool {
     matches!(problem.subject, Subject::Schedule(_))
-        || matches!(problem.kind, ProblemKind::NoQuorum | ProblemKind::NoLeader)
-        || problem.kind == ProblemKind::ReservationContested
+        || matches!(problem.kind, ProblemKind::NoQuorum | ProblemKind::ReservationContested)
 }
 
 fn member_problem(kind: ProblemKind, node: &NodeView, text: String) -> ProblemView {
@@ -252,9 +251,16 @@ fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
         DiskState::Damaged => ("Damaged store", see_its_status),
     };
 
+    let kind = match node.disk {
+        DiskState::Full => ProblemKind::DiskFull,
+        DiskState::Filling | DiskState::Damaged => ProblemKind::DataDamaged,
+        _ => ProblemKind::DiskFailing,
+    };
     let mut problem =
-        member_problem(ProblemKind::NodeDisk, node, format!("{fault} on {}", node.name))
-            .detail(detail);
+        member_problem(kind, node, format!("{fault} on {}", node.name)).detail(detail);
+
+    // The member raises the alert itself, and its report then replaces this summary.
+    problem.rule = None;
     if node.disk == DiskState::Filling {
         problem.severity = ProblemSeverity::Warning;
     }

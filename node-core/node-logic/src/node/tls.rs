@@ -76,7 +76,7 @@ impl Node {
 
         let text = "The cluster's certificate should be replaced";
         let subject = Subject::Cluster(self.cluster());
-        let problem = ProblemView::new(ProblemKind::TlsKeyExposed, subject, text).detail(
+        let problem = ProblemView::new(ProblemKind::SecretExposed, subject, text).detail(
             "A computer that is no longer an admin had its key, so it could pretend to be your \
              agents or the panel.",
         );

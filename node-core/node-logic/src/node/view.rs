@@ -56,7 +56,7 @@ pub struct StatusView {
     pub headline: String,
     /// State of the computers and of the data, in whole sentences.
     pub summary: String,
-    /// Open problems and notices, most severe first.
+    /// Open problems and notices, most severe first. Consequences are inside their causes.
     pub problems: Vec<ProblemView>,
     /// Freeze of placement: agents stay on their nodes; `None` if placement is not frozen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -78,6 +78,13 @@ pub struct StatusView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<(NodeId, String)>>")]
     pub former_members: Vec<(NodeId, String)>,
+}
+
+impl StatusView {
+    /// Iterates over the problems and notices, including those that follow from another.
+    pub fn all_problems(&self) -> impl Iterator<Item = &ProblemView> {
+        self.problems.iter().flat_map(ProblemView::with_consequences)
+    }
 }
 
 /// Local network of a computer.

@@ -36,6 +36,17 @@ pub struct ProblemView {
     pub dismissed: bool,
     /// Agents that a lost computer ran, or that wait for it.
     pub affects: Vec<Name>,
+    /// Next thing that Covey does by itself; `None` if only a person can help.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub next: Option<NextStep>,
+    /// Problems that follow from this one, which makes it an incident. They have none themselves.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<ProblemView>>")]
+    pub consequences: Vec<Self>,
+    /// Problem from which this one follows, if that is open.
+    #[serde(skip)]
+    pub cause: Option<ProblemKey>,
     /// Member whose absence causes the problem.
     #[serde(skip)]
     pub waits_for: Option<NodeId>,
@@ -46,6 +57,29 @@ pub struct ProblemView {
     /// Member whose person causes the state on purpose, and therefore does not see it as a problem.
     #[serde(skip)]
     pub wanted_by: Option<NodeId>,
+}
+
+/// Announcement of an action that Covey takes by itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct NextStep {
+    /// Sentence without a full stop, to which clients append the time that is left.
+    pub text: String,
+    /// Time of the action; `None` if it depends on a condition that `text` names.
+    pub at: Option<Wall>,
+}
+
+impl NextStep {
+    /// Returns the whole sentence, with the time that is left at `now`.
+    #[must_use]
+    pub fn sentence(&self, now: Wall) -> String {
+        let text = &self.text;
+        match self.at.map(|at| at.since(now).as_secs()) {
+            None => format!("{text}."),
+            Some(0) => format!("{text} now."),
+            Some(seconds @ 1..60) => format!("{text} in {seconds} s."),
+            Some(seconds) => format!("{text} in {} min {} s.", seconds / 60, seconds % 60),
+        }
+    }
 }
 
 /// Sentence about a person. A paired device chooses the form itself, because it may belong to
@@ -74,6 +108,9 @@ impl ProblemView {
             alerted: None,
             dismissed: false,
             affects: Vec::new(),
+            next: None,
+            consequences: Vec::new(),
+            cause: None,
             waits_for: None,
             personal: None,
             wanted_by: None,
@@ -99,6 +136,24 @@ impl ProblemView {
         self
     }
 
+    /// Announces what Covey does next, and when.
+    #[must_use]
+    pub fn next(self, text: impl Into<String>, at: Option<Wall>) -> Self {
+        Self { next: Some(NextStep { text: text.into(), at }), ..self }
+    }
+
+    /// Makes the problem a consequence of another, for as long as that one is open.
+    #[must_use]
+    pub fn caused_by(self, kind: ProblemKind, subject: Subject) -> Self {
+        Self { cause: kind.rule().map(|rule| ProblemKey { rule, subject }), ..self }
+    }
+
+    /// Replaces the usual severity of the kind.
+    #[must_use]
+    pub fn severity(self, severity: ProblemSeverity) -> Self {
+        Self { severity, ..self }
+    }
+
     /// Makes the problem a quiet notice.
     #[must_use]
     pub fn quiet(self) -> Self {
@@ -117,39 +172,34 @@ impl ProblemView {
         Some(ProblemKey { rule: self.rule?, subject: self.subject.clone() })
     }
 
-    /// Returns a hash that tells apart problems with the same key. A one-time dismissal stores it,
-    /// so that the problem comes back when there is something new to see, such as the next failed
-    /// update.
+    /// Iterates over the problem and its consequences.
+    pub fn with_consequences(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(&self.consequences)
+    }
+
+    /// Returns a hash that tells apart problems with the same key. Alerts and one-time dismissals
+    /// store it, so that people hear of something new, such as the next failed update.
     pub(crate) fn fingerprint(&self) -> u64 {
         use ProblemKind::{
-            BackupDamaged, BackupExposed, DataConflict, DomainExposed, OperationFailed,
+            BackupFailed, DataConflict, DataDamaged, OperationFailed, ScheduleFailed,
             SecretExposed, UpdateFailed,
         };
 
-        // An incident is a single event, so a new text or time means a new incident. A lasting
-        // condition stays the same problem while its text changes. Parts that must not affect the
-        // hash are replaced with constants.
-        let is_incident = matches!(
+        // A lasting condition stays the same problem while its text changes, but a single event does
+        // not. Work that fails in the same way at each retry is nothing new.
+        let is_event = matches!(
             self.kind,
-            BackupDamaged
-                | BackupExposed
-                | DataConflict
-                | DomainExposed
-                | OperationFailed
-                | SecretExposed
-                | UpdateFailed
+            DataConflict | DataDamaged | OperationFailed | SecretExposed | UpdateFailed
         );
-        let text = if is_incident || self.is_notice() {
+        let is_retried = matches!(self.kind, BackupFailed | ScheduleFailed);
+        let text = if is_event || is_retried || self.is_notice() {
             self.text.as_str()
         } else {
             ""
         };
-        let since = match self.since {
-            Some(since) if is_incident => since.0,
-            _ => 0,
-        };
+        let since = self.since.filter(|_| is_event).map_or(0, |since| since.0);
 
-        short_hash(&format!("{} {since} {text}", self.is_notice()))
+        short_hash(&format!("{:?} {since} {text}", self.severity))
     }
 
     /// Puts the `name` of the reporting computer into the texts, so that they are also true when

@@ -129,10 +129,6 @@ impl ShellProblems {
 
     /// Returns the worst disk fault among the reported problems, for display on the other members.
     pub(super) fn disk_state(&self) -> DiskState {
-        self.reported
-            .iter()
-            .map(|problem| disk::state(problem.kind))
-            .max()
-            .unwrap_or_default()
+        self.reported.iter().map(disk::state).max().unwrap_or_default()
     }
 }

@@ -20,9 +20,9 @@ pub enum ProblemSeverity {
     Notice,
 }
 
-/// Defines `ProblemKind` from a table in which each row has a variant, its name and its severity.
+/// Defines `ProblemKind` from a table of variants, each with its name, severity and fault.
 macro_rules! kinds {
-    ($($(#[doc = $doc:literal])+ $kind:ident $name:literal $severity:ident;)*) => {
+    ($($(#[doc = $doc:literal])+ $kind:ident $name:literal $severity:ident $fault:literal;)*) => {
         /// Kind of a problem.
         #[derive(
             Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS,
@@ -44,7 +44,15 @@ macro_rules! kinds {
                 }
             }
 
-            /// Returns the usual severity; a problem of any kind may be a notice instead.
+            /// Returns the fault as a noun phrase for people, such as "a failing disk".
+            #[must_use]
+            pub fn fault(self) -> &'static str {
+                match self {
+                    $(Self::$kind => $fault,)*
+                }
+            }
+
+            /// Returns the usual severity; a single problem may have another.
             #[must_use]
             pub fn severity(self) -> ProblemSeverity {
                 match self {
@@ -55,158 +63,95 @@ macro_rules! kinds {
     };
 }
 
-// Add new kinds at the end, because the binary encoding of alerts identifies a kind by its
-// position.
+// A kind is a cause that a person would name; its stages differ in text and severity. Add new kinds
+// at the end, because the binary encoding of alerts identifies a kind by its position.
 kinds! {
     /// A second machine runs with the identity of this node.
-    DuplicateIdentity "duplicate_identity" Critical;
-    /// The disk of a store is full.
-    DiskFull "disk_full" Critical;
-    /// The disk of a store is read-only.
-    DiskReadOnly "disk_read_only" Critical;
-    /// The disk of a store fails.
-    DiskFailing "disk_failing" Critical;
-    /// The database is damaged.
-    StoreDamaged "store_damaged" Critical;
-    /// The store of the Raft group is damaged, and no member holds its contents.
-    GroupDamaged "group_damaged" Critical;
-    /// The store of the Raft group is unusable.
-    GroupUnusable "group_unusable" Critical;
-    /// Members refill the store of the Raft group after damage.
-    GroupFilling "group_filling" Warning;
-    /// No majority of the voters is reachable.
-    NoQuorum "no_quorum" Critical;
-    /// The voters are reachable, but elect no lasting leader.
-    NoLeader "no_leader" Critical;
+    DuplicateIdentity "duplicate_identity" Critical "a second computer with the same identity";
     /// This node reaches no member, and therefore cannot tell whether the members are up.
-    CutOff "cut_off" Critical;
+    CutOff "cut_off" Critical "a lost connection";
     /// A member is down.
-    NodeDown "node_down" Critical;
-    /// A member reports a fault of its disk.
-    NodeDisk "node_disk" Critical;
-    /// The clock of a member is more than a minute ahead.
-    ClockAhead "clock_ahead" Warning;
-    /// An agent exceeded its restart limit.
-    AgentFailed "agent_failed" Critical;
-    /// An agent restarts again and again.
-    AgentRestarting "agent_restarting" Critical;
-    /// An agent failed its health check, or a service of a project fails.
-    AgentUnhealthy "agent_unhealthy" Critical;
-    /// No node can run an agent.
-    AgentUnplaced "agent_unplaced" Warning;
-    /// The last run of a schedule failed.
-    ScheduleFailed "schedule_failed" Warning;
-    /// A run of a schedule does not end, and keeps later runs from starting.
-    ScheduleHung "schedule_hung" Warning;
-    /// The last planned time of a schedule passed without a run.
-    ScheduleMissed "schedule_missed" Warning;
-    /// A metric is beyond the threshold of an alert rule.
-    Threshold "threshold" Warning;
-    /// The cluster has a single admin.
-    OneAdmin "one_admin" Notice;
-    /// An agent with data waits for its computer or for a person.
-    DataWaiting "data_waiting" Critical;
-    /// Snapshots of an agent's data fail.
-    SnapshotFailing "snapshot_failing" Critical;
-    /// No second computer has a current snapshot of an agent's data.
-    DataUnprotected "data_unprotected" Warning;
-    /// Two versions of an agent's data exist, and neither descends from the other.
-    DataConflict "data_conflict" Warning;
-    /// A program with data was killed at its stop timeout.
-    KilledAtStop "killed_at_stop" Warning;
-    /// This computer is not in a home network, so its agents are closed to the devices of the
-    /// current network.
-    UnknownNetwork "unknown_network" Warning;
-    /// The disk of this node has damaged a snapshot, and no reachable member can repair it.
-    SnapshotDamaged "snapshot_damaged" Warning;
-    /// A background task of this node has panicked, and was restarted.
-    InternalError "internal_error" Critical;
-    /// This node cannot listen at the TCP port of an agent.
-    PortBlocked "port_blocked" Warning;
-    /// A node has lost access to a secret, but may still know its current value.
-    SecretExposed "secret_exposed" Warning;
-    /// A member has made itself an admin, and the user of this node has not confirmed that.
-    AdminClaimed "admin_claimed" Warning;
-    /// The latest update of an agent has failed, and its previous version is in effect.
-    UpdateFailed "update_failed" Warning;
-    /// A node that is no longer an admin had the key of the certificate authority.
-    TlsKeyExposed "tls_key_exposed" Warning;
-    /// This node lacks a valid certificate for HTTPS, or will soon, or cannot open the port.
-    HttpsFailing "https_failing" Warning;
-    /// The other nodes lack the program, a folder or an image of an agent.
-    NoFailover "no_failover" Notice;
-    /// This node cannot write the names of local models.
-    ModelsNotSaved "models_not_saved" Warning;
-    /// An agent runs on a node that has restarted. Its standby node has not answered since, and may
-    /// have taken over and written newer data in the meantime.
-    DataUnconfirmed "data_unconfirmed" Notice;
-    /// A restore or an upload of files has failed after its client left, or waits for a
-    /// node.
-    OperationFailed "operation_failed" Warning;
-    /// An agent may write to folders, volumes or files that no snapshot includes.
-    NoSnapshots "no_snapshots" Notice;
+    NodeDown "node_down" Critical "a lost connection";
+    /// The disk of a store is full; a warning if a disk that agents use is almost full.
+    DiskFull "disk_full" Critical "a lack of disk space";
+    /// The disk of a store fails, or is read-only.
+    DiskFailing "disk_failing" Critical "a failing disk";
+    /// A node's store, an agent's snapshot or the cluster's backup is damaged.
+    DataDamaged "data_damaged" Critical "damaged data";
+    /// No majority of the voters is reachable, or the voters elect no lasting leader.
+    NoQuorum "no_quorum" Critical "blocked changes";
     /// The container engine of a node with containers does not answer.
-    EngineSilent "engine_silent" Critical;
-    /// A disk with a folder or the containers of an agent is full, or almost full.
-    AgentDiskFull "agent_disk_full" Warning;
+    EngineSilent "engine_silent" Critical "an unresponsive container engine";
+    /// The clock of a member is more than a minute ahead.
+    ClockAhead "clock_ahead" Warning "a wrong clock";
+    /// This computer is not in a home network, so its agents are closed to the devices around it.
+    UnknownNetwork "unknown_network" Warning "an unknown network";
+    /// A background task of this node has panicked, and was restarted.
+    InternalError "internal_error" Critical "an internal error";
+    /// An agent crashes, fails its health check, or does not serve its clients.
+    AgentUnhealthy "agent_unhealthy" Critical "failures";
+    /// No node can run an agent.
+    AgentUnplaced "agent_unplaced" Warning "a missing computer";
+    /// No other node can stand in for the host of an agent, or for the cluster's only admin.
+    NoFailover "no_failover" Notice "a missing second computer";
+    /// The latest update of an agent is failing, or has failed.
+    UpdateFailed "update_failed" Warning "a failed update";
+    /// A service has a newer image; a warning if automatic updates wait for a person.
+    UpdatePending "update_pending" Notice "a waiting update";
+    /// An operation such as a move, a restore or a stop has failed, or waits for a node.
+    OperationFailed "operation_failed" Warning "a failed operation";
+    /// The last run of a schedule failed, does not end, or did not start.
+    ScheduleFailed "schedule_failed" Warning "a failed run";
+    /// An agent with data waits for its computer or for a person.
+    DataWaiting "data_waiting" Critical "data that is out of reach";
+    /// Snapshots of an agent's data fail.
+    SnapshotFailing "snapshot_failing" Critical "failing snapshots";
+    /// No second computer has a current snapshot of an agent's data.
+    DataUnprotected "data_unprotected" Warning "data without a second copy";
+    /// Two versions of an agent's data exist, and neither descends from the other.
+    DataConflict "data_conflict" Warning "two versions of the data";
+    /// Newer data may exist: an agent's standby has not answered since its host restarted, or a
+    /// node's agents were restored from a backup and wait for a person.
+    DataUnconfirmed "data_unconfirmed" Notice "unconfirmed data";
+    /// An agent may write to folders, volumes or files that no snapshot includes.
+    NoSnapshots "no_snapshots" Notice "data without snapshots";
+    /// The folders on a stack's home computer were edited while the stack ran elsewhere; a notice
+    /// if they are only stale.
+    OriginalsDiffer "originals_differ" Warning "changes in the original folders";
     /// A container that Covey did not start can write to the data of a stack.
-    ForeignContainer "foreign_container" Critical;
-    /// A stack has continued on another computer, so the folders on its home computer are stale.
-    OriginalsOutdated "originals_outdated" Notice;
-    /// A stack cannot return to its home computer, because its folders there were changed
-    /// meanwhile.
-    OriginalsEdited "originals_edited" Warning;
-    /// A service has a newer image under its tag.
-    UpdateAvailable "update_available" Notice;
-    /// Automatic updates wait for consent to a mount that no rollback restores.
-    UpdatesPaused "updates_paused" Warning;
+    ForeignContainer "foreign_container" Critical "a container that it didn't start";
+    /// The backup has failed, is incomplete or has stopped; critical once it is overdue.
+    BackupFailed "backup_failed" Warning "a missing or incomplete backup";
+    /// No computer holds a virtual address, or a device outside the cluster uses it.
+    AddressDown "address_down" Critical "an address that doesn't work";
+    /// Something on the clients' path, such as a firewall or a DNS record, keeps them out.
+    Unreachable "unreachable" Critical "an address that can't be reached";
+    /// A port or a host name of an agent is taken.
+    PortBlocked "port_blocked" Warning "a blocked port";
+    /// A node or the domain lacks a valid certificate or the port for HTTPS, or will soon.
+    HttpsFailing "https_failing" Warning "failing HTTPS";
+    /// A node has lost access to a secret, a key or a password, but may still know it.
+    SecretExposed "secret_exposed" Warning "an exposed secret";
+    /// A member has made itself an admin, and the user of this node has not confirmed that.
+    AdminClaimed "admin_claimed" Warning "an unconfirmed admin";
     /// Another user leads the auction for time that is reserved.
-    ReservationContested "reservation_contested" Warning;
+    ReservationContested "reservation_contested" Warning "a contested reservation";
     /// A receiver of notifications does not accept them.
-    NotificationsFailing "notifications_failing" Warning;
-    /// The latest backup or check failed, or was interrupted.
-    BackupFailed "backup_failed" Warning;
-    /// The latest backup lacks some agents or files.
-    BackupPartial "backup_partial" Warning;
-    /// A night has passed without a backup, and was not made up.
-    BackupOverdue "backup_overdue" Warning;
-    /// A check has found damage in the backup.
-    BackupDamaged "backup_damaged" Critical;
-    /// A node that is no longer an admin had the password of the backup.
-    BackupExposed "backup_exposed" Warning;
-    /// A node had a backup, which did not come along into its new cluster.
-    BackupStopped "backup_stopped" Warning;
-    /// Restored agents stay stopped until a person confirms the restore.
-    RestorePending "restore_pending" Notice;
-    /// A device outside the cluster uses a virtual address.
-    AddressConflict "address_conflict" Critical;
-    /// No computer holds a virtual address.
-    AddressDown "address_down" Critical;
-    /// The certificate of the domain cannot be obtained, or its renewal is overdue.
-    DomainFailing "domain_failing" Warning;
-    /// The certificate of the domain has expired.
-    DomainExpired "domain_expired" Critical;
-    /// A node that is no longer an admin had the token of the DNS provider.
-    DomainExposed "domain_exposed" Warning;
-    /// Names under the domain do not resolve to the cluster's address.
-    DomainUnresolved "domain_unresolved" Warning;
+    NotificationsFailing "notifications_failing" Warning "failing notifications";
+    /// A metric is beyond the threshold of an alert rule.
+    Threshold "threshold" Warning "a value above its limit";
 }
 
 impl ProblemKind {
-    /// Returns the rule whose alert reports this kind; `None` for kinds without an alert. Kinds
-    /// with the same cause share a rule, so that a person is notified only once.
+    /// Returns the rule whose alert reports this kind; `None` for a threshold, which has its own.
     #[must_use]
     pub fn rule(self) -> Option<AlertRule> {
         match self {
             Self::NoQuorum => Some(AlertRule::NoQuorum),
             Self::NodeDown => Some(AlertRule::NodeLost),
             Self::ClockAhead => Some(AlertRule::ClockSkew),
-            Self::AgentFailed | Self::AgentRestarting | Self::AgentUnhealthy => {
-                Some(AlertRule::Restarts)
-            }
-            // These would be duplicates: the member with the faulty disk raises an alert itself,
-            // and a threshold already has its own rule.
-            Self::NodeDisk | Self::Threshold => None,
+            Self::AgentUnhealthy => Some(AlertRule::Restarts),
+            Self::Threshold => None,
             _ => Some(AlertRule::Problem(self)),
         }
     }

@@ -22,7 +22,7 @@
   const NOTICEABLE_PAUSE_US = 1_000_000;
 
   const doubts = $derived(
-    problems.filter(({ kind }) => kind === "snapshot_damaged" || kind === "data_unconfirmed"),
+    problems.filter(({ kind }) => kind === "data_damaged" || kind === "data_unconfirmed"),
   );
 </script>
 

@@ -7,7 +7,7 @@ import type { AgentView, ProblemView } from "$lib/ipc/bindings";
 /** Problems after which a snapshot may not bring the data back. */
 const DOUBTS: readonly ProblemView["kind"][] = [
   "snapshot_failing",
-  "snapshot_damaged",
+  "data_damaged",
   "data_unconfirmed",
 ];
 

@@ -109,11 +109,11 @@ test("exit after a failed health check states the port and the error", () => {
 });
 
 test("many problems of a kind are folded, and hide no other kind", () => {
-  const crashing = () => ({ kind: "agent_restarting" }) as const;
+  const crashing = () => ({ kind: "agent_unhealthy" }) as const;
   const problems = [...Array.from({ length: 9 }, crashing), { kind: "schedule_failed" } as const];
 
   expect(firstProblems(problems).map(({ kind }) => kind)).toEqual([
-    ...Array.from({ length: 3 }, () => "agent_restarting"),
+    ...Array.from({ length: 3 }, () => "agent_unhealthy"),
     "schedule_failed",
   ]);
   expect(firstProblems(problems.slice(0, 5))).toHaveLength(5);

@@ -36,7 +36,7 @@ const STATED_ON_PAGE: readonly ProblemView["kind"][] = [
   "data_unprotected",
   "no_failover",
   "no_snapshots",
-  "update_available",
+  "update_pending",
 ];
 
 /** Returns the problems for the top of the page of these agents. */

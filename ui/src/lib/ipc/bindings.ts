@@ -8002,7 +8002,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing" | "backup_failed" | "backup_partial" | "backup_overdue" | "backup_damaged" | "backup_exposed" | "backup_stopped" | "restore_pending" | "address_conflict" | "address_down" | "domain_failing" | "domain_expired" | "domain_exposed" | "domain_unresolved";
+export type ProblemKind = "duplicate_identity" | "cut_off" | "node_down" | "disk_full" | "disk_failing" | "data_damaged" | "no_quorum" | "engine_silent" | "clock_ahead" | "unknown_network" | "internal_error" | "agent_unhealthy" | "agent_unplaced" | "no_failover" | "update_failed" | "update_pending" | "operation_failed" | "schedule_failed" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "data_unconfirmed" | "no_snapshots" | "originals_differ" | "foreign_container" | "backup_failed" | "address_down" | "unreachable" | "port_blocked" | "https_failing" | "secret_exposed" | "admin_claimed" | "reservation_contested" | "notifications_failing" | "threshold";
 
 /**
  * Severity of a problem, the most severe first.
@@ -8046,6 +8046,14 @@ dismissed: boolean,
  * Agents that a lost computer ran, or that wait for it.
  */
 affects: Array<string>, 
+/**
+ * Next thing that Covey does by itself; `None` if only a person can help.
+ */
+next?: NextStep, 
+/**
+ * Problems that follow from this one, which makes it an incident. They have none themselves.
+ */
+consequences?: Array<ProblemView>, 
 /**
  * Both forms of `text`, if the problem concerns the person at the computer `subject`.
  */
@@ -12591,6 +12599,8 @@ export type SpecDraft = Pick<AgentSpec, "name" | "runtime"> & Partial<Omit<Agent
 
 /** No parameters. */
 export type Nothing = Record<string, never>;
+
+export type NextStep = { text: string, at: number | null, };
 
 /** Each command: its arguments and its reply. */
 export type Commands = {

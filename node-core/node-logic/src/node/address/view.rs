@@ -55,12 +55,12 @@ impl Node {
             }
 
             let (state, cause) = self.explain_vacancy(usage, ip);
-            let (kind, advice) = if state == AddressState::Conflict {
-                let advice = "Give that device another address, or choose one for Covey that is \
-                              outside your router's DHCP range.";
-                (ProblemKind::AddressConflict, advice.to_owned())
+            let advice = if state == AddressState::Conflict {
+                "Give that device another address, or choose one for Covey that is outside your \
+                 router's DHCP range."
+                    .to_owned()
             } else {
-                (ProblemKind::AddressDown, self.advice_for_vacancy(usage, ip))
+                self.advice_for_vacancy(usage, ip)
             };
 
             let subject = match usage {
@@ -68,7 +68,7 @@ impl Node {
                 AddressUse::Stack(name) => Subject::Agent(name.clone()),
             };
             let text = format!("The address {ip} of {} doesn't work: {cause}", owner_phrase(usage));
-            let problem = ProblemView::new(kind, subject, text).detail(advice);
+            let problem = ProblemView::new(ProblemKind::AddressDown, subject, text).detail(advice);
             problems.push(problem.remedy(Remedy::view_address()));
         }
 

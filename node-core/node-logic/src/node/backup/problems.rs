@@ -6,7 +6,7 @@ use covey_types::{Wall, alert::Subject, backup::BackupOutcome};
 
 use crate::{
     node::{Node, headline::list_or_count},
-    problems::{ProblemKind, ProblemView, Remedy},
+    problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
     records::{BackupConfig, BackupHistory},
 };
 
@@ -33,7 +33,7 @@ impl Node {
     ) -> Vec<ProblemView> {
         let mut problems = Vec::new();
         if let Some(damage) = &history.damage {
-            let problem = self.backup_problem(ProblemKind::BackupDamaged, "The backup is damaged");
+            let problem = self.backup_problem(ProblemKind::DataDamaged, "The backup is damaged");
             problems.push(
                 problem
                     .detail(damage.error.clone().unwrap_or_default())
@@ -55,15 +55,12 @@ impl Node {
         let run = &history.failure.as_ref()?.latest;
         let computer = self.subject_name(&Subject::Node(run.node));
 
-        let problem = if run.outcome == BackupOutcome::Partial {
-            self.backup_problem(ProblemKind::BackupPartial, "The last backup is incomplete")
-        } else if run.outcome == BackupOutcome::Interrupted {
-            let text = format!("The last backup was interrupted on {computer}");
-            self.backup_problem(ProblemKind::BackupFailed, text)
-        } else {
-            let text = format!("The last backup failed on {computer}");
-            self.backup_problem(ProblemKind::BackupFailed, text)
+        let text = match run.outcome {
+            BackupOutcome::Partial => "The last backup is incomplete".to_owned(),
+            BackupOutcome::Interrupted => format!("The last backup was interrupted on {computer}"),
+            _ => format!("The last backup failed on {computer}"),
         };
+        let problem = self.backup_problem(ProblemKind::BackupFailed, text);
 
         let error = run.error.as_deref().unwrap_or_default();
         let problem = problem.detail(format!("{error} Covey tries again by itself."));
@@ -117,7 +114,9 @@ impl Node {
                 .to_owned()
         };
 
-        let problem = self.backup_problem(ProblemKind::BackupOverdue, "The backup is overdue");
+        let problem = self
+            .backup_problem(ProblemKind::BackupFailed, "The backup is overdue")
+            .severity(ProblemSeverity::Critical);
         Some(problem.detail(detail).since(since + OVERDUE_AFTER))
     }
 
@@ -132,7 +131,7 @@ impl Node {
 
         let names = list_or_count(&Vec::from_iter(names.iter().map(String::as_str)), "computers");
         let text = format!("A former admin may still be able to open the backup: {names}");
-        Some(self.backup_problem(ProblemKind::BackupExposed, text).detail(
+        Some(self.backup_problem(ProblemKind::SecretExposed, text).detail(
             "If you still have that computer, or have erased it, dismiss this problem. Otherwise, \
              replace the storage's login, if it has one. Then enter both a new folder and a new \
              password in the backup's settings: one of them alone doesn't lock that computer out. \
@@ -155,7 +154,8 @@ impl Node {
         };
         let detail =
             format!("{advice} You can open the earlier backups with their recovery sheet.");
-        Some(self.backup_problem(ProblemKind::BackupStopped, text).detail(detail))
+        let problem = self.backup_problem(ProblemKind::BackupFailed, text).detail(detail);
+        Some(ProblemView { subject: Subject::Node(node), ..problem })
     }
 
     fn backup_problem(&self, kind: ProblemKind, text: impl Into<String>) -> ProblemView {

@@ -8,7 +8,7 @@ use covey_types::{
 use super::renewal::ATTEMPT_TIMEOUT;
 use crate::{
     node::{Node, headline::list_or_count},
-    problems::{ProblemKind, ProblemView, Remedy},
+    problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
     records::DomainAttempts,
 };
 
@@ -66,7 +66,11 @@ impl Node {
         let fault = finding.fault.clone()?;
 
         let text = format!("Names under {} don't lead to your cluster", finding.domain);
-        Some(self.domain_problem(ProblemKind::DomainUnresolved, text).detail(fault))
+        Some(
+            self.domain_problem(ProblemKind::Unreachable, text)
+                .severity(ProblemSeverity::Warning)
+                .detail(fault),
+        )
     }
 
     fn domain_renewal_problem(&self) -> Option<ProblemView> {
@@ -79,7 +83,9 @@ impl Node {
             let domain = &certificate.settings.name;
             if certificate.expires <= self.now.wall {
                 let text = format!("The certificate for *.{domain} has expired");
-                let problem = self.domain_problem(ProblemKind::DomainExpired, text);
+                let problem = self
+                    .domain_problem(ProblemKind::HttpsFailing, text)
+                    .severity(ProblemSeverity::Critical);
                 return Some(problem.detail(detail).since(certificate.expires));
             }
 
@@ -102,7 +108,7 @@ impl Node {
         }
 
         let text = format!("Covey can't get a certificate for *.{name}");
-        Some(self.domain_problem(ProblemKind::DomainFailing, text).detail(detail))
+        Some(self.domain_problem(ProblemKind::HttpsFailing, text).detail(detail))
     }
 
     /// Returns the reason why a certificate that is due does not arrive, as sentences.
@@ -138,7 +144,7 @@ impl Node {
 
         let names = list_or_count(&Vec::from_iter(names.iter().map(String::as_str)), "computers");
         let text = format!("A former admin may still have your DNS provider's token: {names}");
-        Some(self.domain_problem(ProblemKind::DomainExposed, text).detail(
+        Some(self.domain_problem(ProblemKind::SecretExposed, text).detail(
             "If you still have that computer, or have erased it, dismiss this problem. Otherwise, \
              delete the token at your DNS provider, and enter the domain again with a new token. \
              Covey replaces the certificate by itself, but the copy on that computer stays valid \

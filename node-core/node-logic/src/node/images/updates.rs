@@ -21,7 +21,7 @@ use covey_types::{
 use super::{ImageState, ImagesView, ServiceImageView, UndoView};
 use crate::{
     node::{AgentHealth, Node, headline::list_or_count},
-    problems::{ProblemKind, ProblemView, Remedy},
+    problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
     records::ImageCheck,
     supervision::{Lineage, Update, needs_restart, owner_of, versions_of},
 };
@@ -153,8 +153,9 @@ impl Node {
     fn update_notice(&self, spec: &AgentSpec) -> Option<ProblemView> {
         let name = &spec.name;
         let instance = spec.instances().next()?;
-        let notice = |kind: ProblemKind, text: String| {
-            ProblemView::new(kind, Subject::Agent(instance.clone()), text)
+        let notice = |severity: ProblemSeverity, text: String| {
+            ProblemView::new(ProblemKind::UpdatePending, Subject::Agent(instance.clone()), text)
+                .severity(severity)
                 .remedy(Remedy::view_images(name))
         };
 
@@ -163,7 +164,7 @@ impl Node {
             && let Some(places) = UnprotectedLocation::list(&spec.update_obstacles())
         {
             let text = format!("Automatic updates of {name} are paused");
-            return Some(notice(ProblemKind::UpdatesPaused, text).detail(format!(
+            return Some(notice(ProblemSeverity::Warning, text).detail(format!(
                 "If an update fails, Covey can't restore {places}. Accept that, or update by hand."
             )));
         }
@@ -176,7 +177,7 @@ impl Node {
             && let Some(service) = self.stopped_among(spec, &services)
         {
             let text = format!("Automatic updates of {name} are paused");
-            return Some(notice(ProblemKind::UpdatesPaused, text).detail(format!(
+            return Some(notice(ProblemSeverity::Warning, text).detail(format!(
                 "The update would start {service}, which you stopped. Start it, or update by hand."
             )));
         }
@@ -185,7 +186,7 @@ impl Node {
         let detail =
             format!("There is a newer image for {}.", list_or_count(&services, "services"));
         let text = format!("Update available for {name}");
-        Some(notice(ProblemKind::UpdateAvailable, text).detail(detail))
+        Some(notice(ProblemSeverity::Notice, text).detail(detail))
     }
 
     /// Returns one of `services` that a person has stopped.

@@ -14,7 +14,7 @@ use covey_types::{
 use crate::{
     node::{
         Node,
-        health::{CrashState, crash_state, has_failed_check, service_fault},
+        health::{crash_state, has_failed_check, service_fault},
         requirements::no_failover_problem,
     },
     problems::{ProblemKind, ProblemView, Remedy},
@@ -185,11 +185,7 @@ fn is_stopped_or_finished(instance: &Name, inputs: DecisionInputs<'_>) -> bool {
 
 /// Returns the problem of an agent that failed, or has not recovered from its exits.
 fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<ProblemView> {
-    let kind = match crash_state(status, now)? {
-        CrashState::Failed => ProblemKind::AgentFailed,
-        CrashState::FailedCheck => ProblemKind::AgentUnhealthy,
-        CrashState::Looping => ProblemKind::AgentRestarting,
-    };
+    crash_state(status, now)?;
 
     let fault = if has_failed_check(status) {
         "fails its health check"
@@ -198,7 +194,7 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
     };
     let text = format!("{name} {fault}");
     let exit = status.last_exit.as_ref();
-    let problem = ProblemView::new(kind, Subject::Agent(name.clone()), text)
+    let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text)
         .detail(exit.map(AgentExit::cause).unwrap_or_default());
     Some(
         problem

@@ -157,9 +157,9 @@ impl Node {
                 continue;
             }
 
-            let is_listed = problems
-                .iter()
-                .any(|listed| !listed.is_notice() && listed.key().as_ref() == Some(&key));
+            let is_listed = problems.iter().any(|listed| {
+                listed.severity <= alert.severity && listed.key().as_ref() == Some(&key)
+            });
             if is_listed {
                 continue;
             }
@@ -173,10 +173,10 @@ impl Node {
 
             // A member's own report of a disk fault replaces the summary that this node derived.
             let summary = problems.iter_mut().find(|listed| {
-                is_disk_fault(alert.kind) && listed.rule.is_none() && listed.subject == key.subject
+                listed.kind == alert.kind && listed.rule.is_none() && listed.subject == key.subject
             });
             match summary {
-                Some(summary) => *summary = ProblemView { kind: summary.kind, ..problem },
+                Some(summary) => *summary = problem,
                 None => problems.push(problem),
             }
         }
@@ -405,9 +405,4 @@ fn remote_remedy(
         (_, Some(agent)) => Remedy::view_agent(agent),
         (_, None) => Remedy::view_node(reporter, &name_of(reporter, nodes)),
     }
-}
-
-/// Returns `true` for the kinds that other members summarize as [`ProblemKind::NodeDisk`].
-fn is_disk_fault(kind: ProblemKind) -> bool {
-    (ProblemKind::DiskFull..=ProblemKind::GroupFilling).contains(&kind)
 }

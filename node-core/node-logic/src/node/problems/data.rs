@@ -17,7 +17,7 @@ use super::replication::replication_problem;
 use crate::{
     data_folders::{DataConflict, DataRisk, DataService, DataStatus, DataWait},
     node::{Node, NodeView},
-    problems::{DataAtStake, Operation, ProblemKind, ProblemView, Remedy},
+    problems::{DataAtStake, Operation, ProblemKind, ProblemSeverity, ProblemView, Remedy},
     records::SharedKey,
     supervision::{Lineage, TargetChoice, desired_state, stored_agent},
 };
@@ -414,14 +414,15 @@ fn risk_problem(
         }
         DataRisk::Damaged { node } => {
             let text = format!("A snapshot of {name} is damaged on {}", name_of(*node, nodes));
-            agent_problem(ProblemKind::SnapshotDamaged, name, text)
+            agent_problem(ProblemKind::DataDamaged, name, text)
+                .severity(ProblemSeverity::Warning)
                 .detail("Check that disk, and start all computers: one may have the missing parts.")
                 .remedy(Remedy::view_snapshots(name))
         }
         DataRisk::Killed { node } => {
             let text =
                 format!("{name} was killed at its stop timeout on {}", name_of(*node, nodes));
-            agent_problem(ProblemKind::KilledAtStop, name, text)
+            agent_problem(ProblemKind::OperationFailed, name, text)
                 .detail(
                     "Its files may be half written. Check them, or restore an earlier snapshot, and \
                      raise its stop timeout.",

@@ -125,7 +125,7 @@ impl Node {
 
     fn cluster_ending(&self, rule: AlertRule) -> Option<String> {
         match rule {
-            AlertRule::NoQuorum | AlertRule::Problem(ProblemKind::NoLeader) => {
+            AlertRule::NoQuorum => {
                 if self.supervision.voters().is_lost() {
                     return None;
                 }
@@ -149,7 +149,7 @@ impl Node {
             AlertRule::Problem(kind) => return kind_ending(kind, name),
             AlertRule::NodeLost => return kind_ending(ProblemKind::NodeDown, name),
             AlertRule::NoQuorum => return kind_ending(ProblemKind::NoQuorum, name),
-            AlertRule::Restarts => return kind_ending(ProblemKind::AgentFailed, name),
+            AlertRule::Restarts => return kind_ending(ProblemKind::AgentUnhealthy, name),
             _ if is_off => return format!("The rule “{}” is now off for {name}", rule_title(rule)),
             AlertRule::Own(rule) => return format!("{name} no longer triggers your rule “{rule}”"),
             AlertRule::Cpu => "CPU load",
@@ -166,68 +166,5 @@ impl Node {
 
 /// Says that a fault is no longer reported, without claiming that it was repaired.
 fn kind_ending(kind: ProblemKind, name: &str) -> String {
-    let fault = match kind {
-        ProblemKind::DuplicateIdentity => "a second computer with the same identity",
-        ProblemKind::DiskFull => "a full disk",
-        ProblemKind::DiskReadOnly => "a read-only disk",
-        ProblemKind::DiskFailing | ProblemKind::NodeDisk => "a failing disk",
-        ProblemKind::StoreDamaged => "a damaged database",
-        ProblemKind::GroupDamaged => "damaged cluster data",
-        ProblemKind::GroupUnusable => "unusable cluster data",
-        ProblemKind::GroupFilling => "incomplete cluster data",
-        ProblemKind::NoQuorum | ProblemKind::NoLeader => "blocked changes",
-        ProblemKind::CutOff | ProblemKind::NodeDown => "a lost connection",
-        ProblemKind::ClockAhead => "a wrong clock",
-        ProblemKind::AgentFailed | ProblemKind::AgentRestarting | ProblemKind::AgentUnhealthy => {
-            "failures"
-        }
-        ProblemKind::AgentUnplaced => "a missing computer",
-        ProblemKind::ScheduleFailed => "a failed run",
-        ProblemKind::ScheduleHung => "a run that doesn't end",
-        ProblemKind::ScheduleMissed => "a missed run",
-        ProblemKind::Threshold => "a value above its limit",
-        ProblemKind::OneAdmin => "a single admin",
-        ProblemKind::DataWaiting => "data that is out of reach",
-        ProblemKind::SnapshotFailing => "failing snapshots",
-        ProblemKind::DataUnprotected => "data without a second copy",
-        ProblemKind::DataConflict => "two versions of the data",
-        ProblemKind::KilledAtStop => "a forced stop",
-        ProblemKind::UnknownNetwork => "an unknown network",
-        ProblemKind::SnapshotDamaged => "a damaged snapshot",
-        ProblemKind::InternalError => "an internal error",
-        ProblemKind::PortBlocked => "a blocked port",
-        ProblemKind::SecretExposed => "an exposed secret",
-        ProblemKind::AdminClaimed => "an unconfirmed admin",
-        ProblemKind::UpdateFailed => "a failed update",
-        ProblemKind::TlsKeyExposed => "an exposed certificate key",
-        ProblemKind::HttpsFailing => "failing HTTPS",
-        ProblemKind::NoFailover => "a missing second computer",
-        ProblemKind::ModelsNotSaved => "unsaved models",
-        ProblemKind::DataUnconfirmed => "unconfirmed data",
-        ProblemKind::OperationFailed => "an unfinished data operation",
-        ProblemKind::NoSnapshots => "data without snapshots",
-        ProblemKind::EngineSilent => "an unresponsive container engine",
-        ProblemKind::AgentDiskFull => "a lack of disk space",
-        ProblemKind::ForeignContainer => "a container that it didn't start",
-        ProblemKind::OriginalsOutdated => "outdated original folders",
-        ProblemKind::OriginalsEdited => "changes in the original folders",
-        ProblemKind::UpdateAvailable => "a newer image",
-        ProblemKind::UpdatesPaused => "paused updates",
-        ProblemKind::ReservationContested => "a contested reservation",
-        ProblemKind::NotificationsFailing => "failing notifications",
-        ProblemKind::DomainFailing => "a failed request for a certificate",
-        ProblemKind::DomainExpired => "an expired certificate",
-        ProblemKind::DomainExposed => "an exposed DNS token",
-        ProblemKind::DomainUnresolved => "a missing or wrong DNS record",
-        ProblemKind::BackupFailed => "a failed backup",
-        ProblemKind::BackupPartial => "an incomplete backup",
-        ProblemKind::BackupOverdue => "an overdue backup",
-        ProblemKind::BackupDamaged => "a damaged backup",
-        ProblemKind::BackupExposed => "an exposed backup password",
-        ProblemKind::BackupStopped => "a stopped backup",
-        ProblemKind::RestorePending => "an unconfirmed restore",
-        ProblemKind::AddressConflict => "an address conflict",
-        ProblemKind::AddressDown => "an address that doesn't work",
-    };
-    format!("Covey no longer reports {fault} for {name}")
+    format!("Covey no longer reports {} for {name}", kind.fault())
 }

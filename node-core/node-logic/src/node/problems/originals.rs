@@ -30,7 +30,8 @@ impl Node {
 
         let text = format!("The original folders of {name} on {computer} are out of date");
         let notice =
-            ProblemView::new(ProblemKind::OriginalsOutdated, Subject::Agent(name.clone()), text);
+            ProblemView::new(ProblemKind::OriginalsDiffer, Subject::Agent(name.clone()), text)
+                .quiet();
         let primary = lineage.primary()?.node;
         let location = format!("The current data is on {}.", name_of(primary, nodes));
 
@@ -88,7 +89,7 @@ fn edited_problem(name: &Name, conflict: &DataSnapshot, computer: &str) -> Probl
         "The original folders of {name} on {computer} have changes that the stack doesn't have"
     );
     let mut problem =
-        ProblemView::new(ProblemKind::OriginalsEdited, Subject::Agent(name.clone()), text);
+        ProblemView::new(ProblemKind::OriginalsDiffer, Subject::Agent(name.clone()), text);
     if conflict.precedence.edits.is_some() {
         problem = problem.remedy(Remedy::send_edits(name));
     }

@@ -16,7 +16,7 @@ use covey_types::{
 use super::data::name_of;
 use crate::{
     node::{Node, NodeView, headline::list_or_count},
-    problems::{DataAtStake, ProblemKind, ProblemView, Remedy},
+    problems::{DataAtStake, ProblemKind, ProblemSeverity, ProblemView, Remedy},
     supervision::{Lineage, desired_state, unmet_of},
 };
 
@@ -130,7 +130,8 @@ impl Node {
             Vec::from_iter(paths).join(", "),
             list_or_count(&Vec::from_iter(names), "agents")
         );
-        let problem = ProblemView::new(ProblemKind::AgentDiskFull, Subject::Node(node.id), text);
+        let problem = ProblemView::new(ProblemKind::DiskFull, Subject::Node(node.id), text)
+            .severity(ProblemSeverity::Warning);
         Some(problem.detail(detail).remedy(Remedy::view_node(node.id, &node.name)))
     }
 

@@ -20,7 +20,7 @@ use crate::{
 fn newer_image_is_a_notice_and_is_installed_only_by_choice() {
     let mut node = running(project('a'));
     offer(&mut node, 'b');
-    assert!(has_problem(&node, ProblemKind::UpdateAvailable));
+    assert!(has_problem(&node, ProblemKind::UpdatePending));
     assert!(node.node.automatic_updates().is_empty());
 
     choose_automatic(&mut node, &[]);
@@ -38,7 +38,7 @@ fn automatic_update_needs_consent_for_each_unprotected_mount() {
     offer(&mut node, 'b');
 
     choose_automatic(&mut node, &["/srv/films"]);
-    assert!(has_problem(&node, ProblemKind::UpdatesPaused));
+    assert!(has_problem(&node, ProblemKind::UpdatePending));
     assert!(node.node.automatic_updates().is_empty());
 
     choose_automatic(&mut node, &["/srv/films", "/srv/music"]);
@@ -110,7 +110,7 @@ fn stopped_service_pauses_updates_until_its_stack_is_restarted() {
         || Input::StoppedServices { name: shop(), epoch, services: ["web".to_owned()].into() };
 
     node.input(report());
-    assert!(has_problem(&node, ProblemKind::UpdatesPaused));
+    assert!(has_problem(&node, ProblemKind::UpdatePending));
     assert!(node.node.automatic_updates().is_empty());
 
     node.command(Command::RestartAgent { name: shop() });

@@ -22,7 +22,7 @@ fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
     node.run_for_ms(1_000);
     node.report_started("a");
 
-    assert_eq!(problem_kinds(&node), [ProblemKind::AgentRestarting]);
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentUnhealthy]);
     assert_eq!(node.node.problems()[0].detail, "exited with code 1");
     assert_eq!(node.phase("a"), Some(AgentPhase::Running));
     assert_eq!(health(&node), (AgentHealth::Unhealthy, Some("crashed 3 times".to_owned())));
@@ -45,7 +45,7 @@ fn slow_crash_loop_is_unhealthy_too() {
     }
     node.report_started("a");
 
-    assert_eq!(problem_kinds(&node), [ProblemKind::AgentRestarting]);
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentUnhealthy]);
     assert_eq!(health(&node).0, AgentHealth::Unhealthy);
 }
 
@@ -175,7 +175,7 @@ fn failing_calls_are_a_problem_only_if_no_outage_explains_them() {
     node.report_started("a");
 
     breach(&mut node, AlertRule::Errors, Subject::Agent(Name::new("a").unwrap()));
-    assert_eq!(problem_kinds(&node), [ProblemKind::AgentRestarting]);
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentUnhealthy]);
     node.measure_for_seconds(90);
     assert_eq!(problem_kinds(&node), [], "the failures of the outage are still counted");
 

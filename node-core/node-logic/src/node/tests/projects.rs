@@ -122,7 +122,7 @@ fn full_disk_of_a_mount_is_a_problem() {
     node.input(Input::Unmet([(space, "/srv/db".to_owned())].into()));
 
     let problem = node.node.problems().remove(0);
-    assert!(problem.kind == ProblemKind::AgentDiskFull && problem.text.ends_with("/srv/db"));
+    assert!(problem.kind == ProblemKind::DiskFull && problem.text.ends_with("/srv/db"));
 }
 
 fn running_project() -> TestNode {

@@ -24,7 +24,7 @@ async fn key_follows_the_admins_and_a_former_custodian_is_a_problem() {
             .status
             .problems
             .iter()
-            .any(|problem| problem.kind == ProblemKind::TlsKeyExposed)
+            .any(|problem| problem.kind == ProblemKind::SecretExposed)
     };
 
     otter.call("https.create", create(false)).await.unwrap();

@@ -4,12 +4,15 @@
 use std::path::Path;
 
 use covey_database::StoreFault;
-use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
+use covey_node_logic::problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy};
 use covey_os::volume::VolumeRefusal;
 use covey_raft::RaftStoreFault;
 use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
 
 use crate::driver::NodeParts;
+
+/// Start of the text of a failing disk that is mounted read-only.
+const READ_ONLY: &str = "Read-only disk";
 
 /// Returns the current problems of the database and the Raft store.
 pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
@@ -24,7 +27,7 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
     }
 
     // Both stores are on the same disk, so a fault of that disk is reported only once.
-    problems.dedup_by_key(|problem| problem.kind);
+    problems.dedup_by(|a, b| a.kind == b.kind && a.kind != ProblemKind::DataDamaged);
     problems
 }
 
@@ -33,7 +36,7 @@ fn database_problem(me: NodeId, database: &Path, fault: StoreFault) -> ProblemVi
         StoreFault::Refused(refusal) => write_problem(me, database, refusal),
         StoreFault::Damaged { reason } => {
             let text = format!("Damaged database {}: {reason}", database.display());
-            ProblemView::new(ProblemKind::StoreDamaged, Subject::Node(me), text)
+            ProblemView::new(ProblemKind::DataDamaged, Subject::Node(me), text)
                 .detail(
                     "Quit Covey, set the database aside, and start Covey. Other computers, if \
                      any, restore the data.",
@@ -53,7 +56,8 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
                 quarantine_path.display()
             );
 
-            ProblemView::new(ProblemKind::GroupFilling, subject, "Restoring damaged cluster data")
+            ProblemView::new(ProblemKind::DataDamaged, subject, "Restoring damaged cluster data")
+                .severity(ProblemSeverity::Warning)
                 .detail(detail)
                 .remedy(Remedy::view_consensus())
         }
@@ -62,7 +66,7 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
             let detail =
                 format!("Restore {} from a backup, or continue without it.", path.display());
 
-            ProblemView::new(ProblemKind::GroupDamaged, subject, text)
+            ProblemView::new(ProblemKind::DataDamaged, subject, text)
                 .detail(detail)
                 .remedy(Remedy::quarantine_raft_store())
         }
@@ -73,7 +77,7 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
                 path.display()
             );
 
-            ProblemView::new(ProblemKind::GroupUnusable, subject, text)
+            ProblemView::new(ProblemKind::DiskFailing, subject, text)
                 .detail(detail)
                 .remedy(Remedy::view_consensus())
         }
@@ -81,14 +85,18 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
     }
 }
 
-/// Returns the disk state that a problem of this kind implies; `Healthy` for unrelated kinds.
-pub(super) fn state(kind: ProblemKind) -> DiskState {
-    match kind {
-        ProblemKind::DiskFull => DiskState::Full,
-        ProblemKind::DiskReadOnly => DiskState::ReadOnly,
-        ProblemKind::DiskFailing | ProblemKind::GroupUnusable => DiskState::Failing,
-        ProblemKind::StoreDamaged | ProblemKind::GroupDamaged => DiskState::Damaged,
-        ProblemKind::GroupFilling => DiskState::Filling,
+/// Returns the disk state that a problem implies; `Healthy` for unrelated problems.
+pub(super) fn state(problem: &ProblemView) -> DiskState {
+    match (problem.kind, &problem.subject, problem.severity) {
+        (ProblemKind::DiskFull, ..) => DiskState::Full,
+        (ProblemKind::DiskFailing, ..) if problem.text.starts_with(READ_ONLY) => {
+            DiskState::ReadOnly
+        }
+        (ProblemKind::DiskFailing, ..) => DiskState::Failing,
+        (ProblemKind::DataDamaged, Subject::Node(_), ProblemSeverity::Warning) => {
+            DiskState::Filling
+        }
+        (ProblemKind::DataDamaged, Subject::Node(_), _) => DiskState::Damaged,
         _ => DiskState::Healthy,
     }
 }
@@ -102,8 +110,8 @@ fn write_problem(me: NodeId, path: &Path, refusal: VolumeRefusal) -> ProblemView
             (ProblemKind::DiskFull, text, "Free some space")
         }
         VolumeRefusal::ReadOnly => {
-            let text = format!("Read-only disk: {path}");
-            (ProblemKind::DiskReadOnly, text, "Remount the disk as writable")
+            let text = format!("{READ_ONLY}: {path}");
+            (ProblemKind::DiskFailing, text, "Remount the disk as writable")
         }
         VolumeRefusal::Fails { reason } => {
             (ProblemKind::DiskFailing, format!("Cannot write {path}: {reason}"), "Repair the disk")

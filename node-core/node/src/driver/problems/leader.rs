@@ -54,7 +54,7 @@ impl LeaderWatch {
 
         let text = "The computers are reachable, but cannot agree on changes";
         let problem =
-            ProblemView::new(ProblemKind::NoLeader, Subject::Cluster(group.cluster), text).detail(
+            ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(group.cluster), text).detail(
                 "Locks, settings, jobs and schedules wait. Look for an overloaded computer, a slow \
                  disk or a poor link.",
             );

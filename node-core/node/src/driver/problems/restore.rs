@@ -13,7 +13,7 @@ pub(super) fn notice(me: NodeId, parts: &NodeParts) -> Option<ProblemView> {
     }
 
     let text = "A restore on this computer isn't confirmed yet".to_owned();
-    let notice = ProblemView::new(ProblemKind::RestorePending, Subject::Node(me), text).detail(
+    let notice = ProblemView::new(ProblemKind::DataUnconfirmed, Subject::Node(me), text).detail(
         "What you restored stays off until you start it (`covey backup start`) or discard it \
          (`covey backup discard`).",
     );

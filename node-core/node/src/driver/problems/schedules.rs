@@ -18,16 +18,15 @@ const LONG_RUN_MS: u64 = 3_600_000;
 
 /// Returns the problem of the schedule `name`, if it has one. `runs` are ordered oldest first.
 pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<ProblemView> {
-    let problem_of = |kind, text: String, run: &ScheduledRun| {
-        ProblemView::new(kind, Subject::Schedule(name.clone()), text)
+    let problem_of = |text: String, run: &ScheduledRun| {
+        ProblemView::new(ProblemKind::ScheduleFailed, Subject::Schedule(name.clone()), text)
             .since(run.planned)
             .remedy(Remedy::view_runs(name))
     };
 
     if let Some(run) = hung_run(runs) {
-        let mut hung_problem =
-            problem_of(ProblemKind::ScheduleHung, format!("Schedule {name} hangs"), run)
-                .detail("Its last run hasn't finished, so later runs can't start.");
+        let mut hung_problem = problem_of(format!("Schedule {name} hangs"), run)
+            .detail("Its last run hasn't finished, so later runs can't start.");
         hung_problem.remedies.extend(run.task.map(Remedy::cancel_run));
         return Some(hung_problem);
     }
@@ -41,13 +40,11 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
 
     let problem = if reason == "cancelled" {
         let text = format!("The last run of {name} was cancelled");
-        problem_of(ProblemKind::ScheduleFailed, text, last)
-            .detail("Its work is not done until the next run.")
+        problem_of(text, last).detail("Its work is not done until the next run.")
     } else if last.state == RunState::Failed {
-        problem_of(ProblemKind::ScheduleFailed, format!("Schedule {name} failed"), last)
-            .detail(failure_detail(reason))
+        problem_of(format!("Schedule {name} failed"), last).detail(failure_detail(reason))
     } else if last.state == RunState::Missed && !is_running {
-        problem_of(ProblemKind::ScheduleMissed, format!("Schedule {name} missed its run"), last)
+        problem_of(format!("Schedule {name} missed its run"), last)
             .detail("No computer could start it at the planned time.")
     } else {
         return None;
@@ -103,13 +100,13 @@ mod tests {
 
     #[test]
     fn missed_time_is_a_problem_until_a_run_starts() {
-        assert_eq!(kind(DAY_MS, &[Done, Missed]), Some(ProblemKind::ScheduleMissed));
+        assert_eq!(kind(DAY_MS, &[Done, Missed]), Some(ProblemKind::ScheduleFailed));
         assert_eq!(kind(DAY_MS, &[Done, Missed, Running]), None);
     }
 
     #[test]
     fn run_hangs_after_one_night_or_three_short_periods() {
-        let hung = Some(ProblemKind::ScheduleHung);
+        let hung = Some(ProblemKind::ScheduleFailed);
         assert_eq!(kind(DAY_MS, &[Running]), None);
         assert_eq!(kind(DAY_MS, &[Running, Skipped]), hung);
         assert_eq!(kind(MINUTE_MS, &[Running, Skipped, Skipped]), None);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use covey_blobs::DamagedTree;
-use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
+use covey_node_logic::problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy};
 use covey_types::{Name, alert::Subject};
 
 /// Returns a problem for each agent with snapshots among the `damaged` trees.
@@ -29,7 +29,8 @@ fn problem(name: Name, count: usize) -> ProblemView {
     };
     let remedy = Remedy::view_snapshots(&name);
 
-    ProblemView::new(ProblemKind::SnapshotDamaged, Subject::Agent(name), text)
+    ProblemView::new(ProblemKind::DataDamaged, Subject::Agent(name), text)
+        .severity(ProblemSeverity::Warning)
         .detail(
             "Check its disk, and start the other computers: one of them may have the missing \
              parts. The intact files can still be downloaded.",

@@ -2,7 +2,10 @@
 //!
 //! A report has at most one check of each kind, so each check covers all addresses.
 
-use covey_node_logic::{Node, problems::ProblemView};
+use covey_node_logic::{
+    Node,
+    problems::{ProblemView, Remedy},
+};
 use covey_types::{
     NodeId,
     address::{AddressState, AddressView},
@@ -144,11 +147,14 @@ impl AddressFacts {
     fn certificate(&self, problems: &[ProblemView]) -> Option<CheckView> {
         let check = |verdict, title: &str| CheckView::new(CheckKind::Certificate, verdict, title);
         let domain = self.domain.as_ref()?;
-        let find = |kind| problems.iter().find(|problem| problem.kind == kind);
+        let find = |kind| {
+            let mut all = problems.iter().flat_map(ProblemView::with_consequences);
+            all.find(|it| it.kind == kind && it.remedies.contains(&Remedy::view_address()))
+        };
 
-        let expiry = find(ProblemKind::DomainExpired);
-        if let Some(problem) = expiry.or_else(|| find(ProblemKind::DomainFailing)) {
-            let names_work = expiry.is_none() && domain.certificate.is_some();
+        if let Some(problem) = find(ProblemKind::HttpsFailing) {
+            // Only an expiry has a start, and that stays when the problem is dismissed.
+            let names_work = problem.since.is_none() && domain.certificate.is_some();
             let verdict = if names_work { Verdict::Warn } else { Verdict::Fail };
             return Some(
                 check(verdict, &problem.text)
@@ -156,7 +162,7 @@ impl AddressFacts {
                     .with_fix("Remove the cause, and then run `covey address renew`."),
             );
         }
-        if let Some(problem) = find(ProblemKind::DomainExposed).filter(|it| !it.is_notice()) {
+        if let Some(problem) = find(ProblemKind::SecretExposed).filter(|it| !it.is_notice()) {
             return Some(check(Verdict::Warn, &problem.text).with_fix(&problem.detail));
         }
 
@@ -187,9 +193,9 @@ impl AddressFacts {
         let fix = "Stop the program that uses port 443 there, or give it another port. If it is \
                    your reverse proxy, give its stack the address instead of the cluster.";
         let result = if self.without_web_port.contains(&holder) {
-            let faults = problems
-                .iter()
-                .filter(|problem| problem.kind == ProblemKind::HttpsFailing);
+            let faults = problems.iter().filter(|problem| {
+                problem.kind == ProblemKind::HttpsFailing && problem.subject.node().is_some()
+            });
             evidence.extend(faults.map(|problem| problem.detail.clone()));
             check(Verdict::Fail, "The names under your domain need port 443").with_fix(fix)
         } else if evidence.is_empty() {
@@ -279,17 +285,18 @@ mod tests {
 
     #[test]
     fn failed_renewal_only_warns_while_a_certificate_is_valid() {
-        let verdict = |facts: &AddressFacts, kind| {
+        let verdict = |facts: &AddressFacts, kind, since| {
             let problem = ProblemView::new(kind, Subject::Node(DESK), "A problem");
+            let problem = ProblemView { since, ..problem.remedy(Remedy::view_address()) };
             facts.certificate(&[problem]).unwrap().verdict
         };
         let mut uncertified = healthy();
         uncertified.domain.as_mut().unwrap().certificate = None;
 
-        assert_eq!(verdict(&healthy(), ProblemKind::DomainFailing), Verdict::Warn);
-        assert_eq!(verdict(&healthy(), ProblemKind::DomainExposed), Verdict::Warn);
-        assert_eq!(verdict(&healthy(), ProblemKind::DomainExpired), Verdict::Fail);
-        assert_eq!(verdict(&uncertified, ProblemKind::DomainFailing), Verdict::Fail);
+        assert_eq!(verdict(&healthy(), ProblemKind::HttpsFailing, None), Verdict::Warn);
+        assert_eq!(verdict(&healthy(), ProblemKind::SecretExposed, None), Verdict::Warn);
+        assert_eq!(verdict(&healthy(), ProblemKind::HttpsFailing, Some(Wall(1))), Verdict::Fail);
+        assert_eq!(verdict(&uncertified, ProblemKind::HttpsFailing, None), Verdict::Fail);
         assert_eq!(uncertified.certificate(&[]).unwrap().verdict, Verdict::Unknown);
     }
 

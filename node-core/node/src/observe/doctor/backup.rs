@@ -1,15 +1,14 @@
 //! Check of the backup, so that `covey doctor` does not report "all is well" while backups fail.
 
-use covey_types::alert::ProblemKind;
+use covey_node_logic::problems::Remedy;
 
 use super::{CheckKind, CheckView, DoctorFacts, Verdict};
 
 /// Repeats the open problems of the backup; `None` if there are none.
 pub(super) fn problems(facts: &DoctorFacts<'_>) -> Option<CheckView> {
     let mut evidence = Vec::new();
-    for problem in &facts.views.status.problems {
-        let is_about_backup =
-            (ProblemKind::BackupFailed..=ProblemKind::BackupStopped).contains(&problem.kind);
+    for problem in facts.views.status.all_problems() {
+        let is_about_backup = problem.remedies.contains(&Remedy::view_backup());
         if is_about_backup && !problem.is_notice() {
             evidence.push(format!("{}. {}", problem.text, problem.detail));
         }

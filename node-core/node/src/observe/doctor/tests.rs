@@ -453,6 +453,7 @@ fn failed_backup_is_reported_unless_it_is_dismissed() {
     let mut case = healthy();
     let subject = covey_types::alert::Subject::Node(OTHER);
     let problem = ProblemView::new(ProblemKind::BackupFailed, subject, "The last backup failed")
+        .remedy(covey_node_logic::problems::Remedy::view_backup())
         .detail("The disk is full.");
 
     case.views.status.problems = vec![problem.clone()];
