@@ -89,6 +89,8 @@ mod harness;
 #[cfg(test)]
 mod histories;
 #[cfg(test)]
+mod home_apps;
+#[cfg(test)]
 mod http2;
 #[cfg(test)]
 mod https;

@@ -204,6 +204,12 @@ pub(crate) const STORAGE: &[Need] = &[
     program("sshd", "openssh-server"),
 ];
 
+/// Needs for building the image with Home Assistant, Gitea and WordPress.
+pub(crate) const APPS: &[Need] = &[
+    program("mmdebstrap", "mmdebstrap"),
+    script("Debian's keys", "debian-archive-keyring", "ls /usr/share/keyrings/debian-archive-*"),
+];
+
 /// Needs of the tests with real model servers, which install the servers themselves.
 pub(crate) const MODELS: &[Need] = &[VENV];
 

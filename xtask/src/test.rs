@@ -14,9 +14,9 @@ use crate::{
     jobs::{Job, Load},
     lint,
     packages::{
-        self, ARM64_COMPILER, BROWSER, COMPILER, CPP_COMPILER, DISKS, DISPLAY, DOCKER, DOMAIN, GIT,
-        INSTALLERS, MINGW, MODELS, NETWORKS, NODE_JS, NSIS, PODMAN, PYTHON, PYTHON_TOOLS, QEMU,
-        RESTIC, SERVERS, SHELLS, STORAGE, WINDOW, WINE,
+        self, APPS, ARM64_COMPILER, BROWSER, COMPILER, CPP_COMPILER, DISKS, DISPLAY, DOCKER,
+        DOMAIN, GIT, INSTALLERS, MINGW, MODELS, NETWORKS, NODE_JS, NSIS, PODMAN, PYTHON,
+        PYTHON_TOOLS, QEMU, RESTIC, SERVERS, SHELLS, STORAGE, WINDOW, WINE,
     },
     places,
     shell::{Failure, cmd},
@@ -64,6 +64,8 @@ const STAGES: &[Stage] = &[
     Stage::tests("logic", "units of the logic and of these tasks", logic),
     Stage::tests("servers", "servers of other projects", |scope| cluster_as_root("servers", scope))
         .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, GIT, SERVERS]),
+    Stage::tests("apps", "Home Assistant, Gitea and WordPress at each address", apps)
+        .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, DOCKER, DOMAIN, GIT, APPS]),
     Stage::tests("models", "real model servers and their clients", models)
         .needs(&[COMPILER, NODE_JS, NETWORKS, PODMAN, MODELS])
         .wants(&[BROWSER]),
@@ -126,8 +128,8 @@ const DEEP: [Run; 3] = [
     Run {
         words: &["deep", "platforms"],
         depth: Depth::Full,
-        stages: "servers models versions bindings lints site cross systems workflows installers \
-                 arm64",
+        stages: "servers apps models versions bindings lints site cross systems workflows \
+                 installers arm64",
     },
     // Has each stage of `behaviour` whose plan can leave a test out.
     Run {
@@ -357,13 +359,24 @@ fn window(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
     Ok(jobs)
 }
 
-/// Lists the tests that need a current Compose and Traefik, and passes both programs to them.
-fn compose(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
-    let mut jobs = cluster_as_root("compose", scope)?;
+/// A program of conda-forge: the variable that passes it to tests, its name, and its version.
+type CondaProgram = (&'static str, &'static str, &'static str);
 
-    for (variable, name, version) in
-        [("COVEY_COMPOSE", "docker-compose", "5.5"), ("COVEY_TRAEFIK", "traefik", "3.7")]
-    {
+const CURRENT_COMPOSE: CondaProgram = ("COVEY_COMPOSE", "docker-compose", "5.5");
+const TRAEFIK: CondaProgram = ("COVEY_TRAEFIK", "traefik", "3.7");
+
+fn compose(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    with_programs(cluster_as_root("compose", scope)?, &[CURRENT_COMPOSE, TRAEFIK])
+}
+
+fn apps(scope: Scope<'_>) -> Result<Vec<Job>, Failure> {
+    // Compose 1 refuses `ports` beside `network_mode: host`, which Home Assistant has.
+    with_programs(cluster_as_root("apps", scope)?, &[CURRENT_COMPOSE])
+}
+
+/// Installs `programs`, and passes them to each test.
+fn with_programs(mut jobs: Vec<Job>, programs: &[CondaProgram]) -> Result<Vec<Job>, Failure> {
+    for &(variable, name, version) in programs {
         let Some(program) = packages::from_conda_forge(name, version) else {
             return Err(Failure::Unsupported(format!("no micromamba that installs {name}")));
         };

@@ -3,6 +3,7 @@
 use std::{
     fs,
     net::TcpStream,
+    path::Path,
     process::{Child, Command},
     sync::Arc,
 };
@@ -113,18 +114,31 @@ impl Registry {
     ///
     /// If the packages with the files of the image are missing.
     pub fn publish_version(&self, name: &str, image: Image, version: &str, on_start: &str) {
-        let (repository, tag) = name.split_once(':').unwrap_or((name, "latest"));
         let layer = match image {
             Image::Busybox => "busybox",
             Image::WebApp | Image::Postgres => "postgres",
             Image::Dnsmasq => "dnsmasq",
         };
 
+        self.publish_layer(name, layer, &image.config(version, on_start));
+    }
+
+    /// Publishes the files of a `.tar` archive as an image without a command.
+    ///
+    /// # Panics
+    ///
+    /// If the archive is missing.
+    pub fn publish_archive(&self, name: &str, archive: &Path) {
+        let layer = archive.with_extension("").display().to_string();
+        self.publish_layer(name, &layer, &json!({ "Env": ["PATH=/usr/sbin:/usr/bin"] }));
+    }
+
+    fn publish_layer(&self, name: &str, layer: &str, config: &Value) {
+        let (repository, tag) = name.split_once(':').unwrap_or((name, "latest"));
+
         let mut script = Command::new("sh");
         script.args(["-c", include_str!("registry/publish.sh"), "sh", layer, repository, tag]);
-        script
-            .arg(image.config(version, on_start).to_string())
-            .current_dir(self.folder.path());
+        script.arg(config.to_string()).current_dir(self.folder.path());
         assert!(script.status().is_ok_and(|status| status.success()), "cannot publish {name}");
     }
 

@@ -173,6 +173,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::versions::", Load::ONE_CORE),
         // These fill all cores.
         ("::cpu_load::", Load::Exclusive),
+        ("::home_apps::", Load::Exclusive),
         ("cluster::images::", Load::Exclusive),
         ("::many_agents::", Load::Exclusive),
         ("::opinions::", Load::Exclusive),
@@ -227,6 +228,7 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
             "::tls::",
         ],
     ),
+    ("apps", &["::home_apps::"]),
     ("models", &["cluster::real_"]),
     ("systems", &["::systems::"]),
     ("versions", &["::versions::"]),

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Writes an image into the storage of the registry in the current folder.
 # Usage: publish.sh LAYER NAME TAG CONFIG
-# LAYER is `busybox`, `dnsmasq` or `postgres`. Layers are not compressed, which saves seconds in each test.
+# LAYER is `busybox`, `dnsmasq`, `postgres`, or the path of an archive without its `.tar`.
+# Layers are not compressed, which saves seconds in each test.
 set -eu
 layer=$1 repository=docker/registry/v2/repositories/$2 tag=$3 config=$4
 
