@@ -2,12 +2,14 @@
 //!
 //! `access` decides who may ask, `network` which addresses are safe, and `claim` when one is
 //! raised. `server` and `leases` connect these rules to the system calls in `kernel`.
+//! `conntrack` lets UDP clients follow an address.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "this is a command line program")]
 
 mod access;
 mod arp;
 mod claim;
+mod conntrack;
 mod files;
 mod install;
 mod kernel;

@@ -1,4 +1,4 @@
-//! All system calls that need a capability, and those that read the network's state.
+//! System calls that raise and announce addresses, and those that read the network's state.
 
 use std::{
     collections::BTreeMap,

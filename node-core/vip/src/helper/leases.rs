@@ -8,6 +8,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use super::{
     claim::{Claim, Effect},
+    conntrack::FlowSweeper,
     files,
     kernel::Kernel,
     probe::{Pace, Probe},
@@ -33,6 +34,7 @@ pub(super) struct Leases {
     pub(super) probe_states: BTreeMap<Ipv4Addr, AddressState>,
     handovers: Quota,
     packets: Quota,
+    flows: FlowSweeper,
     file: PathBuf,
     /// Last content of the file.
     saved: Vec<u8>,
@@ -60,6 +62,7 @@ impl Leases {
             probe_states: BTreeMap::new(),
             handovers: HANDOVERS,
             packets: PACKETS,
+            flows: FlowSweeper::start()?,
             file,
             saved: Vec::new(),
             boot_id,
@@ -137,6 +140,14 @@ impl Leases {
 
         self.step_claims(now, &readiness).await;
         self.step_probes(now);
+        let raised = self
+            .claims
+            .keys()
+            .copied()
+            .filter(|ip| self.raised_on(*ip).is_some())
+            .collect();
+        self.flows.step(now, raised);
+
         if let Err(error) = self.save() {
             eprintln!("cannot save the leases: {error}");
         }
