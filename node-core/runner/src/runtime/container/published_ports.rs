@@ -39,13 +39,15 @@ const RETENTION: Duration = Duration::from_hours(24);
 const WEB_RETENTION: Duration = Duration::from_mins(5);
 /// Longest time between two scans, for an engine that loses events.
 const SCAN_INTERVAL: Duration = Duration::from_mins(1);
+/// Time from an event to a second scan. Docker reports the end of a container before its list shows
+/// it. Each further scan waits four times as long, up to [`SCAN_INTERVAL`].
+const RESCAN_DELAY: Duration = Duration::from_millis(250);
 /// Interval between attempts to reach an engine.
 const CONNECT_INTERVAL: Duration = Duration::from_secs(5);
 /// Programs whose presence shows that an engine is installed, even if it does not run.
 const ENGINE_PROGRAMS: [&str; 3] = ["docker", "dockerd", "podman"];
-/// Path of the events that change ports: `{"event":["create","start","die"]}`, URL-encoded.
-const EVENTS: &str =
-    "/events?filters=%7B%22event%22%3A%5B%22create%22%2C%22start%22%2C%22die%22%5D%7D";
+/// Path of the events that change ports: `{"event":["create","start","die","destroy"]}`.
+const EVENTS: &str = "/events?filters=%7B%22event%22%3A%5B%22create%22%2C%22start%22%2C%22die%22%2C%22destroy%22%5D%7D";
 
 /// Entry of the engine's list of containers.
 #[derive(Debug, Deserialize)]
@@ -130,14 +132,17 @@ impl ReservedPorts {
 
         let response = timeout(SCAN_INTERVAL, engine.request(Method::GET, EVENTS, None)).await;
         let mut events = response.map_err(no_response)??.into_body();
+        let mut delay = SCAN_INTERVAL;
 
         loop {
             ports.send_replace(Some(self.scan(engine).await?));
 
             // Both an event and a timeout lead to the next scan. Only the end of the stream stops.
-            if let Ok(None | Some(Err(_))) = timeout(SCAN_INTERVAL, events.frame()).await {
-                return Ok(());
-            }
+            delay = match timeout(delay, events.frame()).await {
+                Ok(None | Some(Err(_))) => return Ok(()),
+                Ok(Some(Ok(_))) => RESCAN_DELAY,
+                Err(_) => SCAN_INTERVAL.min(delay * 4),
+            };
         }
     }
 
