@@ -58,6 +58,6 @@ pub use event::{ByteStream, FrameSink, NetEvent, TrafficClass, Tunnel};
 pub use handle::Net;
 pub use interfaces::{ipv4_addresses, is_on_link};
 pub use limits::MAX_FRAME;
-pub use networks::{is_guest, local_networks};
+pub use networks::{guest_bridges, is_guest, local_networks};
 pub use start::{PendingFabric, StartedNet, start};
 pub use uplink::{is_address_in_use, probe_uplink, routers};

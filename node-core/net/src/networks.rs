@@ -34,9 +34,37 @@ pub fn local_networks() -> Vec<NetworkId> {
 /// Returns `true` if `peer` is the address of a container or a virtual machine of this computer.
 #[must_use]
 pub fn is_guest(peer: IpAddr) -> bool {
-    let all = interfaces::subnet_interfaces();
-    all.iter()
-        .any(|bridge| is_guest_bridge(&bridge.name) && interfaces::is_in_subnet(bridge, peer))
+    // A foreign network may overlap with a bridge. As in routing, the longest prefix decides.
+    interfaces::subnet_interfaces()
+        .iter()
+        .filter(|interface| interfaces::is_in_subnet(interface, peer))
+        .max_by_key(|interface| {
+            let prefix_len = match &interface.addr {
+                IfAddr::V4(address) => address.prefixlen,
+                IfAddr::V6(address) => address.prefixlen,
+            };
+            (prefix_len, !is_guest_bridge(&interface.name))
+        })
+        .is_some_and(|interface| is_guest_bridge(&interface.name))
+}
+
+/// Returns this computer's address and the prefix length on each bridge to its containers and
+/// virtual machines. A bridge with a default gateway leads to the LAN, whatever its name.
+#[must_use]
+pub fn guest_bridges() -> Vec<(Ipv4Addr, u8)> {
+    let routes = fs::read_to_string("/proc/net/route").unwrap_or_default();
+
+    let mut bridges = Vec::new();
+    for interface in interfaces::subnet_interfaces() {
+        if let IfAddr::V4(address) = &interface.addr
+            && is_guest_bridge(&interface.name)
+            && default_gateway(&routes, |name| name == interface.name).is_none()
+        {
+            bridges.push((address.ip, address.prefixlen));
+        }
+    }
+
+    bridges
 }
 
 /// Derives the networks from the interfaces and the text of the routing and ARP tables.

@@ -15,7 +15,7 @@ mod route;
 
 pub use data_error::DataError;
 pub use effect::{DialFailure, Effect, Expiry, StoreRecord};
-pub use entrance::{Entrance, Site, WebPortUse};
+pub use entrance::{Entrance, Site, StackPort, WebPortUse};
 pub use exported_state::ExportedState;
 pub use name_error::{NameError, QueryError};
 pub use outcome::{

@@ -21,11 +21,14 @@ pub struct Entrance {
     pub with_affinity: BTreeSet<Name>,
     /// Compose stacks. They expect the true address of a client, which the gateway cannot give.
     pub stacks: BTreeSet<Name>,
-    /// Agents whose HTTP port is published under a fixed number on loopback, by that number.
+    /// Ports of each stack, except those of models and MCP servers.
+    pub stack_ports: BTreeMap<Name, Vec<StackPort>>,
+    /// Agents whose HTTP port is proxied at a fixed number on loopback, by that number.
     pub published: BTreeMap<u16, Name>,
     /// Like `published`, but open to devices.
     pub lan_published: BTreeMap<u16, Name>,
-    /// Agents whose TCP ports are open to devices, by port number.
+    /// Agents whose TCP ports are open to devices, by port number. This includes the HTTP port
+    /// that a stack publishes.
     pub lan_tcp: BTreeMap<u16, Name>,
     /// Domain under which the sites have their names.
     pub domain: Option<String>,
@@ -33,6 +36,19 @@ pub struct Entrance {
     pub sites: BTreeMap<Name, Site>,
     /// Use of the ports 80 and 443 by the agents of this node.
     pub web_ports: BTreeMap<u16, WebPortUse>,
+}
+
+/// Port of a stack, which behaves on every computer as the container engine's own port does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StackPort {
+    /// Number at which nodes forward the bytes of clients; `None` if only a name leads to the port.
+    pub number: Option<u16>,
+    /// `true` for the stack's first HTTP port, and `false` for a TCP port.
+    pub is_http: bool,
+    /// `true` if the stack opens the port to the network, and so has its own access rules.
+    pub is_public: bool,
+    /// `true` if this node forwards `number` to another computer.
+    pub is_forwarded: bool,
 }
 
 /// Web service that answers at `https://NAME.DOMAIN`.

@@ -10,7 +10,8 @@
 //! listens for their agents only if its user asks for that, with the label `tcp-NUMBER`.
 //!
 //! On the computer that runs a stack, the container engine listens at the ports that the stack
-//! publishes (its *bindings*), so the node leaves those numbers alone.
+//! publishes (its *bindings*), so the node leaves those numbers alone. The other nodes forward
+//! them as plain TCP, even if they speak HTTP, so that a move changes nothing for the clients.
 
 mod entrance;
 pub(crate) mod sites;
@@ -218,7 +219,7 @@ impl TcpPorts {
                 continue;
             }
 
-            for number in spec.ports.iter().filter_map(Port::tcp_number) {
+            for number in spec.ports.iter().filter_map(|port| forwarded_number(spec, port)) {
                 if !site.local_ports.contains(&number) {
                     ports.insert(number, spec.name.clone());
                 }
@@ -227,6 +228,15 @@ impl TcpPorts {
 
         ports
     }
+}
+
+/// Returns the number at which nodes forward the bytes of a port's clients: that of a TCP port, or
+/// of an HTTP port that the engine publishes for a stack.
+fn forwarded_number(spec: &AgentSpec, port: &Port) -> Option<u16> {
+    if port.protocol == PortProtocol::Http && spec.compose_project().is_some() {
+        return port.published_number().filter(|number| spec.binds(*number));
+    }
+    port.tcp_number()
 }
 
 /// Returns `true` if an agent may need a listener, or an entry in the [`Entrance`].
@@ -266,8 +276,9 @@ fn ports_for_containers(
 ) -> BTreeMap<u16, Name> {
     let mut ports = remote_ports.clone();
     for agent in hosted.values().filter(|agent| !is_starting_program(agent)) {
-        for number in agent.spec.ports.iter().filter_map(Port::tcp_number) {
-            ports.insert(number, agent.spec.name.clone());
+        let spec = &agent.spec;
+        for number in spec.ports.iter().filter_map(|port| forwarded_number(spec, port)) {
+            ports.insert(number, spec.name.clone());
         }
     }
 

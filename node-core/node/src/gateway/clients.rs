@@ -38,8 +38,8 @@ impl ClientLimits {
     /// streams. All local clients share one address, so that address may use every connection.
     pub(crate) const LOOPBACK: Self =
         Self { connections: 16_384, per_address: 16_384, streams: 200 };
-    /// Limits for containers. The total is the same as for agents' TCP ports, and one container may
-    /// use half of it.
+    /// Limits for containers, and at the forwarded ports of stacks. The total is the same as for
+    /// agents' TCP ports, and one address may use half of it.
     pub(super) const CONTAINERS: Self =
         Self { connections: 1_024, per_address: 512, ..Self::LOOPBACK };
     /// Limits at a port that the node opens in place of the container engine. One address may be a

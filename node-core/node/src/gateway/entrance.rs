@@ -8,10 +8,11 @@
 use std::net::IpAddr;
 
 use covey_cluster_logic::settings::Subnets;
-use covey_node_logic::outbox::Entrance;
+use covey_node_logic::outbox::{Entrance, StackPort};
 use covey_types::{Name, network::NetworkId};
 use tokio::sync::watch;
 
+use super::AgentPort;
 use crate::{address::LocalAddresses, settings::NodeSettings};
 
 /// Addresses of agents, with the networks and settings that admit clients; cheap to clone.
@@ -89,6 +90,28 @@ impl EntranceTable {
         self.admits(local_ip, peer) || covey_net::is_guest(peer)
     }
 
+    /// Returns a port of a stack; `None` for other agents, and for models and MCP servers. A number
+    /// also selects the HTTP port that is forwarded there.
+    pub(super) fn stack_port(&self, agent: &Name, port: AgentPort) -> Option<StackPort> {
+        let entrance = self.addresses.borrow();
+        entrance
+            .stack_ports
+            .get(agent)?
+            .iter()
+            .copied()
+            .find(|candidate| match port {
+                AgentPort::Http => candidate.is_http,
+                AgentPort::Tcp(number) => candidate.number == Some(number),
+                AgentPort::Mcp | AgentPort::Models => false,
+            })
+    }
+
+    /// Returns `true` for a port that a stack opens to the network. The container engine admits
+    /// every web page and every container there, so the gateway does too.
+    pub(super) fn is_public(&self, agent: &Name, port: AgentPort) -> bool {
+        self.stack_port(agent, port).is_some_and(|port| port.is_public)
+    }
+
     /// Returns the cluster's address, whichever computer holds it.
     pub(super) fn cluster_ip(&self) -> Option<IpAddr> {
         self.virtual_ips.borrow().cluster.map(IpAddr::V4)
@@ -160,11 +183,14 @@ impl TrustedProxies {
 }
 
 /// Returns `true` for an address that no client on the internet has.
-fn is_private(peer: IpAddr, allowed: &Subnets) -> bool {
+pub(super) fn is_private(peer: IpAddr, allowed: &Subnets) -> bool {
     const BELOW_SHARED_RANGE: [u8; 4] = [100, 63, 255, 255];
 
-    let IpAddr::V4(ip) = peer.to_canonical() else {
-        return peer.is_loopback();
+    let ip = match peer.to_canonical() {
+        IpAddr::V4(ip) => ip,
+        IpAddr::V6(ip) => {
+            return ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local();
+        }
     };
 
     // Both VPNs and internet providers use 100.64.0.0/10 (RFC 6598). A user who allows just this

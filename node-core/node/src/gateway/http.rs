@@ -1,8 +1,8 @@
 //! Reverse proxy for HTTP requests to agents.
 //!
 //! Every endpoint calls `Gateway::serve` once it knows which agent a request is for. That method
-//! refuses requests from other sites' web pages, selects an instance, and streams the request and
-//! the response. It also relays upgraded connections.
+//! refuses requests from other sites' web pages (invariant G3 in `gateway`), selects an instance,
+//! and streams the request and the response. It also relays upgraded connections.
 
 use std::{io, mem, time::Duration};
 
@@ -66,10 +66,12 @@ impl Gateway {
         &self,
         agent: &Name,
         port: AgentPort,
-        mut request: Request,
+        request: Request,
         client: &Downstream,
     ) -> Response {
-        if is_from_another_site(request.method(), request.headers()) {
+        if is_from_another_site(request.method(), request.headers())
+            && !self.entrance.is_public(agent, port)
+        {
             let origins = Box::pin(self.origins(agent, port)).await;
             let page_port = self.port_of_agent_pages(request.headers());
             if !is_from_listed_origin(request.headers(), &origins, page_port) {
@@ -77,6 +79,17 @@ impl Gateway {
             }
         }
 
+        self.forward_request(agent, port, request, client).await
+    }
+
+    /// Like [`Self::serve_port`], whichever web page has caused the request.
+    pub(super) async fn forward_request(
+        &self,
+        agent: &Name,
+        port: AgentPort,
+        mut request: Request,
+        client: &Downstream,
+    ) -> Response {
         // `count` records the request in the traffic metrics once its status is known.
         let mut count = self.meters.begin(Some(agent));
         let span = self.begin_span(&mut request);

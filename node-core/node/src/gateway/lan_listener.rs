@@ -22,7 +22,7 @@ use tokio::{
 };
 
 use super::{
-    Gateway,
+    AgentPort, Gateway,
     audience::set_options,
     listeners::{BIND_INTERVAL, BlockedEntry, BlockedPort, FAILURES_BEFORE_PROBLEM},
     loopback::{BACKLOG, bound_socket},
@@ -31,7 +31,7 @@ use crate::address::LocalAddresses;
 
 /// Interval at which the listener checks the addresses of the machine. The node gets no event when
 /// a VPN comes up, so a person on that VPN waits up to this long.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Listener that accepts only admitted devices.
 #[derive(Debug)]
@@ -87,8 +87,8 @@ impl LanListener {
     fn bind_addresses(&mut self) -> Result<(), io::ErrorKind> {
         let mut ips = self.gateway.entrance.local_ips();
         // The gateway addresses of container networks have their own listeners.
-        let networks = self.gateway.host.container_networks().borrow().clone();
-        ips.retain(|ip| networks.values().all(|network| *ip != network.gateway));
+        let networks = self.gateway.networks_for_port(self.number, &self.agent);
+        ips.retain(|ip| networks.iter().all(|network| *ip != network.gateway));
         let cluster_ip = self.cluster_ip();
         ips.extend(cluster_ip);
         self.sockets.retain(|ip, _| ips.contains(ip));
@@ -163,7 +163,10 @@ impl LanListener {
         };
 
         let entrance = &self.gateway.entrance;
-        entrance.admits(local_addr.ip(), peer) && !entrance.would_disguise(peer, &self.agent)
+        if entrance.admits(local_addr.ip(), peer) {
+            return !entrance.would_disguise(peer, &self.agent);
+        }
+        entrance.is_public(&self.agent, AgentPort::Tcp(self.number)) && covey_net::is_guest(peer)
     }
 }
 

@@ -145,8 +145,11 @@ impl Gateway {
     pub(super) async fn listen(self, clients: PortClients, number: u16, agent: Name) {
         match clients {
             PortClients::Programs => {
-                let listener = self.blocked_ports.bind(number, &agent).await;
-                self.accept_clients(listener, clients, number, &agent).await;
+                let mut listener = self.blocked_ports.bind(number, &agent).await;
+                loop {
+                    let (client, peer) = Listener::accept(&mut listener).await;
+                    self.spawn_client(client, peer, clients, number, &agent).await;
+                }
             }
             PortClients::Containers => self.listen_for_containers(number, &agent).await,
             PortClients::Devices => self.accept_devices(number, agent).await,
@@ -165,40 +168,45 @@ impl Gateway {
         }
     }
 
-    /// Accepts the clients of a listener, and connects each to the TCP port `number` of an agent.
-    pub(super) async fn accept_clients(
+    /// Connects a client of this computer to the TCP port `number` of an agent, in a new task.
+    /// Waits while there are too many such clients.
+    pub(super) async fn spawn_client(
         &self,
-        mut listener: impl Listener<Io = TcpStream, Addr = SocketAddr>,
+        client: TcpStream,
+        peer: SocketAddr,
         clients: PortClients,
         number: u16,
         agent: &Name,
     ) {
-        loop {
-            let (client, peer) = Listener::accept(&mut listener).await;
-            // The semaphore is never closed.
-            let Ok(permit) = CLIENT_PERMITS.acquire().await else {
-                return;
-            };
+        // The semaphore is never closed.
+        let Ok(permit) = CLIENT_PERMITS.acquire().await else {
+            return;
+        };
 
-            // Without `TCP_NODELAY`, small messages wait for an acknowledgement. The call fails if
-            // the client has disconnected already.
-            let _ = client.set_nodelay(true);
+        // Without `TCP_NODELAY`, small messages wait for an acknowledgement. The call fails if the
+        // client has disconnected already.
+        let _ = client.set_nodelay(true);
 
-            let connection =
-                self.clone()
-                    .serve_client(client, peer, clients, agent.clone(), number);
-            self.tasks.spawn(async move {
-                connection.await;
-                drop(permit);
-            });
-        }
+        let connection = self
+            .clone()
+            .serve_client(client, peer, clients, agent.clone(), number);
+        self.tasks.spawn(async move {
+            connection.await;
+            drop(permit);
+        });
     }
 
     /// Connects admitted devices to the TCP port `number` of an agent. Devices have a separate
     /// limit on connections, so that a stranger cannot lock out the programs of this computer.
     async fn accept_devices(&self, number: u16, agent: Name) {
         let mut listener = LanListener::new(self.clone(), number, agent.clone());
-        let slots = ClientSlots::new(ClientLimits::LAN, self.entrance.proxies());
+        // One client of a stack may be the user's reverse proxy, with all its own clients.
+        let limits = if self.entrance.is_public(&agent, AgentPort::Tcp(number)) {
+            ClientLimits::CONTAINERS
+        } else {
+            ClientLimits::LAN
+        };
+        let slots = ClientSlots::new(limits, self.entrance.proxies());
 
         loop {
             let (client, peer) = slots.accept(&mut listener).await;
@@ -220,18 +228,23 @@ impl Gateway {
         peer: SocketAddr,
         clients: PortClients,
         agent: Name,
-        port: u16,
+        number: u16,
     ) {
+        let port = match self.entrance.stack_port(&agent, AgentPort::Tcp(number)) {
+            Some(port) if port.is_http => AgentPort::Http,
+            _ => AgentPort::Tcp(number),
+        };
+
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         // With sticky sessions, the client's address decides the replica. `Downstream` formats the
         // address as it does for HTTP, so that both protocols choose the same replica.
         let address = Downstream::new(peer.ip()).address;
         let replica = self.replica_for(&agent, address.as_bytes());
         let target = replica.as_ref().unwrap_or(&agent);
-        let mut connection = match self.connect(target, AgentPort::Tcp(port), deadline).await {
+        let mut connection = match self.connect(target, port, deadline).await {
             Ok(connection) => connection,
             Err(error) => {
-                tracing::debug!(%agent, port, %error, "client is disconnected");
+                tracing::debug!(%agent, number, %error, "client is disconnected");
                 return;
             }
         };
@@ -240,6 +253,7 @@ impl Gateway {
         let relay = async {
             // Browsers do not reach the listeners for containers, so these need no check.
             let is_admitted = matches!(clients, PortClients::Containers)
+                || self.entrance.is_public(&agent, port)
                 || self
                     .check_first_bytes(&mut client, clients, tunnel, &agent, port)
                     .await
@@ -259,22 +273,23 @@ impl Gateway {
         clients: PortClients,
         tunnel: &mut Tunnel,
         agent: &Name,
-        port: u16,
+        port: AgentPort,
     ) -> io::Result<()> {
         let is_device = matches!(clients, PortClients::Devices);
         let is_own_host = |host: &str| {
-            if is_device {
-                is_private_host(host) || self.is_site_of(agent, host)
+            let cannot_be_rebound = if is_device {
+                is_private_host(host)
             } else {
                 is_local(host)
-            }
+            };
+            cannot_be_rebound || self.owner_of(host).as_ref() == Some(agent)
         };
         let (bytes, opening) = read_opening(client, tunnel, is_own_host).await?;
 
         let is_admitted = match opening {
             Opening::Harmless => true,
             Opening::ForeignPage(headers) => {
-                let origins = self.origins(agent, AgentPort::Tcp(port)).await;
+                let origins = self.origins(agent, port).await;
                 let page_port = if is_device {
                     Some(Port::LAN)
                 } else {

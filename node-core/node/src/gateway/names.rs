@@ -57,15 +57,6 @@ impl Gateway {
         self.entrance.addresses.borrow().owner_of(&host_name(host)).cloned()
     }
 
-    /// Returns `true` if a `Host` header has the name of `agent` under the domain.
-    pub(super) fn is_site_of(&self, agent: &Name, host: &str) -> bool {
-        let entrance = self.entrance.addresses.borrow();
-        entrance
-            .sites
-            .get(agent)
-            .is_some_and(|site| site.host == host_name(host))
-    }
-
     /// Chooses the replica for the client at `address`; `None` if the agent has no affinity.
     ///
     /// The choice is by rendezvous hashing. All nodes therefore agree without any state, and the

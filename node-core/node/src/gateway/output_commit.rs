@@ -75,7 +75,7 @@ pub(super) trait Committer: Send + Sync {
 pub(super) struct CommitFilter {
     pub(super) committer: Arc<dyn Committer>,
     pub(super) tasks: TaskSet,
-    /// Address to add to `X-Forwarded-For`; `None` for a client of the gateway, which does that.
+    /// Address to add to `X-Forwarded-For`; `None` leaves the header as it is.
     pub(super) peer: Option<IpAddr>,
 }
 
@@ -256,12 +256,8 @@ fn implies_close(response: &Response) -> bool {
     !is_delimited || (response.version() == Version::HTTP_10 && !has(header::CONNECTION))
 }
 
-/// Appends a client to `X-Forwarded-For`. A proxy on loopback has named the client already.
+/// Appends a client to `X-Forwarded-For`.
 fn add_forwarded_for(headers: &mut HeaderMap, peer: IpAddr) {
-    if peer.is_loopback() && headers.contains_key(FORWARDED_FOR) {
-        return;
-    }
-
     let peer = peer.to_string();
     let earlier = headers.get_all(FORWARDED_FOR).iter().map(HeaderValue::as_bytes);
     let addresses: Vec<&[u8]> = earlier.chain([peer.as_bytes()]).collect();

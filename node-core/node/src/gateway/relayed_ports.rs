@@ -12,6 +12,7 @@ use std::{
 };
 
 use axum::serve::ListenerExt as _;
+use covey_cluster_logic::settings::Subnets;
 use covey_os::task::{Task, TaskSet};
 use covey_runner::{Host, PortRelay};
 use covey_types::{Epoch, Name};
@@ -25,7 +26,7 @@ use tokio::{
 use super::{
     ClientLimits, Gateway,
     clients::ClientSlots,
-    entrance::TrustedProxies,
+    entrance::{TrustedProxies, is_private},
     loopback::BACKLOG,
     output_commit::{CommitFilter, Committer},
     tunnel::connect,
@@ -113,7 +114,11 @@ async fn accept_clients(listener: TcpListener, private: u16, filter: CommitFilte
 
     loop {
         let (client, peer) = slots.accept(&mut listener).await;
-        let own_filter = CommitFilter { peer: Some(peer.ip()), ..filter.clone() };
+
+        // The engine adds no header, and some applications refuse an unexpected one. Only a client
+        // from the internet is named, because it would otherwise pass for a local one.
+        let peer = Some(peer.ip()).filter(|ip| !is_private(*ip, &Subnets::NONE));
+        let own_filter = CommitFilter { peer, ..filter.clone() };
         filter.tasks.spawn(async move {
             if let Some(agent) = connect(private).await
                 && agent.set_nodelay(true).is_ok()

@@ -156,26 +156,6 @@ fn starting_project_closes_ports_only_in_the_network_of_the_computer() {
 #[test]
 fn stacks_of_two_computers_share_a_port_at_which_their_hosts_do_not_listen() {
     let mut node = TestNode::start();
-    let stack = |name: &str, home: u8| {
-        let service = ProjectService {
-            image: "web".to_owned(),
-            ports: vec![PublishedPort { name: "web".to_owned(), target: Some(80) }],
-            bindings: vec![PortBinding {
-                number: Some(8_080),
-                target: 80,
-                ..PortBinding::default()
-            }],
-            ..ProjectService::default()
-        };
-        let project = Project {
-            services: [("web".to_owned(), service)].into(),
-            compose_name: Some(name.to_owned()),
-            home: Some(covey_types::NodeId([home; 32])),
-            ..Project::default()
-        };
-        let port = Port { published: Some(8_080), reach: PortReach::Lan, ..Port::default() };
-        project.into_spec(Name::new(name).unwrap(), vec![port])
-    };
 
     for (name, home, is_accepted) in [("a", 101, true), ("b", 101, false), ("c", 102, true)] {
         node.command(start(stack(name, home), false));
@@ -184,6 +164,30 @@ fn stacks_of_two_computers_share_a_port_at_which_their_hosts_do_not_listen() {
         assert_eq!(node.replies.pop().unwrap().1.is_ok(), is_accepted, "{name}");
     }
     assert!(node.entrance.published.is_empty() && node.entrance.lan_published.is_empty());
+}
+
+#[test]
+fn web_port_of_a_remote_stack_is_forwarded_as_tcp_unless_it_serves_models() {
+    for (protocol, reach, is_tcp, is_public) in [
+        (PortProtocol::Http, PortReach::Lan, true, true),
+        (PortProtocol::Http, PortReach::Cluster, true, false),
+        (PortProtocol::Openai, PortReach::Cluster, false, false),
+    ] {
+        let mut node = TestNode::start();
+        let mut spec = stack("wiki", 101);
+        spec.placement.os = vec!["macos".to_owned()];
+        spec.ports[0].protocol = protocol;
+        spec.ports[0].reach = reach;
+
+        node.command(start(spec, false));
+
+        let entrance = &node.entrance;
+        let mut ports = entrance.stack_ports.values().flatten();
+        assert_eq!(node.listeners.len(), usize::from(is_tcp), "{entrance:?}");
+        assert_eq!(entrance.published.is_empty(), is_tcp, "{entrance:?}");
+        assert_eq!(entrance.lan_tcp.contains_key(&8_080), is_public, "{entrance:?}");
+        assert_eq!(ports.any(|port| port.is_public && port.is_forwarded), is_public);
+    }
 }
 
 #[test]
@@ -225,6 +229,24 @@ fn web_port_in_a_container_takes_no_number_of_its_node() {
     node.command(start(spec, false));
 
     assert_eq!((node.started.len(), node.listeners.len()), (1, 1));
+}
+
+/// Returns a stack that publishes `8080:80`.
+fn stack(name: &str, home: u8) -> AgentSpec {
+    let service = ProjectService {
+        image: "web".to_owned(),
+        ports: vec![PublishedPort { name: "web".to_owned(), target: Some(80) }],
+        bindings: vec![PortBinding { number: Some(8_080), target: 80, ..PortBinding::default() }],
+        ..ProjectService::default()
+    };
+    let project = Project {
+        services: [("web".to_owned(), service)].into(),
+        compose_name: Some(name.to_owned()),
+        home: Some(covey_types::NodeId([home; 32])),
+        ..Project::default()
+    };
+    let port = Port { published: Some(8_080), reach: PortReach::Lan, ..Port::default() };
+    project.into_spec(Name::new(name).unwrap(), vec![port])
 }
 
 fn start(spec: AgentSpec, replace: bool) -> Command {

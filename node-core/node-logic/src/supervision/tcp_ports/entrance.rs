@@ -10,16 +10,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    agent::{AgentSpec, Port, PortReach, SpecError},
+    agent::{AgentSpec, Port, PortProtocol, PortReach, SpecError},
     ids::{Name, NodeId},
 };
 
 use super::{
-    ListenerConsent, TcpPorts, loopback_ports, should_any_instance_run, sites, would_run_here,
+    ListenerConsent, TcpPorts, forwarded_number, loopback_ports, should_any_instance_run, sites,
+    would_run_here,
 };
 use crate::{
     gossip::GossipState,
-    outbox::{Effect, Entrance, Outbox},
+    outbox::{Effect, Entrance, Outbox, StackPort},
     supervision::{HostedAgent, LocalView, ReportingNodes, Update, agent_specs, stored_agent},
 };
 
@@ -66,7 +67,7 @@ pub(super) fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState
 
 impl TcpPorts {
     /// Sends the entrance to the I/O layer if it has changed. The caller must have updated
-    /// `consent` and `for_containers` first.
+    /// `consent`, `open` and `for_containers` first.
     pub(super) fn update_entrance(
         &mut self,
         site: NodeSite<'_>,
@@ -92,6 +93,9 @@ impl TcpPorts {
             }
             if spec.compose_project().is_some() {
                 entrance.stacks.insert(spec.name.clone());
+                entrance
+                    .stack_ports
+                    .insert(spec.name.clone(), self.stack_ports(spec, view.gossip));
             }
 
             if self.consent.may_call && should_any_instance_run(spec, view.gossip) {
@@ -120,6 +124,29 @@ impl TcpPorts {
             self.entrance.clone_from(&entrance);
             out.effect(Effect::Serve(Box::new(entrance)));
         }
+    }
+
+    /// Describes the ports of a stack. Those of models and MCP servers are left out, because only
+    /// the gateway protects them from web pages.
+    fn stack_ports(&self, spec: &AgentSpec, gossip: &GossipState) -> Vec<StackPort> {
+        let mut ports = Vec::new();
+        for port in &spec.ports {
+            let is_http =
+                port.protocol == PortProtocol::Http && Port::first_http(&spec.ports) == Some(port);
+            if !is_http && port.protocol != PortProtocol::Tcp {
+                continue;
+            }
+
+            let number = forwarded_number(spec, port);
+            ports.push(StackPort {
+                number,
+                is_http,
+                is_public: is_open_to_lan(spec, port, gossip),
+                is_forwarded: number.and_then(|number| self.open.get(&number)) == Some(&spec.name),
+            });
+        }
+
+        ports
     }
 
     /// Adds the listeners and the name of an agent whose instances run on `nodes`.
@@ -152,7 +179,9 @@ impl TcpPorts {
             .rev()
             .filter(|port| is_open_to_lan(spec, port, gossip))
         {
-            let Some(number) = port.tcp_number() else { continue };
+            let Some(number) = forwarded_number(spec, port) else {
+                continue;
+            };
             service_port = Some(number);
 
             // A program that is starting here may want to bind this port on all addresses, so we
@@ -177,6 +206,7 @@ impl TcpPorts {
             // bind to the container engine.
             let may_be_on_computer = is_on_computer || (nodes.is_empty() && !neighbours.is_empty());
             if let Some(number) = port.published_number()
+                && forwarded_number(spec, port).is_none()
                 && is_first_on_computer
                 && !local_ports.contains(&number)
                 && !(may_be_on_computer && spec.binds(number))
