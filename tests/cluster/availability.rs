@@ -42,7 +42,7 @@ mod variants {
         };
 
         let outage = probed_outage(&mut cluster, cut_power);
-        let Some(OutageData::Missing { after }) = outage.data else {
+        let Some(OutageData::Failover { after: Some(after), .. }) = outage.data else {
             panic!("{outage:?}")
         };
         assert!(after < outage.from + TOLERANCE, "{outage:?}");

@@ -8,7 +8,7 @@ use std::{
 
 use covey_cluster::{
     AgentViewExt as _, Cluster, Node,
-    api::{DataHistory, EventKind, SnapshotStanding, Wall},
+    api::{DataHistory, DataLoss, EventKind, SnapshotStanding, Wall},
     await_ok, await_some, await_state, rounds_or,
 };
 use serde::Deserialize;
@@ -22,8 +22,8 @@ const MIN_ENTRIES: u32 = 100;
 const ENTRIES_STEP: u32 = 13;
 /// Number of rounds after which the number of entries returns to the minimum.
 const CYCLE_ROUNDS: u32 = 8;
-/// Tolerance for the reported age of a snapshot, which people see in seconds.
-const AGE_TOLERANCE_MS: u64 = 3_000;
+/// Time for which a program may outlive the heartbeats of its node on a busy computer.
+const STALL_TOLERANCE_MS: u64 = 3_000;
 
 #[test]
 fn data_follows_a_program_that_moves_or_loses_its_node() {
@@ -214,11 +214,14 @@ fn kill_host_node(cluster: &mut Cluster, journal: &Journal, instance: &Report) -
         },
         |event| event.stamp.wall > Wall(snapshot_ms),
     );
-    let EventKind::DataRestored { node, age_ms, .. } = event.payload.base_kind() else {
+    let EventKind::DataRestored { node, current_at, loss, .. } = event.payload.base_kind() else {
         panic!("{event:?}")
     };
     assert_eq!(*node, victim.id());
-    check_snapshot_time(event.stamp.wall.0 - age_ms, &first_report, &earlier_reports);
+    check_loss(*current_at, *loss, &first_report, &earlier_reports);
+    observer.await_event("the lost node gives its verdict", |event| {
+        matches!(event, EventKind::DataCompared { .. })
+    });
 
     cluster.await_all();
     first_report
@@ -234,14 +237,19 @@ pub(crate) fn check(first_report: &Report, last: u64) {
     }
 }
 
-/// Checks the reported time of a snapshot: between the last entry in the snapshot and the next report.
-fn check_snapshot_time(taken_ms: u64, first_report: &Report, earlier_reports: &[Report]) {
-    let is_in_copy = |report: &Report| report.entry.is_some() && report.entry <= first_report.file;
-    let index = earlier_reports.iter().rposition(is_in_copy).unwrap();
-    let next_report = earlier_reports.get(index + 1).unwrap_or(first_report);
+/// Checks that the reported loss covers all entries that the copy lacks.
+fn check_loss(current_at: Wall, loss: DataLoss, first_report: &Report, earlier_reports: &[Report]) {
+    for missing in earlier_reports
+        .iter()
+        .filter(|report| report.entry > first_report.file)
+    {
+        assert!(missing.ms >= current_at.0, "{missing:?} is before {current_at:?}");
 
-    let expected = earlier_reports[index].ms - AGE_TOLERANCE_MS..next_report.ms + AGE_TOLERANCE_MS;
-    assert!(expected.contains(&taken_ms), "{taken_ms} is not in {expected:?}");
+        if let DataLoss::AtMost { seconds } = loss {
+            let end = current_at.0 + seconds * 1_000 + STALL_TOLERANCE_MS;
+            assert!(missing.ms <= end, "{missing:?} is beyond {loss:?} from {current_at:?}");
+        }
+    }
 }
 
 /// Returns the last entry that an instance reported before the time `until`.

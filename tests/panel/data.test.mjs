@@ -82,7 +82,11 @@ test("page of a stack offers to send the files edited at home", async () => {
 test("waiting agent names its computer, and starts after a confirmation", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const [, secondName, thirdName] = node.rows("nodes").map(({ name }) => name);
-    const offer = { node: nodeId(1), taken: Date.now() - 22 * MINUTE_MS };
+    const offer = {
+      node: nodeId(1),
+      taken: Date.now() - 22 * MINUTE_MS,
+      forecast: "loses at most the last 4 s of changes",
+    };
     historyOf(node).wait = { primary: nodeId(2), offer };
     node.patch("agents", "notes", {
       phase: null,
@@ -95,6 +99,7 @@ test("waiting agent names its computer, and starts after a confirmation", async 
 
     const label = new RegExp(`^Start on ${secondName} from the snapshot of .*\\d:\\d`);
     await card.getByRole("button", { name: label }).click();
+    await page.getByText(`notes ${offer.forecast}.`).waitFor();
     await page.getByRole("button", { name: `Start without ${thirdName}` }).click();
 
     await expect.poll(() => node.requestsOf("data.accept_loss")).toEqual([{ name: "notes" }]);

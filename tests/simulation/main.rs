@@ -39,6 +39,8 @@ mod joining;
 #[cfg(test)]
 mod lineage;
 #[cfg(test)]
+mod loss;
+#[cfg(test)]
 mod lying;
 #[cfg(test)]
 mod majority;

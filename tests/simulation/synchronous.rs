@@ -50,7 +50,7 @@ fn only_an_automatic_takeover_is_said_to_keep_every_write() {
         let problems = service.world.node(standby).unwrap().problems();
         let says = |text: &str| problems.iter().any(|problem| problem.detail.contains(text));
         assert_eq!(says("with every confirmed HTTP write"), is_automatic, "{problems:?}");
-        assert_eq!(says("from the last snapshot"), !is_automatic, "{problems:?}");
+        assert_eq!(says("lost at most") || says("may lack"), !is_automatic, "{problems:?}");
     }
 }
 

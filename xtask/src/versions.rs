@@ -56,8 +56,8 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
     // New message to each connected peer.
     (
         "node-core/node-logic/src/message.rs",
-        "    TakeoverLease(Name, Box<LeaseMessage>),\n",
-        "    TakeoverLease(Name, Box<LeaseMessage>),\n    Tide(u32),\n",
+        "    CopyLag(LagMessage),\n",
+        "    CopyLag(LagMessage),\n    Tide(u32),\n",
     ),
     (
         "node-core/node-logic/src/message.rs",

@@ -22,7 +22,7 @@ use covey_node::control::{
 };
 use covey_os::clock;
 use covey_types::{
-    Name, NodeId, Wall,
+    Name, NodeId,
     agent::{AgentSpec, UnprotectedLocation},
     event::EventKind,
 };
@@ -134,24 +134,22 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
     out.line(&format!("\n{}", tables::summary(data, &names, clock::wall())));
     edits::print_originals(client, out, name).await?;
 
-    // Mention the last time that the agent continued from a snapshot.
+    // Mention what the last failover has lost.
     let query = EventQuery {
-        kinds: Some(vec!["data_restored".to_owned()]),
+        kinds: Some(vec!["data_restored".to_owned(), "data_compared".to_owned()]),
         name: Some(name.clone()),
         ..EventQuery::default()
     };
-    if let Some(event) = client.request(&query).await?.events.first()
-        && let EventKind::DataRestored { node, age_ms, is_synchronous, .. } = &event.payload
-    {
-        let source = names.of(*node);
-        let data = if *is_synchronous {
-            format!("every confirmed HTTP write from {source}")
-        } else {
-            // `ago` formats the difference of two times, which is `age_ms` here.
-            format!("a snapshot from {source} that was {} old", text::ago(Wall(*age_ms), Wall(0)))
+    if let Some(event) = client.request(&query).await?.events.first() {
+        let (lost, loss) = match &event.payload {
+            EventKind::DataRestored { node, loss, .. } => (*node, loss),
+            EventKind::DataCompared { loss, .. } => (event.origin, loss),
+            _ => return Ok(()),
         };
+
+        let outcome = loss.predicate(&names.of(lost));
         let time = text::format_time(event.stamp.wall);
-        out.line(&format!("At {time}, {name} continued with {data}."));
+        out.line(&format!("In its last failover, {name} {outcome} (reported at {time})."));
     }
 
     Ok(())

@@ -50,6 +50,7 @@
 //! members comes from `membership`, and moves of agents are in `migration`.
 
 mod command;
+mod lag;
 mod local;
 mod machine;
 mod protection;

@@ -30,7 +30,7 @@ pub use takeover_lease::{LeaseGrant, LeaseMessage, LeaseRequest};
 
 use std::sync::Arc;
 
-use covey_types::{event::EventRecord, ids::Name};
+use covey_types::{agent::Change, event::EventRecord, ids::Name};
 use serde::{Deserialize, Serialize};
 
 /// Message to one member.
@@ -46,6 +46,17 @@ pub enum Message {
     Events(EventSync),
     /// Takeover lease of the named agent.
     TakeoverLease(Name, Box<LeaseMessage>),
+    /// Lag of the copies of data folders.
+    CopyLag(LagMessage),
+}
+
+/// Question of a standby, and the answer of a primary, about the copies of data folders.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LagMessage {
+    /// Names the last change in each copy. `at_us` is the standby's monotonic time.
+    Request { at_us: u64, copies: Vec<(Name, Change)> },
+    /// Repeats `at_us`, and gives the milliseconds since each copy was last known to be current.
+    Reply { at_us: u64, lags_ms: Vec<(Name, u64)> },
 }
 
 /// Message to all members by gossip, without guaranteed delivery.
@@ -76,7 +87,7 @@ impl Message {
     pub fn lane(&self) -> Lane {
         match self {
             Self::TakeoverLease(..) | Self::Detector(_) | Self::Events(_) => Lane::Detect,
-            Self::Repair(_) => Lane::Repair,
+            Self::Repair(_) | Self::CopyLag(_) => Lane::Repair,
             Self::Migration(_) => Lane::Move,
         }
     }

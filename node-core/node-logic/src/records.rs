@@ -39,8 +39,8 @@ pub use backup::{
 };
 pub use clock::{Causality, VectorClock};
 pub use data::{
-    DataRecord, Discarded, ReplacementOrder, ReplacementRecord, ReplicationRecord,
-    ReplicationStatus,
+    CopyLag, DataRecord, Discarded, FailoverRecord, ReplacementOrder, ReplacementRecord,
+    ReplicationRecord, ReplicationStatus,
 };
 pub use device::{DeviceId, DeviceRecord, DeviceRole};
 pub use domain::{DomainAttempts, DomainCertificate, DomainConfig, DomainRound};

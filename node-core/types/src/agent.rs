@@ -18,6 +18,7 @@ pub mod image;
 mod kind;
 mod lineage;
 mod log;
+mod loss;
 mod mcp;
 mod placement;
 mod port;
@@ -53,6 +54,7 @@ pub use lineage::{
     SnapshotFiles, SnapshotId, Version,
 };
 pub use log::{LogFilter, LogLine, LogPosition, LogStream};
+pub use loss::DataLoss;
 pub use mcp::McpOptions;
 pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};

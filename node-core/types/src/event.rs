@@ -28,7 +28,7 @@ pub use report::{AppEvent, BatchPosition, EventClass, ReportError};
 pub use crate::excerpt::Excerpt;
 use crate::{
     account::Account,
-    agent::{AgentPhase, ExitReason, SnapshotId},
+    agent::{AgentPhase, DataLoss, ExitReason, SnapshotId},
     alert::{AlertRule, Severity, Subject},
     backup::BackupOutcome,
     certificate::Role,
@@ -275,16 +275,9 @@ pub enum EventKind {
     /// Runs of a schedule were missed, since no node could start them: `count` runs, the latest of
     /// them planned for `planned`.
     ScheduleMissed { schedule: Name, planned: Wall, count: u32 },
-    /// The reporting node restored an agent's data folder from a snapshot that `node` took while
-    /// the program was still running. The changes of the last `age_ms` milliseconds are missing.
-    /// With `is_synchronous`, no acknowledged HTTP write is among them.
-    DataRestored {
-        name: Name,
-        node: NodeId,
-        age_ms: u64,
-        #[serde(default)]
-        is_synchronous: bool,
-    },
+    /// The reporting node restored an agent's data folder from a copy, because `node` was lost.
+    /// The copy has all changes from before `current_at`.
+    DataRestored { name: Name, node: NodeId, current_at: Wall, loss: DataLoss },
     /// An agent continues without the changes that it had made on the reporting node. They are kept
     /// in `snapshot` until a person decides what to do with them.
     DataConflicted { name: Name, snapshot: SnapshotId },
@@ -364,6 +357,8 @@ pub enum EventKind {
     InternetOpened { name: Name },
     /// An admin closed a service to the internet.
     InternetClosed { name: Name },
+    /// The reporting node is back after a failover, and has compared its data with the agent's.
+    DataCompared { name: Name, loss: DataLoss },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]

@@ -5,7 +5,6 @@
   import KindIcon from "$features/agents/KindIcon.svelte";
   import { keyFigure, kindOf, STATUSES, statusOf } from "$lib/format/agent";
   import { count } from "$lib/format/number";
-  import { coarseSpan } from "$lib/format/time";
   import { now } from "$lib/state/clock.svelte";
   import { agentsOf, cluster } from "$lib/state/cluster.svelte";
   import { agentHref, pageHref } from "$lib/state/route.svelte";
@@ -54,8 +53,8 @@
           <span class="quiet clip">
             {#if replication?.state === "in_sync"}
               in sync
-            {:else if takeover?.snapshot_at !== undefined}
-              snapshot {coarseSpan(now() - takeover.snapshot_at)} old
+            {:else if takeover?.has_copy}
+              has a copy
             {:else if host !== null}
               from {cluster.nodeName(host)}
             {/if}

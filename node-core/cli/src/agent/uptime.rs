@@ -103,18 +103,12 @@ fn outage_text(outage: &Outage) -> String {
         ms => duration(ms),
     };
 
-    let data = match outage.data {
+    let data = match &outage.data {
         None => String::new(),
         Some(OutageData::Complete) => " It continued with its latest files.".to_owned(),
-        Some(OutageData::Replicated) => " It continued with every confirmed HTTP write.".to_owned(),
-        Some(OutageData::Missing { after }) => {
-            format!(
-                " It continued from the snapshot of {}, without later changes, if any.",
-                format_time(after)
-            )
-        }
-        Some(OutageData::KeptAside { after }) => {
-            format!(" Changes after {} were kept aside.", format_time(after))
+        Some(OutageData::Failover { text, after: None, .. }) => format!(" {text}."),
+        Some(OutageData::Failover { text, after: Some(after), .. }) => {
+            format!(" {text}. It has everything up to {}.", format_time(*after))
         }
         Some(OutageData::Undone) => " Its files went back to before the update.".to_owned(),
         Some(OutageData::StateLost) => " It started without its saved state.".to_owned(),

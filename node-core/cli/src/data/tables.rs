@@ -164,9 +164,10 @@ fn wait_remark(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> Strin
     // The offer is the snapshot from which the agent could start without the primary.
     let loss = match &wait.offer {
         Some(offer) => format!(
-            "on {} without any changes after {}",
+            "on {} from the snapshot of {}. It {}",
             names.of(offer.node),
-            text::format_time(offer.taken)
+            text::format_time(offer.taken),
+            offer.forecast
         ),
         None => "without any files".to_owned(),
     };
@@ -195,9 +196,10 @@ pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTa
     let primary = names.of(wait.primary);
     let start = match &wait.offer {
         Some(offer) => format!(
-            "starting {name} on {} from the snapshot of {}; later changes, if any, are on {primary}",
+            "starting {name} on {} from the snapshot of {}; it {}",
             names.of(offer.node),
             text::format_time(offer.taken),
+            offer.forecast,
         ),
         None => format!("starting {name} without any files"),
     };

@@ -21,9 +21,9 @@ use covey_types::{
 };
 
 use crate::{
-    data_folders::{replicator::Replicator, takeover_lease::TakeoverLease},
+    data_folders::{lag::LagMeter, replicator::Replicator, takeover_lease::TakeoverLease},
     outbox::TakeoverDelay,
-    records::{DataRecord, ReplicationRecord, SpecVersion},
+    records::{CopyLag, DataRecord, FailoverRecord, ReplicationRecord, SpecVersion},
 };
 
 /// Catalog of one agent as the runner reported it, and the state of this node's work on it.
@@ -83,6 +83,15 @@ pub(super) struct LocalData {
     pub(super) watched_term: Option<(NodeId, u64)>,
     /// See [`DataRecord::leased_verdict`].
     pub(super) leased_verdict: Option<Primary>,
+    pub(super) meter: LagMeter,
+    /// See [`DataRecord::lag`].
+    pub(super) lag: Option<CopyLag>,
+    /// See [`DataRecord::failover`].
+    pub(super) failover: Option<FailoverRecord>,
+    /// Time since which the lost primary of `failover` has been back.
+    pub(super) returned_at: Option<Instant>,
+    /// Term and version of the folder when it was last closed.
+    pub(super) last_closed: Option<(u64, Version)>,
 }
 
 impl LocalData {
@@ -145,6 +154,7 @@ impl LocalData {
     pub(super) fn on_resumed(&mut self) {
         self.waiting_since = None;
         self.provisional_since = None;
+        self.meter.on_resumed();
 
         self.lease = None;
         self.verdict = None;
@@ -179,7 +189,7 @@ impl LocalData {
     /// Records how an operation ended. `catalog` is the catalog from the same report.
     fn on_outcome(&mut self, now: Instant, outcome: DataOutcome, catalog: &Catalog) {
         match outcome {
-            DataOutcome::Verified => {
+            DataOutcome::Verified | DataOutcome::Scanned { .. } => {
                 self.failure = None;
                 self.fresh_since = Some(now);
 
@@ -300,6 +310,8 @@ impl LocalData {
             }),
             is_guarantor: self.is_guarantor(),
             leased_verdict: self.leased_verdict.clone().filter(|_| self.primary.is_some()),
+            lag: self.lag,
+            failover: self.failover.clone(),
         };
 
         if record == DataRecord::default() {

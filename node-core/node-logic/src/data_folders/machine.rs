@@ -17,6 +17,7 @@
 //! - A member is *present* while it is online, and *absent* otherwise.
 
 mod copies;
+mod loss;
 mod originals;
 mod synchronous;
 
@@ -29,8 +30,8 @@ use std::{
 use covey_types::{
     ContentId,
     agent::{
-        AgentPhase, AgentSpec, AgentState, Catalog, DataOperation, DataOutcome, DataReport,
-        DataStart, PrimaryState,
+        AgentPhase, AgentSpec, AgentState, Catalog, DataLoss, DataOperation, DataOutcome,
+        DataReport, DataStart, PrimaryState,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -71,6 +72,8 @@ pub struct DataService {
     is_sweeping: bool,
     /// Time at which the next sweep is due.
     sweep_at: Instant,
+    /// Time from which a sweep measures the lag of the copies on this node.
+    measure_at: Instant,
 }
 
 /// Inputs of the evaluation of one agent.
@@ -107,7 +110,15 @@ impl DataService {
             .collect();
         let dirty = agents.keys().cloned().collect();
 
-        Self { me, agents, dirty, synced: BTreeSet::new(), is_sweeping: false, sweep_at: now.at }
+        Self {
+            me,
+            agents,
+            dirty,
+            synced: BTreeSet::new(),
+            is_sweeping: false,
+            sweep_at: now.at,
+            measure_at: now.at,
+        }
     }
 
     /// Publishes the catalogs on the disk, before any agent is placed.
@@ -141,6 +152,12 @@ impl DataService {
         }
 
         let local = self.mark_dirty(now, name);
+        if let DataOutcome::Scanned { began } = report.outcome
+            && let Some(folder) = &report.catalog.folder
+        {
+            local.meter.on_scanned(now, began, &folder.version);
+        }
+
         local.apply_commits(now.at);
         local.on_report(now.at, report);
         publish(name, local, out);
@@ -231,7 +248,13 @@ impl DataService {
     /// An instance that restarts does not go through placement again. By now, this node may no
     /// longer be allowed to start the agent, or the agent's specification may have changed. In that
     /// case the instance gets no data, and supervision is told to give it up.
-    fn provide_data(&self, spec: &AgentSpec, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
+    fn provide_data(
+        &mut self,
+        spec: &AgentSpec,
+        epoch: Epoch,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
         let name = &spec.name;
         let lineage = Lineage::of(name, view);
         let Some(start) = self.plan_start(spec, &lineage, view, out) else {
@@ -242,20 +265,7 @@ impl DataService {
             return;
         };
 
-        // The primary vanished without closing its folder, so people are told how old the data is.
-        if let Some(snapshot) = &start.snapshot
-            && let Some(primary) = lineage.primary()
-            && matches!(primary.state, PrimaryState::Open | PrimaryState::Lost(_))
-            && !view.membership.is_present(primary.node)
-        {
-            let age_ms = view.now.wall.0.saturating_sub(snapshot.taken.0);
-            out.event(EventKind::DataRestored {
-                name: name.clone(),
-                node: snapshot.node,
-                age_ms,
-                is_synchronous: lineage.leased_verdicts().any(|verdict| verdict == primary),
-            });
-        }
+        self.record_failover(name, &start, &lineage, view, out);
 
         let state = Some(AgentState::from(&start));
         out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state });
@@ -360,6 +370,8 @@ impl DataService {
         let candidates = supervision.candidates(view);
         let dirty = std::mem::take(&mut self.dirty);
         let mut unsynced_primaries = BTreeSet::new();
+        let is_measuring = is_sweeping && self.measure_at <= view.now.at;
+        let mut lag_requests = loss::LagRequests::new();
 
         for name in &dirty {
             let Some(local) = self.agents.get_mut(name) else {
@@ -390,6 +402,10 @@ impl DataService {
             };
             evaluation.update_local(local);
             evaluation.replicate(local, supervision, out);
+            evaluation.account_for_loss(local, out);
+            if is_measuring {
+                evaluation.measure_lag(local, &mut lag_requests);
+            }
 
             // Just after a start or a sleep, this node may have outdated records. It makes no
             // decisions until it has settled, that is, has had the chance to catch up.
@@ -408,6 +424,8 @@ impl DataService {
                 self.agents.remove(name);
             }
         }
+
+        self.request_lags(view.now, lag_requests, out);
 
         // If a primary fails, this node can declare it lost only if it had up-to-date records of
         // it. So it asks for a synchronization now, while the primary is still online.
@@ -543,6 +561,13 @@ impl DataService {
         Some(DataWait {
             primary,
             offer: lineage.written_head().cloned(),
+            // The awaited member may be a successor, against which no lag was measured.
+            loss: match lineage.written_head().zip(lineage.primary()) {
+                Some((head, known)) if known.node == primary && !lineage.may_have_successor() => {
+                    lineage.lag_of(head).loss
+                }
+                _ => DataLoss::Unknown,
+            },
             needs_primary: lineage.needs_originals(),
         })
     }
@@ -802,8 +827,13 @@ impl Evaluation<'_> {
             return;
         }
 
-        // The changes of this folder survive only as a conflict, which people need to know.
+        // The changes of this folder survive only as a conflict, which people need to know. After a
+        // failover, the verdict has told them.
+        let has_verdict = local.failover.as_ref().zip(local.last_closed.as_ref()).is_some_and(
+            |(failover, (term, _))| failover.from == self.me && failover.term == *term,
+        );
         if let DataOperation::Retire(version) = &operation
+            && !has_verdict
             && let Some(conflict) = self.lineage.conflicts().find(|tip| tip.version == *version)
         {
             out.event(EventKind::DataConflicted {

@@ -6,7 +6,7 @@
 //! snapshot, and `Lineage::present` lists the members that are online.
 
 use covey_types::{
-    agent::{Confirmation, DataSnapshot, PrimaryState, SnapshotCause, Version},
+    agent::{Confirmation, DataLoss, DataSnapshot, PrimaryState, SnapshotCause, Version},
     ids::NodeId,
 };
 
@@ -70,6 +70,8 @@ pub struct DataWait {
     /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty
     /// folder.
     pub offer: Option<DataSnapshot>,
+    /// Estimate of the changes that `offer` lacks.
+    pub loss: DataLoss,
     /// Whether the agent cannot start without the primary at all. This happens if it works in a
     /// person's own folders, and no online member has a copy of them.
     pub needs_primary: bool,
@@ -120,7 +122,7 @@ fn stored_snapshot(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> StoredSnap
 }
 
 /// Describes a snapshot that has diverged from the head.
-fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
+pub(super) fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
     let is_one_change = lineage
         .head_version()
         .is_some_and(|head| snapshot.version.work_beyond(&head) == 1);

@@ -14,6 +14,7 @@ mod alerts;
 mod data;
 mod dismissals;
 mod endings;
+mod loss;
 mod notifications;
 mod originals;
 mod outages;

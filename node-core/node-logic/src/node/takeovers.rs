@@ -5,10 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{
-    ids::{Name, NodeId},
-    time::Wall,
-};
+use covey_types::ids::{Name, NodeId};
 
 use crate::{
     node::{Node, TakeoverView},
@@ -82,22 +79,15 @@ impl Node {
             .any(|tip| !tip.version.is_empty() && tip.version.descends_from(oldest_acceptable))
     }
 
-    /// Returns the takeover of an agent by `node`, with the newest snapshot there.
+    /// Returns the takeover of an agent by `node`.
     #[must_use]
     pub fn takeover_view(&self, name: &Name, node: NodeId) -> TakeoverView {
-        TakeoverView { node, snapshot_at: self.newest_snapshot_time(name, node) }
-    }
-
-    fn newest_snapshot_time(&self, name: &Name, node: NodeId) -> Option<Wall> {
-        let record = data_record(&self.gossip, node, name)?;
-
         // The record may also hold snapshots of a removed agent of the same name.
-        let set = desired_state(&self.gossip, name)?.intent.data_set;
-        record
-            .tips
-            .iter()
-            .filter(|tip| tip.version.set == set)
-            .map(|tip| tip.taken)
-            .max()
+        let has_copy = data_record(&self.gossip, node, name).is_some_and(|record| {
+            let set = desired_state(&self.gossip, name).map(|desired| desired.intent.data_set);
+            record.tips.iter().any(|tip| Some(tip.version.set) == set)
+        });
+
+        TakeoverView { node, has_copy }
     }
 }

@@ -413,10 +413,8 @@ pub enum AgentHealth {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct TakeoverView {
     pub node: NodeId,
-    /// Time of the newest snapshot of the agent's data on that node; `None` without one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    pub snapshot_at: Option<Wall>,
+    /// `true` if that node has a copy of the agent's data.
+    pub has_copy: bool,
 }
 
 /// Newest snapshot of an agent's data folder.

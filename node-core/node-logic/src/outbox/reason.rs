@@ -156,6 +156,7 @@ impl LogEntry {
             | EventKind::StateRestored { .. }
             | EventKind::StateLost { .. }
             | EventKind::DataRestored { .. }
+            | EventKind::DataCompared { .. }
             | EventKind::DataConflicted { .. }
             | EventKind::DataLossAccepted { .. }
             | EventKind::DataOperationFailed { .. } => Some(Self::Event(Box::new(event.clone()))),

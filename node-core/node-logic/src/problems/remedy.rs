@@ -4,7 +4,7 @@
 //! command line and the panel give the same advice without knowing the kind of problem.
 
 use covey_types::{
-    agent::SnapshotId,
+    agent::{DataLoss, SnapshotId},
     ids::{Name, NodeId},
     secret::SecretName,
     time::Wall,
@@ -261,27 +261,30 @@ impl Remedy {
     /// Starts an agent without waiting any longer for `primary`, the offline computer that used its
     /// data last. `target` names the computer on which it will start, if that is known.
     ///
-    /// `snapshot_taken` is the time of the snapshot that the agent starts from; with `None` it
-    /// starts with an empty folder.
+    /// `offer` has the time of the snapshot that the agent starts from, and what that may lack;
+    /// with `None` the agent starts with an empty folder.
     #[must_use]
     pub fn accept_loss(
         agent: &Name,
         primary: &str,
         target: Option<&str>,
-        snapshot_taken: Option<Wall>,
+        offer: Option<(Wall, DataLoss)>,
     ) -> Self {
         let on_target = target.map(|target| format!(" on {target}")).unwrap_or_default();
-        let (label, lost_data) = match snapshot_taken {
-            Some(_) => (format!("Start{on_target}"), "later changes, if there are any"),
-            None => (format!("Start{on_target} with an empty folder"), "its data"),
+        let (label, forecast) = match offer {
+            Some((_, loss)) => (format!("Start{on_target}"), loss.forecast(primary)),
+            None => (
+                format!("Start{on_target} with an empty folder"),
+                "starts without its data".to_owned(),
+            ),
         };
         let warning = Some(format!(
-            "{agent} starts without {lost_data}. If {primary} returns with other data, that is kept as a conflict."
+            "{agent} {forecast}. If {primary} returns with other data, that is kept as a conflict."
         ));
 
         let action = RemedyAction::AcceptLoss { name: agent.clone() };
         let remedy = Self::button(label, &format!("data accept-loss {agent}"), action);
-        Self { warning, snapshot_taken, ..remedy }
+        Self { warning, snapshot_taken: offer.map(|(taken, _)| taken), ..remedy }
     }
 
     /// Sends a stack the files that a user edited in its original folders while the stack was

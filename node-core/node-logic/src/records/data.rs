@@ -10,9 +10,13 @@
 
 use covey_types::{
     ContentId,
-    agent::{Change, DataSnapshot, FolderState, Primary, Replacement, ReplacementStage, Version},
+    agent::{
+        Change, DataLoss, DataSnapshot, FolderState, Primary, Replacement, ReplacementStage,
+        Version,
+    },
     event::Excerpt,
     ids::NodeId,
+    time::Wall,
 };
 use serde::{Deserialize, Serialize};
 
@@ -65,6 +69,34 @@ pub struct DataRecord {
     /// lease. Used only to tell people that no acknowledged write is missing.
     #[serde(default)]
     pub leased_verdict: Option<Primary>,
+    /// Lag of the node's copy; published only while the primary is offline.
+    #[serde(default)]
+    pub lag: Option<CopyLag>,
+    /// Latest failover to or from the node, until shortly after the lost primary has returned.
+    #[serde(default)]
+    pub failover: Option<FailoverRecord>,
+}
+
+/// Changes that a copy may lack, compared with the folder of an offline primary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyLag {
+    /// Last change in the copy.
+    pub change: Change,
+    /// Last time at which the copy is known to have been current, by the clock of its node.
+    pub current_at: Wall,
+    pub loss: DataLoss,
+}
+
+/// Start of an agent without the primary of its data. Used only to tell people what was lost.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailoverRecord {
+    /// Lost primary.
+    pub from: NodeId,
+    /// Term of the lost primary.
+    pub term: u64,
+    /// Version from which the agent continued.
+    pub base: Version,
+    pub loss: DataLoss,
 }
 
 impl DataRecord {

@@ -14,6 +14,7 @@
 //!   agent has stopped and a final snapshot was taken.
 //! - A member is *present* while it is online, and *absent* otherwise.
 
+mod loss;
 mod originals;
 mod synchronous;
 

@@ -202,11 +202,11 @@ fn log_event(event: &EventKind, local: &Node) {
             let stored_on = name_of(local, *snapshot_node);
             warn!(stored_on, "agent starts without its state: the snapshot is unreachable");
         }
-        EventKind::DataRestored { is_synchronous: true, .. } => {
-            info!("the copy has every confirmed HTTP write");
+        EventKind::DataRestored { loss, .. } => {
+            info!(outcome = loss.predicate("the lost computer"), "agent continues from a copy");
         }
-        EventKind::DataRestored { is_synchronous: false, .. } => {
-            info!("any changes after the last copied snapshot stay on the lost computer");
+        EventKind::DataCompared { loss, .. } => {
+            info!(outcome = loss.predicate("this computer"), "compared the data after a failover");
         }
         EventKind::DataConflicted { snapshot, .. } => {
             let snapshot = snapshot.short();

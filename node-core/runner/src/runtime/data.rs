@@ -23,7 +23,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_os::timer;
+use covey_os::{clock, timer};
 use covey_types::{
     Name, Wall,
     agent::{
@@ -288,8 +288,12 @@ impl InstanceFolder {
             return Ok(Attempt::Done(()));
         }
 
-        let result = match self.snapshot(host, instance, occasion).await {
-            Ok(Attempt::Done(())) => Ok(()),
+        let began = clock::wall();
+        let failure = match self.snapshot(host, instance, occasion).await {
+            Ok(Attempt::Done(())) => {
+                host.report_data(name, DataOutcome::Scanned { began }).await;
+                return Ok(Attempt::Done(()));
+            }
             Ok(attempt) => return Ok(attempt),
             // The program has ended meanwhile, and `close` takes the last snapshot.
             Err(error) if instance.workload().is_none() => return Err(error),
@@ -297,18 +301,16 @@ impl InstanceFolder {
         };
 
         // Remember in the catalog that the folder may have changes which no snapshot contains.
-        if result.is_err() {
-            let name = name.clone();
-            let marking = host.on_disk(move |folders| {
-                folders.mark_behind(&name);
-                Ok(())
-            });
-            // This fails only while the runtime shuts down.
-            let _ = marking.await;
-        }
+        let agent = name.clone();
+        let marking = host.on_disk(move |folders| {
+            folders.mark_behind(&agent);
+            Ok(())
+        });
+        // This fails only while the runtime shuts down.
+        let _ = marking.await;
 
-        self.report(host, name, &result).await;
-        result.map(Attempt::Done)
+        self.report(host, name, &failure).await;
+        failure.map(Attempt::Done)
     }
 
     /// Reports the result of a snapshot to the node, and writes a failure to the instance's log.

@@ -252,6 +252,8 @@ pub struct DataReport {
 pub enum DataOutcome {
     /// The folder matches its recorded version: it was restored, snapshotted, or found unchanged.
     Verified,
+    /// Like `Verified`, while the program runs: the version has every change from before `began`.
+    Scanned { began: Wall },
     /// The folder may have changes that are in no snapshot, for this reason.
     SnapshotFailed(String),
     /// The snapshot of [`DataOperation::Fetch`] is stored.

@@ -42,6 +42,7 @@ impl EventKind {
             | Self::AgentConflicted { name }
             | Self::BreakerChanged { name, .. }
             | Self::DataRestored { name, .. }
+            | Self::DataCompared { name, .. }
             | Self::DataConflicted { name, .. }
             | Self::DataHistoryShed { name, .. }
             | Self::DataDiscarded { name, .. }

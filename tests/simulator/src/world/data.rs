@@ -231,6 +231,7 @@ impl World {
                 }
                 DataOutcome::Fetched
                 | DataOutcome::Verified
+                | DataOutcome::Scanned { .. }
                 | DataOutcome::ReplacementStep { .. }
                 | DataOutcome::Slowed(_)
                 | DataOutcome::HistoryShed(_)
@@ -440,7 +441,11 @@ impl World {
                 .instance(machine, name)
                 .is_some_and(|instance| instance.stage != Stage::Waiting)
         {
-            let outcome = self.snapshot(machine, name, SnapshotCause::Running);
+            let began = self.local_time(machine).wall;
+            let outcome = match self.snapshot(machine, name, SnapshotCause::Running) {
+                DataOutcome::Verified => DataOutcome::Scanned { began },
+                failure => failure,
+            };
             self.report(machine, name.clone(), outcome);
         }
     }

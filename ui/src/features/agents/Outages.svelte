@@ -1,7 +1,7 @@
 <!-- @component Outages of an agent, newest first: cause, length, what Covey did, and lost data. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
-  import { describeData, outageLength } from "$lib/format/availability";
+  import { describeData, hasLostData, outageLength } from "$lib/format/availability";
   import { count } from "$lib/format/number";
   import { formatDateTime, formatTime } from "$lib/format/time";
   import type { Outage } from "$lib/ipc/bindings";
@@ -34,9 +34,7 @@
         <p class="quiet">
           {outage.action}.
           {#if outage.data}
-            <span class={{ bad: !["complete", "replicated", "missing"].includes(outage.data.kind) }}
-              >{describeData(outage.data, now)}</span
-            >
+            <span class={{ bad: hasLostData(outage.data) }}>{describeData(outage.data, now)}</span>
           {/if}
         </p>
       </div>

@@ -3,7 +3,6 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { ago } from "$lib/format/time";
   import { describeVolumes } from "$lib/format/volumes";
   import type {
     AgentView,
@@ -12,7 +11,6 @@
     NodeView,
     PlacementStrategy,
   } from "$lib/ipc/bindings";
-  import { now } from "$lib/state/clock.svelte";
   import { explainAgent, whatIfLost } from "$lib/state/commands";
   import { failoverTest, testFailover } from "$lib/state/failover.svelte";
   import { agentHref, nodeHref } from "$lib/state/route.svelte";
@@ -109,7 +107,7 @@
         {#if target.to === null}another computer{:else}<a href={nodeHref(target.to)}
             >{nodeName(target.to)}</a
           >{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed HTTP write{:else if agent.data},
-          with its data from the latest snapshot ({ago(agent.data.taken, now())}){/if}
+          with its data; only the latest changes can be missing{/if}
       </p>
       {#if agent.data && !agent.replication && agent.kind === "web"}
         <p><a href={agentHref(name, { tab: "data" })}>Synchronous replication is off</a></p>

@@ -21,11 +21,12 @@
 
   const primary = $derived(nodeName(wait.primary));
   const { label, loss } = $derived.by(() => {
-    if (wait.offer === null) return { label: "Start without any files", loss: "all its files" };
+    if (wait.offer === null)
+      return { label: "Start without any files", loss: "starts without its data" };
     const when = snapshotTime(wait.offer.taken, now);
     return {
       label: `Start on ${nodeName(wait.offer.node)} from the snapshot of ${when}`,
-      loss: `anything that it wrote after ${when}`,
+      loss: wait.offer.forecast,
     };
   });
 </script>
@@ -40,7 +41,7 @@
   {:else}
     <Confirm
       action="Start without {primary}"
-      sentence="{name} continues without {loss}. If {primary} returns with other data, that is kept as a conflict."
+      sentence="{name} {loss}. If {primary} returns with other data, that is kept as a conflict."
       keep="Keep waiting"
       {reason}
       line={commandLineOf("data.accept_loss", name)}

@@ -1,11 +1,9 @@
-<!-- @component Agents that a computer is ready to take over, with the age of its snapshots. -->
+<!-- @component Agents that a computer is ready to take over. -->
 <script lang="ts">
   import ShieldCheck from "@lucide/svelte/icons/shield-check";
 
   import { pluralize } from "$lib/format/number";
-  import { coarseSpan } from "$lib/format/time";
   import type { AgentView } from "$lib/ipc/bindings";
-  import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
 
   import Chip from "./Chip.svelte";
@@ -17,14 +15,12 @@
 
   let isOpen = $state(false);
   const isPointed = ({ node }: AgentView) => node === scene.pointed;
-  const hasSnapshot = ({ takeover }: AgentView) => takeover?.snapshot_at !== undefined;
+  const hasSnapshot = ({ takeover }: AgentView) => takeover?.has_copy === true;
 
   function describe({ takeover, node, replication }: AgentView): string {
     if (replication?.state === "in_sync") return "in sync";
 
-    const takenAt = takeover?.snapshot_at;
-    if (takenAt === undefined) return `from ${cluster.nodeName(node ?? "")}`;
-    return `snapshot ${coarseSpan(now() - takenAt)} old`;
+    return takeover?.has_copy ? "has a copy" : `from ${cluster.nodeName(node ?? "")}`;
   }
 </script>
 

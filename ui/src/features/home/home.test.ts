@@ -11,8 +11,8 @@ import { route } from "./routing";
 
 test("each agent is on a reachable computer or in the list of the rest", () => {
   const agents = [
-    agent("wiki", "a", { takeover: { node: "b" } }),
-    agent("lost", "c", { takeover: { node: "b" } }),
+    agent("wiki", "a", { takeover: { node: "b", has_copy: false } }),
+    agent("lost", "c", { takeover: { node: "b", has_copy: false } }),
     agent("stopped", "a", { health: "stopped" }),
     agent("waiting", null, { health: "waiting" }),
   ];

@@ -16,10 +16,9 @@ test("unknown time has no percentage, and is named", () => {
   expect(describeTotals(totals)).toEqual(["1 h 55 min unknown"]);
 });
 
-test("a synchronous failover vouches for HTTP writes only", () => {
-  expect(describeData({ kind: "replicated" }, 0)).toMatch(/every confirmed HTTP write\.$/);
-});
+test("a failover names a time only if changes may be missing", () => {
+  const data = { kind: "failover", loss: "nothing", text: "It lost nothing", after: null } as const;
 
-test("a start from a snapshot claims no loss", () => {
-  expect(describeData({ kind: "missing", after: 0 }, 0)).toMatch(/^It continued .* if any\.$/);
+  expect(describeData(data, 0)).toBe("It lost nothing.");
+  expect(describeData({ ...data, after: 0 }, 0)).toMatch(/everything up to \d/);
 });

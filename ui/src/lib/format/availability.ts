@@ -44,16 +44,22 @@ export function outageLength({ from, to, is_ongoing, is_partial }: Outage): stri
   return `${is_partial ? "At least " : ""}${formatLength(to - from)}${is_ongoing ? " so far" : ""}`;
 }
 
+/** Tells whether changes are known to be missing. An estimate is no such knowledge. */
+export function hasLostData(data: OutageData): boolean {
+  if (data.kind !== "failover") return data.kind !== "complete";
+  return (
+    data.loss === "conflict" || data.loss === "successor_conflict" || data.loss === "last_seconds"
+  );
+}
+
 export function describeData(data: OutageData, now: number): string {
   switch (data.kind) {
     case "complete":
       return "It continued with its latest files.";
-    case "replicated":
-      return "It continued with every confirmed HTTP write.";
-    case "missing":
-      return `It continued from the snapshot of ${formatTime(data.after, now)}, without later changes, if any.`;
-    case "kept_aside":
-      return `Changes after ${formatTime(data.after, now)} were kept aside.`;
+    case "failover":
+      return data.after === null
+        ? `${data.text}.`
+        : `${data.text}. It has everything up to ${formatTime(data.after, now)}.`;
     case "undone":
       return "Its files went back to before the update.";
     case "state_lost":

@@ -64,6 +64,7 @@ const APPEARANCES = {
   namespace_set: { category: "placement", tone: "idle" },
   namespace_cleaned: { category: "placement", tone: "warn" },
   data_restored: { category: "placement", tone: "warn" },
+  data_compared: { category: "placement", tone: "idle" },
   data_conflicted: { category: "placement", tone: "warn" },
   data_history_shed: { category: "placement", tone: "warn" },
   leftovers_evicted: { category: "placement", tone: "warn" },

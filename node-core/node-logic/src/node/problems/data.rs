@@ -98,11 +98,11 @@ impl Node {
         };
 
         let primary = name_of(wait.primary, nodes);
-        let fallback_snapshot_time = wait.offer.as_ref().map(|snapshot| snapshot.taken);
+        let offer = wait.offer.as_ref().map(|snapshot| (snapshot.taken, wait.loss));
         let remedy = if wait.needs_primary {
             Remedy::view_node(wait.primary, &primary)
         } else {
-            Remedy::accept_loss(name, &primary, target.as_deref(), fallback_snapshot_time)
+            Remedy::accept_loss(name, &primary, target.as_deref(), offer)
         };
 
         let text = format!("{name} waits for {primary}, which may have its newest data");

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_node_logic::node::{Evidence, Observation, ServiceState};
-use covey_types::{Name, NodeId, Wall, wire};
+use covey_types::{Name, NodeId, Wall, agent::DataLoss, wire};
 use serde::{Deserialize, Serialize};
 
 pub(super) const DAY_MS: u64 = 86_400_000;
@@ -38,18 +38,15 @@ pub(super) struct Note {
 pub(super) enum NoteKind {
     /// The agent was removed. If the name is used again, the new agent starts a fresh history.
     Removed,
-    /// The host `node` was lost, and the agent continued from the snapshot that was taken there at
-    /// the time `taken`.
-    Restored { node: NodeId, taken: Wall },
-    /// The lost host `node` has returned with changes that were made after that snapshot, and has
-    /// saved them separately.
-    KeptAside { node: NodeId },
+    /// The host `node` was lost, and the agent continued from a copy that has all changes from
+    /// before `current_at`.
+    Restored { node: NodeId, current_at: Wall, loss: DataLoss },
+    /// The lost host `node` has returned, and has given its verdict.
+    Compared { node: NodeId, loss: DataLoss },
     /// The agent started without its in-memory state, or a user accepted the loss of its files.
     StateLost,
     /// An update failed, and the previous version took effect again.
     RolledBack,
-    /// The host `node` was lost, and the agent continued with every acknowledged HTTP write.
-    Replicated { node: NodeId },
 }
 
 /// Records of one agent.

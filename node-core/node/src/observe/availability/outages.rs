@@ -8,7 +8,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
 use covey_node_logic::node::{OutageCause, ServiceState};
-use covey_types::{NodeId, Wall};
+use covey_types::{NodeId, Wall, agent::DataLoss};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -43,17 +43,19 @@ pub struct Outage {
 }
 
 /// Effect of an outage on the data that Covey keeps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum OutageData {
     /// The agent continued with its latest files.
     Complete,
-    /// The agent continued with every acknowledged HTTP write; other changes may be missing.
-    Replicated,
-    /// The agent continued from a snapshot: any changes after that time are missing.
-    Missing { after: Wall },
-    /// Like `Missing`, but the former host has returned, and has set the changes aside.
-    KeptAside { after: Wall },
+    /// The agent continued from a copy on another computer.
+    Failover {
+        loss: DataLoss,
+        /// The loss, as a sentence without a full stop.
+        text: String,
+        /// Time after which changes may be missing; `None` if none of the lost host's are.
+        after: Option<Wall>,
+    },
     /// The changes of a failed update were undone.
     Undone,
     /// The agent started without its in-memory state.
@@ -90,10 +92,7 @@ pub(super) fn list(
     notes.sort_by_key(|note| match note.kind {
         NoteKind::RolledBack => 0,
         NoteKind::StateLost => 1,
-        NoteKind::Restored { .. }
-        | NoteKind::Replicated { .. }
-        | NoteKind::KeptAside { .. }
-        | NoteKind::Removed => 2,
+        NoteKind::Restored { .. } | NoteKind::Compared { .. } | NoteKind::Removed => 2,
     });
     for note in notes {
         narrator.apply_note(&mut outages, note);
@@ -181,23 +180,20 @@ impl Narrator<'_> {
                 outage.data = Some(OutageData::StateLost);
             }
             // A loss earlier in the same outage stays visible.
-            (NoteKind::Replicated { .. }, Some(outage))
-                if outage.data == Some(OutageData::Complete) =>
-            {
-                outage.data = Some(OutageData::Replicated);
+            (NoteKind::Restored { loss: DataLoss::Replicated, .. }, Some(outage))
+                if outage.data != Some(OutageData::Complete) => {}
+            (NoteKind::Restored { .. }, Some(outage)) => outage.data = self.data_after(note),
+            (NoteKind::Restored { node, loss, .. }, None) if loss != DataLoss::Replicated => {
+                outages.push(Outage {
+                    from: note.at,
+                    to: note.at,
+                    is_ongoing: false,
+                    is_partial: true,
+                    cause: self.describe_cause(&OutageCause::Offline(node)),
+                    action: "Covey started it from a snapshot".to_owned(),
+                    data: self.data_after(note),
+                })
             }
-            (NoteKind::Restored { node, taken }, Some(outage)) => {
-                outage.data = Some(self.data_after_restore(note, node, taken));
-            }
-            (NoteKind::Restored { node, taken }, None) => outages.push(Outage {
-                from: note.at,
-                to: note.at,
-                is_ongoing: false,
-                is_partial: true,
-                cause: self.describe_cause(&OutageCause::Offline(node)),
-                action: "Covey started it from a snapshot".to_owned(),
-                data: Some(self.data_after_restore(note, node, taken)),
-            }),
             _ => {}
         }
     }
@@ -221,23 +217,37 @@ impl Narrator<'_> {
         !was_host_missing
     }
 
-    /// Returns what became of the changes that the lost `host` made after its last snapshot, which
-    /// was taken at `after`. They are missing, unless a later note says that the host has saved
-    /// them.
-    fn data_after_restore(&self, restore: Note, host: NodeId, after: Wall) -> OutageData {
-        for note in self.lifetime.track.notes.range(restore..) {
+    /// Returns the loss of a restore: its estimate, until a later note has the lost host's verdict.
+    fn data_after(&self, restore: Note) -> Option<OutageData> {
+        let NoteKind::Restored { node: host, current_at, mut loss } = restore.kind else {
+            return None;
+        };
+
+        for note in self.lifetime.track.notes.range(restore..).skip(1) {
             match note.kind {
-                NoteKind::KeptAside { node } if node == host => {
-                    return OutageData::KeptAside { after };
+                NoteKind::Compared { node, loss: verdict } if node == host => {
+                    loss = verdict;
+                    break;
                 }
                 // The same host was lost a second time, so later notes are about that second loss.
-                NoteKind::Restored { node, taken } if node == host && taken > restore.at => break,
-                NoteKind::Replicated { node } if node == host => break,
+                NoteKind::Restored { node, current_at: later, .. }
+                    if node == host && later > restore.at =>
+                {
+                    break;
+                }
                 _ => {}
             }
         }
 
-        OutageData::Missing { after }
+        let lacks_changes = matches!(
+            loss,
+            DataLoss::Unknown
+                | DataLoss::AtMost { .. }
+                | DataLoss::LastSeconds
+                | DataLoss::Conflict
+        );
+        let text = format!("It {}", loss.predicate(self.name(host)));
+        Some(OutageData::Failover { loss, text, after: lacks_changes.then_some(current_at) })
     }
 
     fn describe_cause(&self, cause: &OutageCause) -> String {

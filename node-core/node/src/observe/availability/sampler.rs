@@ -13,6 +13,7 @@ use covey_node_logic::{Node, node::Sighting};
 use covey_os::{clock, task::spawn_blocking};
 use covey_types::{
     ClusterId, DurationExt as _, Name, Wall,
+    agent::DataLoss,
     certificate::Role,
     event::{EventId, EventKind, EventRecord},
 };
@@ -202,14 +203,14 @@ fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
     let at = event.stamp.wall;
     let (name, kind) = match event.payload.base_kind() {
         EventKind::AgentRemoved { name } => (name, NoteKind::Removed),
-        EventKind::DataRestored { name, node, is_synchronous: true, .. } => {
-            (name, NoteKind::Replicated { node: *node })
+        EventKind::DataRestored { name, node, current_at, loss } => {
+            (name, NoteKind::Restored { node: *node, current_at: *current_at, loss: *loss })
         }
-        EventKind::DataRestored { name, node, age_ms, .. } => {
-            (name, NoteKind::Restored { node: *node, taken: Wall(at.0.saturating_sub(*age_ms)) })
+        EventKind::DataCompared { name, loss } => {
+            (name, NoteKind::Compared { node: event.origin, loss: *loss })
         }
         EventKind::DataConflicted { name, .. } => {
-            (name, NoteKind::KeptAside { node: event.origin })
+            (name, NoteKind::Compared { node: event.origin, loss: DataLoss::Conflict })
         }
         // After a user accepts a loss of data, the agent starts with an empty folder. If it is
         // restored from a snapshot instead, the note about that restore takes precedence.

@@ -192,13 +192,12 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
 
         // Data folders of agents.
-        EventKind::DataRestored { name, node, is_synchronous: true, .. } => {
-            let data = " with every confirmed HTTP write from ";
-            sentence![agent(name), " continues on ", origin, data, node]
+        EventKind::DataRestored { name, node, loss, .. } => {
+            let data = format!(": it {}", loss.predicate("that computer"));
+            sentence![agent(name), " failed over to ", origin, " from ", node, data]
         }
-        EventKind::DataRestored { name, node, age_ms, .. } => {
-            let data = format!(" with its data as of {} earlier", duration(*age_ms));
-            sentence![agent(name), " continues on ", origin, data, ", from a snapshot of ", node]
+        EventKind::DataCompared { name, loss } => {
+            sentence![origin, " is back: ", agent(name), " ", loss.predicate("that computer")]
         }
         EventKind::DataConflicted { name, snapshot } => {
             let conflict_text = format!(" keeps them as the snapshot {}", snapshot.short());

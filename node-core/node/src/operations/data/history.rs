@@ -12,7 +12,7 @@ use std::{
 
 use covey_node_logic::{
     Command, Node,
-    data_folders::{DataRisk, DataStatus, StoredSnapshot},
+    data_folders::{DataRisk, DataStatus, DataWait, StoredSnapshot},
     node::NodeState,
 };
 use covey_os::clock;
@@ -216,10 +216,7 @@ impl History {
         let rows = snapshot_views(&local_data, &snapshots);
         let wait = local_data.status.wait.as_ref().map(|wait| DataWaitView {
             primary: wait.primary,
-            offer: wait
-                .offer
-                .as_ref()
-                .and_then(|offer| offer_view(offer, &snapshots, views)),
+            offer: offer_view(wait, &snapshots, views),
             needs_primary: wait.needs_primary,
         });
 
@@ -408,10 +405,11 @@ fn diverged_at(
 
 /// Describes the snapshot from which a waiting agent could start, and a reachable node that has it.
 fn offer_view(
-    offer: &DataSnapshot,
+    wait: &DataWait,
     snapshots: &BTreeMap<String, StoredSnapshot>,
     views: &Views,
 ) -> Option<SnapshotOffer> {
+    let offer = wait.offer.as_ref()?;
     let stored = snapshots.get(&offer.id().to_string())?;
     let reachable = stored.nodes.iter().copied().find(|node| {
         views
@@ -420,7 +418,15 @@ fn offer_view(
             .any(|member| member.id == *node && may_respond(member.state))
     });
 
-    Some(SnapshotOffer { node: reachable.unwrap_or(views.status.node), taken: offer.taken })
+    let primary = views.nodes.iter().find(|member| member.id == wait.primary);
+    let forecast = wait
+        .loss
+        .forecast(primary.map_or("that computer", |member| member.name.as_str()));
+    Some(SnapshotOffer {
+        node: reachable.unwrap_or(views.status.node),
+        taken: offer.taken,
+        forecast,
+    })
 }
 
 fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> SnapshotView {

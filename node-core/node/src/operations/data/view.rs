@@ -91,11 +91,13 @@ pub struct DataWaitView {
 }
 
 /// Snapshot from which a waiting agent can start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct SnapshotOffer {
     /// Node on which the agent would start.
     pub node: NodeId,
     pub taken: Wall,
+    /// Changes that such a start loses, as the words that follow the agent's name.
+    pub forecast: String,
 }
 
 /// Files of one folder of a snapshot.

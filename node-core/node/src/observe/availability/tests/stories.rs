@@ -1,5 +1,7 @@
 //! Single outages, second by second.
 
+use covey_types::agent::DataLoss;
+
 use super::*;
 use crate::observe::availability::{
     OutageData,
@@ -122,7 +124,7 @@ fn crash_loop_is_one_outage_and_one_interval() {
     let [outage] = &*report.outages else {
         panic!("{report:?}")
     };
-    assert_eq!((outage.cause.as_str(), outage.is_ongoing, outage.data), ("Error 0", true, None));
+    assert_eq!((outage.cause.as_str(), outage.is_ongoing, &outage.data), ("Error 0", true, &None));
     assert_eq!(history.track(&shop()).intervals.len(), 2);
 
     let much_later = report_at(&history, 5_000).outages.remove(0);
@@ -142,26 +144,27 @@ fn outage_starts_at_the_first_failed_health_check() {
 }
 
 #[test]
-fn changes_are_missing_until_their_host_sets_them_aside_also_without_a_seen_outage() {
+fn verdict_replaces_the_estimated_loss_also_without_a_seen_outage() {
     for mut history in [failover(), unaware_host()] {
-        let after = at(4);
-        let kind = NoteKind::Restored { node: ATTIC, taken: after };
-        history.note(&shop(), Note { at: at(38), kind });
-        assert_eq!(report_at(&history, 60).outages[0].data, Some(OutageData::Missing { after }));
+        let bound = DataLoss::AtMost { seconds: 3 };
+        history.note(&shop(), Note { at: at(38), kind: restored(bound) });
+        assert_eq!(reported_loss(&history), (bound, Some(at(4))));
 
-        history.note(&shop(), Note { at: at(55), kind: NoteKind::KeptAside { node: ATTIC } });
-        assert_eq!(report_at(&history, 60).outages[0].data, Some(OutageData::KeptAside { after }));
+        let kind = NoteKind::Compared { node: ATTIC, loss: DataLoss::Nothing };
+        history.note(&shop(), Note { at: at(55), kind });
+        assert_eq!(reported_loss(&history), (DataLoss::Nothing, None));
     }
 }
 
 #[test]
-fn synchronous_failover_reports_no_loss_even_after_the_host_returns() {
+fn synchronous_failover_shows_the_conflict_of_a_host_that_kept_running() {
     let mut history = failover();
+    history.note(&shop(), Note { at: at(38), kind: restored(DataLoss::Replicated) });
+    assert_eq!(reported_loss(&history), (DataLoss::Replicated, None));
 
-    history.note(&shop(), Note { at: at(38), kind: NoteKind::Replicated { node: ATTIC } });
-    history.note(&shop(), Note { at: at(55), kind: NoteKind::KeptAside { node: ATTIC } });
-
-    assert_eq!(report_at(&history, 60).outages[0].data, Some(OutageData::Replicated));
+    let kind = NoteKind::Compared { node: ATTIC, loss: DataLoss::Conflict };
+    history.note(&shop(), Note { at: at(55), kind });
+    assert_eq!(reported_loss(&history), (DataLoss::Conflict, Some(at(4))));
 }
 
 #[test]
@@ -172,10 +175,8 @@ fn accepted_loss_is_total_unless_a_snapshot_is_restored() {
     assert_eq!(report_at(&history, 60).outages[0].data, Some(OutageData::StateLost));
 
     // The clock of the new host is behind.
-    let after = at(4);
-    let kind = NoteKind::Restored { node: ATTIC, taken: after };
-    history.note(&shop(), Note { at: at(35), kind });
-    assert_eq!(report_at(&history, 60).outages[0].data, Some(OutageData::Missing { after }));
+    history.note(&shop(), Note { at: at(35), kind: restored(DataLoss::Unknown) });
+    assert_eq!(reported_loss(&history), (DataLoss::Unknown, Some(at(4))));
 }
 
 #[test]
@@ -210,4 +211,16 @@ fn clock_that_is_set_back_deletes_nothing_and_hides_no_outage() {
 
     let outage = report_at(&history, 60).outages.remove(0);
     assert_eq!((outage.from, outage.to), (at(20), at(40)));
+}
+
+fn restored(loss: DataLoss) -> NoteKind {
+    NoteKind::Restored { node: ATTIC, current_at: at(4), loss }
+}
+
+/// Returns the loss of the first outage, and the time after which changes may be missing.
+fn reported_loss(history: &UptimeHistory) -> (DataLoss, Option<Wall>) {
+    match &report_at(history, 60).outages[0].data {
+        Some(OutageData::Failover { loss, after, .. }) => (*loss, *after),
+        other => panic!("{other:?}"),
+    }
 }
