@@ -14,6 +14,7 @@ macro_rules! on_each_engine {
 
 mod adopt;
 mod away;
+mod clients;
 mod editor;
 mod images;
 mod in_place;

@@ -79,12 +79,13 @@ pub(crate) const NETWORKS: &[Need] = &[
     DBUS_MOCK,
 ];
 
-/// A DNS provider, a certificate authority, and the tools that use them.
+/// A DNS provider, a certificate authority, the tools that use them, and a proxy to compare with.
 pub(crate) const DOMAIN: &[Need] = &[
     program("certutil", "libnss3-tools"),
     program("dig", "bind9-dnsutils"),
     program("dnsmasq", "dnsmasq-base"),
     program("named", "bind9"),
+    program("nginx", "nginx"),
     program("pebble", "pebble"),
 ];
 

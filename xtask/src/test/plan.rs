@@ -116,6 +116,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::sessions::votes_that_do_not_count",
         "::settings::lost_voter",
         "::spares::",
+        "::stacks::clients::variants::",
         "::stacks::network::stacks_that_share",
         "::sync_replication::variants::",
         "::watch::variants::",
@@ -134,6 +135,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::network_status::reported_network_state", BROWSER),
         ("::panel::", BROWSER),
         ("::real_clients::", BROWSER),
+        ("::stacks::clients::variants::", BROWSER),
     ],
     loads: &[
         ("::backup_targets::cut_cable", Load::Percent(15)),
