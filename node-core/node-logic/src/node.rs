@@ -40,6 +40,7 @@ mod log_keeper;
 mod machine;
 mod model_keys;
 mod names;
+mod paths;
 mod people;
 mod problems;
 mod queries;
@@ -71,6 +72,7 @@ pub use images::{ImageState, ImagesView, ServiceImageView, UndoView, WatchedImag
 pub use input::Input;
 pub use machine::Node;
 pub use model_keys::{ModelKeyCommand, ModelKeyState};
+pub use paths::{PathCheck, PathListener, PathPlan, PathUse};
 pub use people::People;
 pub use restore::{Machine, Restore, StoredState};
 pub use service_addresses::{ServiceAccessError, ServiceAddressView};

@@ -17,6 +17,7 @@ mod invite;
 mod item;
 mod migration;
 mod model_key;
+mod paths;
 mod profile;
 mod secret;
 mod service_access;
@@ -55,6 +56,7 @@ pub use migration::{
     SnapshotVersion,
 };
 pub use model_key::{KeyUsage, KeyUsageRecord, ModelKeyRecord, UsageDate};
+pub use paths::{ClientPath, PathFault, PathReport, ProxyRoute, ReverseProxy};
 pub use profile::{Profile, Whereabouts};
 pub use secret::{Envelope, SealedKey, SealedSecret, WrappedKey};
 pub use service_access::{ServiceAccess, ServiceAccessRecord};

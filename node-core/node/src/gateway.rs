@@ -120,6 +120,7 @@ pub use connections::Instance;
 pub(crate) use headers::agent_of;
 pub use headers::is_loopback;
 pub(crate) use lan::LanServices;
+pub(crate) use lan_listener::PATH_CHECK_PORT;
 pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
 pub use loopback::LoopbackListener;
 pub use mcp::McpConnection;

@@ -293,6 +293,7 @@ impl NodeHandle {
         let evidence = self.parts.net.evidence().await;
         let views = self.view_now().await?;
         let addresses = self.read(doctor::AddressFacts::read).await?;
+        let services = self.read(doctor::check_services).await?;
 
         // Inspect this machine for the causes of what the network probes found, such as the program
         // that occupies one of our ports.
@@ -313,7 +314,9 @@ impl NodeHandle {
             config: &self.doctor_config,
             machine: &machine,
         };
-        Ok(doctor::examine(&facts).with_checks(addresses.examine(&facts)))
+        Ok(doctor::examine(&facts)
+            .with_checks(addresses.examine(&facts))
+            .with_checks(services))
     }
 
     /// Timeout for passing this node's vote and leadership to other members.

@@ -45,6 +45,7 @@ pub mod messages;
 mod notifications;
 pub mod observe;
 pub mod operations;
+mod paths;
 pub mod power;
 mod preflight;
 mod questions;

@@ -46,7 +46,7 @@ use crate::{
         availability, calls, change_events, doctor::DoctorConfig, inspect, log_copies, metrics,
         traces,
     },
-    power, preflight, questions, retirement,
+    paths, power, preflight, questions, retirement,
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
     schedules, scrape, sessions,
     settings::{self, NodeSettings, SettingsFile},
@@ -263,6 +263,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     // A local node listens only on loopback, so it does not serve other devices.
     if !options.is_local() {
         https.listen(&base, gateway.with_own_connections(), &addresses);
+        paths::start(&base, &rpc, gateway.clone());
     }
     notifications::start(&base, &rpc, &settings, https.devices().clone());
 

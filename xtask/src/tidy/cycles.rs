@@ -26,6 +26,7 @@ const LAYERS: &[&str] = &[
     "wake_on_lan",
     "gateway",
     "https",
+    "paths",
     "domain",
     "notifications",
     "scrape",

@@ -178,6 +178,7 @@ fn observe_record(now: Now, origin: NodeId, record: &NodeRecord, out: &mut Outbo
         | NodeRecord::StartFailure(_)
         | NodeRecord::Unmet(_)
         | NodeRecord::Addresses(_)
+        | NodeRecord::Paths(_)
         | NodeRecord::Images(_)
         | NodeRecord::Forwarding(_) => {}
     }

@@ -266,6 +266,7 @@ impl Registry {
             | NodeRecordKey::StartFailure(_)
             | NodeRecordKey::Unmet
             | NodeRecordKey::Addresses
+            | NodeRecordKey::Paths
             | NodeRecordKey::Images(_)
             | NodeRecordKey::Spare(_)
             | NodeRecordKey::Forwarding(_)

@@ -164,7 +164,7 @@ impl Node {
                 .map(|desired| self.sighting(&desired, inputs, last_host(&spec.name)))
                 .max_by_key(Sighting::rank);
             if let Some(sighting) = best {
-                sightings.push((spec.name.clone(), sighting));
+                sightings.push((spec.name.clone(), self.sighting_by_clients(&spec.name, sighting)));
             }
         }
         sightings

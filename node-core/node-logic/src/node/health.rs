@@ -135,6 +135,10 @@ impl Node {
             return with_note(AgentHealth::Unhealthy, note);
         }
 
+        if status.phase == AgentPhase::Running && self.path_outage(&desired.spec.name).is_some() {
+            return with_note(AgentHealth::Unhealthy, "is unreachable");
+        }
+
         if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {
             (AgentHealth::Healthy, None)
         } else {

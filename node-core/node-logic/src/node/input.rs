@@ -32,7 +32,7 @@ use crate::{
     node::Command,
     outbox::DialFailure,
     problems::{DeliveryOutcome, ProblemView},
-    records::{Breach, ImageFinding},
+    records::{Breach, ImageFinding, PathReport},
 };
 
 /// Input of a node; handled one at a time, with its time.
@@ -192,6 +192,8 @@ pub enum Input {
     LanAddresses(Vec<LanAddress>),
     /// State of the virtual addresses on this machine; reported on change.
     Addresses(Box<AddressReport>),
+    /// Results of the checks in [`Node::path_plan`](crate::Node::path_plan); reported on change.
+    Paths(Box<PathReport>),
     /// Result of a lookup of the domain's DNS record on this machine.
     DomainRecord(Box<RecordFinding>),
     /// The [`Node::requirements`](crate::Node::requirements) that this machine does not meet;

@@ -77,6 +77,7 @@ impl Node {
         problems.extend(addresses::problems(self.specs().map(AsRef::as_ref).collect()));
         problems.extend(self.tls_problem());
         problems.extend(self.virtual_address_problems());
+        problems.extend(self.path_problems());
         problems.extend(self.backup_problems());
         problems.extend(self.domain_problems());
         problems.extend(self.data_problems(nodes));

@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// Lowest port that a node without root can open.
-const FIRST_UNPRIVILEGED_PORT: u16 = 1_024;
+pub(super) const FIRST_UNPRIVILEGED_PORT: u16 = 1_024;
 
 /// Address of a service for the devices of the home network.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -242,7 +242,7 @@ impl Node {
     }
 
     /// Returns the domain, if the holder of the cluster's address serves it and its names resolve.
-    fn working_domain(&self) -> Option<&str> {
+    pub(super) fn working_domain(&self) -> Option<&str> {
         let holder = self.address_holder(&AddressUse::Cluster)?;
         if self.is_web_port_taken(holder) || !self.has_domain_certificate(holder) {
             return None;
@@ -268,6 +268,9 @@ impl Node {
         let name = &spec.name;
         let command = Some(format!("covey address service {name} --port NUMBER"));
 
+        if let Some(note) = self.path_note(name) {
+            return Some((note, None));
+        }
         if let Some(chosen) = access.port
             && port.and_then(sites::number_of) != access.port
         {

@@ -4,6 +4,7 @@ mod events;
 mod images;
 mod jobs;
 mod model_keys;
+mod paths;
 mod people;
 mod problems;
 mod projects;

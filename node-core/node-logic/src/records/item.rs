@@ -28,10 +28,10 @@ use crate::records::{
     AddressRecord, AgentBackup, Alert, Amendment, BackupConfig, BackupHistory, BackupPlan,
     CounterEntry, DataRecord, DeviceId, DeviceRecord, Discarded, Dismissal, DomainAttempts,
     DomainCertificate, DomainConfig, Envelope, Freeze, ImageReport, InviteId, InviteRecord,
-    KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, ProblemReceipt, QuestionReceipt,
-    RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret, ServiceAccessRecord,
-    SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry,
-    WrappedKey, WriterId,
+    KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, PathReport, ProblemReceipt,
+    QuestionReceipt, RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret,
+    ServiceAccessRecord, SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord,
+    VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -68,6 +68,8 @@ pub enum NodeRecordKey {
     Images(Name),
     /// Virtual addresses on the node.
     Addresses,
+    /// Results of the checks of the paths through the node.
+    Paths,
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -126,6 +128,8 @@ pub enum NodeRecord {
     Images(Arc<ImageReport>),
     /// Virtual addresses on the node.
     Addresses(Arc<AddressRecord>),
+    /// Results of the checks of the paths through the node.
+    Paths(Arc<PathReport>),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -492,9 +496,12 @@ impl NodeRecordKey {
     #[must_use]
     pub fn kind(&self) -> RecordKind {
         match self {
-            Self::Summary | Self::Views | Self::Unmet | Self::Addresses | Self::Later(_) => {
-                RecordKind::Node
-            }
+            Self::Summary
+            | Self::Views
+            | Self::Unmet
+            | Self::Addresses
+            | Self::Paths
+            | Self::Later(_) => RecordKind::Node,
             // These keys share a shard so that they arrive in the order of publication: a node
             // announces that it leaves before it releases its agents.
             Self::Agent(_)

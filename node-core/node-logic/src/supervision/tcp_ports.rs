@@ -88,7 +88,7 @@ pub(super) struct TcpPorts {
     /// Ports open for the containers of this node, as last published.
     for_containers: BTreeMap<u16, Name>,
     /// Host names and ports by which browsers and other devices reach agents.
-    entrance: Entrance,
+    pub(super) entrance: Entrance,
     /// Consent at the last update.
     consent: ListenerConsent,
 }

@@ -33,6 +33,10 @@ use crate::address::LocalAddresses;
 /// a VPN comes up, so a person on that VPN waits up to this long.
 pub(super) const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
+/// Source port of the connections by which members look for a firewall. They end at the listener, so
+/// that no agent gets them or counts as used. The number is one of those reserved for the nodes.
+pub(crate) const PATH_CHECK_PORT: u16 = 4_799;
+
 /// Listener that accepts only admitted devices.
 #[derive(Debug)]
 pub(super) struct LanListener {
@@ -170,6 +174,14 @@ impl LanListener {
     }
 }
 
+/// Returns `true` for a member's check. Beyond the local network, NAT may give a client that port.
+fn is_path_check(client: &TcpStream, peer: SocketAddr) -> bool {
+    peer.port() == PATH_CHECK_PORT
+        && client
+            .local_addr()
+            .is_ok_and(|own| covey_net::is_on_link(own.ip(), peer.ip()))
+}
+
 /// Returns a socket that is bound to an IPv4 address that this computer need not have yet.
 fn bound_in_advance(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = TcpSocket::new_v4()?;
@@ -209,7 +221,10 @@ impl Listener for LanListener {
 
             match accepted {
                 Ok(Ok((client, peer))) => {
-                    if self.admits(&client, peer.ip()) && set_options(&client).is_ok() {
+                    if !is_path_check(&client, peer)
+                        && self.admits(&client, peer.ip())
+                        && set_options(&client).is_ok()
+                    {
                         return (client, peer);
                     }
                 }

@@ -13,6 +13,7 @@ mod facts;
 mod machine;
 mod paths;
 mod report;
+mod services;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -23,8 +24,9 @@ pub(crate) use address::AddressFacts;
 pub(crate) use facts::{DoctorConfig, DoctorFacts};
 #[cfg(test)]
 pub(crate) use machine::MachineEvidence;
-pub(crate) use machine::collect_evidence;
 pub use machine::tcp_listeners;
+pub(crate) use machine::{collect_evidence, detect_firewall};
+pub(crate) use services::check_services;
 
 /// Runs all checks on the collected facts.
 pub(crate) fn examine(facts: &DoctorFacts<'_>) -> DoctorReport {

@@ -2216,7 +2216,7 @@ export type CheckEvents = Record<symbol, never>;
 /**
  * Kind of a check.
  */
-export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source" | "backup" | "address_helper" | "address_holder" | "address_stand_in" | "certificate" | "web_port" | "dns_record";
+export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source" | "backup" | "address_helper" | "address_holder" | "address_stand_in" | "certificate" | "web_port" | "dns_record" | "services";
 
 /**
  * Result of a check.

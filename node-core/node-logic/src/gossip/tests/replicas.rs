@@ -151,6 +151,7 @@ impl Replica {
                 | NodeRecordKey::StartFailure(_)
                 | NodeRecordKey::Unmet
                 | NodeRecordKey::Addresses
+                | NodeRecordKey::Paths
                 | NodeRecordKey::Images(_)
                 | NodeRecordKey::Spare(_)
                 | NodeRecordKey::Forwarding(_)

@@ -84,6 +84,11 @@ impl Node {
         }
     }
 
+    /// Returns `true` if this computer could take over the cluster's address `ip`.
+    pub(in crate::node) fn can_hold_cluster_address(&self, ip: Ipv4Addr) -> bool {
+        self.address_obstacle(self.me, &AddressUse::Cluster, ip).is_none()
+    }
+
     /// Locates this computer relative to `chosen`, the network in which an address was set.
     pub(super) fn reach_of(&self, chosen: NetworkId) -> Reach {
         let in_subnet = |network: &NetworkId| {

@@ -133,6 +133,10 @@ impl Node {
             && self.is_web_port_taken(node);
         let caveat = if lacks_port {
             Some("its port 443 is taken, so names under your domain don't work there".to_owned())
+        } else if *usage == AddressUse::Cluster
+            && let Some(advice) = self.firewall_advice(node)
+        {
+            Some(format!("its firewall keeps devices out; {advice}"))
         } else {
             self.stack_caveat(node, usage)
         };

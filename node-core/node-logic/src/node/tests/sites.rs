@@ -213,7 +213,7 @@ fn set_domain(node: &mut TestNode) {
     node.sync();
 }
 
-fn start(node: &mut TestNode, spec: AgentSpec) {
+pub(super) fn start(node: &mut TestNode, spec: AgentSpec) {
     node.command(Command::StartAgent { spec: Box::new(spec), pin: None, replace: true });
     node.sync();
 }
@@ -226,7 +226,7 @@ fn web(agent: &str, hosts: &[&str]) -> AgentSpec {
 }
 
 /// Returns a stack that publishes one TCP port.
-fn stack(agent: &str, target: u16) -> AgentSpec {
+pub(super) fn stack(agent: &str, target: u16) -> AgentSpec {
     let number = Some(target);
     let port =
         Port { protocol: PortProtocol::Tcp, number, reach: PortReach::Lan, ..Port::default() };

@@ -21,7 +21,7 @@ use covey_types::{
 use super::{reachability, summary_of};
 use crate::{
     gossip::GossipState,
-    outbox::Outbox,
+    outbox::{Entrance, Outbox},
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey},
     supervision::{LocalView, PartitionSide, Relations, Supervision, desired_state, spec_of},
 };
@@ -134,6 +134,7 @@ impl Supervision {
             | NodeRecordKey::Views
             | NodeRecordKey::Images(_)
             | NodeRecordKey::Addresses
+            | NodeRecordKey::Paths
             | NodeRecordKey::Later(_) => {}
         }
     }
@@ -147,6 +148,11 @@ impl Supervision {
         if origin == self.me && self.tcp_ports.is_outdated(self.me, view) {
             self.schedule_port_update(view.gossip);
         }
+    }
+
+    /// Returns the names and ports at which this node serves agents.
+    pub(crate) fn entrance(&self) -> &Entrance {
+        &self.tcp_ports.entrance
     }
 
     /// Marks the agents with ports for evaluation, which also updates the entrance.

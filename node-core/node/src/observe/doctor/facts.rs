@@ -158,22 +158,28 @@ impl DoctorFacts<'_> {
     /// Formats the commands that open `ports`, such as "4700 and 4701", in this machine's firewall.
     /// The text continues a sentence, and is empty if no firewall was detected.
     pub(super) fn firewall_commands(&self, protocol: &str, ports: &str) -> String {
-        let Some(firewall) = self.machine.firewall else {
-            return String::new();
-        };
+        self.machine
+            .firewall
+            .map(|it| it.commands(protocol, ports))
+            .unwrap_or_default()
+    }
+}
 
+impl Firewall {
+    /// Formats the commands that open `ports`, such as "80 and 443", to continue a sentence.
+    pub(crate) fn commands(self, protocol: &str, ports: &str) -> String {
         let commands = ports
             .split(" and ")
-            .map(|port| open_port_command(firewall, protocol, port))
+            .map(|port| open_port_command(self, protocol, port))
             .collect::<Vec<_>>()
             .join(" and ");
 
-        match firewall {
-            Firewall::Ufw => format!(": {commands}"),
-            Firewall::Windows => {
+        match self {
+            Self::Ufw => format!(": {commands}"),
+            Self::Windows => {
                 format!(": mark the network as private, and run as administrator {commands}")
             }
-            Firewall::Firewalld => format!(": {commands}, then `sudo firewall-cmd --reload`"),
+            Self::Firewalld => format!(": {commands}, then `sudo firewall-cmd --reload`"),
         }
     }
 }

@@ -128,7 +128,7 @@ pub fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
 }
 
 /// Detects the firewall by its configuration or runtime files; the rules are readable only by root.
-fn detect_firewall() -> Option<Firewall> {
+pub(crate) fn detect_firewall() -> Option<Firewall> {
     if cfg!(windows) {
         return Some(Firewall::Windows);
     }

@@ -84,6 +84,8 @@ pub enum CheckKind {
     WebPort,
     /// Wildcard record of the domain, at its name servers and in this network.
     DnsRecord,
+    /// Reachability of agents at the addresses that devices use.
+    Services,
 }
 
 impl DoctorReport {

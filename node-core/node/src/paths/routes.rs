@@ -1,0 +1,92 @@
+//! Requests to a reverse proxy on this computer, with the host name of an agent.
+
+use std::{io, net::SocketAddr, sync::Arc};
+
+use covey_node_logic::records::ClientPath;
+use covey_runner::probe::get;
+use covey_types::agent::probe::{ProbeAnswer, TIMEOUT};
+use rustls::{
+    ClientConfig, DigitallySignedStruct, SignatureScheme,
+    client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
+    crypto::ring::default_provider,
+    pki_types::{CertificateDer, ServerName, UnixTime},
+};
+use tokio::{net::TcpStream, time::timeout};
+use tokio_rustls::{TlsConnector, client::TlsStream};
+
+use super::tracker::PathOutcome;
+
+/// Accepts every server. Proxies at home often sign their own certificates, and a probe neither
+/// carries a secret nor leaves this computer.
+#[derive(Debug)]
+struct AnyCertificate;
+
+/// Requests the route of `path`. After a refusal it only connects, because tools such as fail2ban
+/// count the refusals in a proxy's log.
+pub(super) async fn check(path: &ClientPath, was_refused: bool) -> PathOutcome {
+    let Some(route) = &path.route else {
+        return PathOutcome::Unknown;
+    };
+
+    let answer = if was_refused {
+        match timeout(TIMEOUT, TcpStream::connect(path.address)).await {
+            Ok(Ok(_stream)) => ProbeAnswer::Listening,
+            Ok(Err(_)) | Err(_) => ProbeAnswer::Closed,
+        }
+    } else if route.is_https {
+        Box::pin(get(connect_tls(path.address, route.host.clone()), &route.host, &route.path)).await
+    } else {
+        get(TcpStream::connect(path.address), &route.host, &route.path).await
+    };
+    PathOutcome::Answer(answer)
+}
+
+async fn connect_tls(address: SocketAddr, host: String) -> io::Result<TlsStream<TcpStream>> {
+    let name = ServerName::try_from(host).map_err(io::Error::other)?;
+    let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(AnyCertificate))
+        .with_no_client_auth();
+
+    let stream = TcpStream::connect(address).await?;
+    TlsConnector::from(Arc::new(config)).connect(name, stream).await
+}
+
+impl ServerCertVerifier for AnyCertificate {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        default_provider()
+            .signature_verification_algorithms
+            .supported_schemes()
+    }
+}
