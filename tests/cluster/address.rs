@@ -2,6 +2,7 @@
 //!
 //! The kernels of the hosts tell who holds an address. The benchmark measures how long a client waits.
 
+mod firewall;
 mod network;
 mod privileges;
 mod stack;
