@@ -146,8 +146,8 @@ async fn execute(
                 }
             }
 
-            // The pull found nothing new. That happens when a tag's digest changed only because of
-            // another architecture. Check again, so that the reported updates are current.
+            // The pull found nothing new. That happens if the check could not compare the
+            // platforms of a tag. Check again, so that the reported updates are current.
             if pins.is_empty() {
                 upkeep::check(images, &store, &spec.name, spec.runtime.images()).await;
             }

@@ -22,6 +22,9 @@ pub(in crate::runtime::container) struct LocalImage {
     /// Time of the build: a date in a description, and a number in a list.
     #[serde(default)]
     created: Value,
+    /// Processor, such as `arm`, and its variant, such as `v7`. A list has neither.
+    pub(super) architecture: Option<String>,
+    pub(super) variant: Option<String>,
 }
 
 impl LocalImage {

@@ -299,13 +299,22 @@ impl ImageStore {
         current: Option<&LocalImage>,
     ) -> Result<NewestImage, ImageError> {
         let name = &image.name;
-        let digest = self
-            .engine
-            .remote_digest(name, self.login(name).await.as_ref())
-            .await?;
+        let login = self.login(name).await;
+        let digest = self.engine.remote_digest(name, login.as_ref()).await?;
         if image.digest.as_ref() == Some(&digest)
             || current.is_some_and(|local| local.digests(name).contains(&digest.as_str()))
         {
+            return Ok(NewestImage::Current);
+        }
+
+        // The digest of a tag also changes with the images for other processors.
+        if let Some(local) = current
+            && self
+                .engine
+                .has_same_image(image, local, &digest, login.as_ref())
+                .await
+        {
+            tracing::debug!(image = %name, "only the images of other platforms have changed");
             return Ok(NewestImage::Current);
         }
 
