@@ -8,6 +8,8 @@ mod delivery;
 mod mail;
 mod message;
 mod panels;
+mod quote;
+mod service;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 

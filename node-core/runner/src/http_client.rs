@@ -29,6 +29,8 @@ use crate::certificate::{CertificateError, causes};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which [`post`] reads a response body so that its connection returns to the pool.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
+/// Time for which [`post`] reads the body of a refusal, which explains it.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum length in bytes of a body that `post` drains. A typical confirmation has a few hundred.
 const MAX_DRAIN_LEN: usize = 64 << 10;
 /// Value of the `User-Agent` header, without which hosted APIs and webhooks may refuse a request.
@@ -84,7 +86,7 @@ pub(crate) async fn send(
     Ok(response.into())
 }
 
-/// Sends a POST request, and returns the status of the response.
+/// Sends a POST request, and returns the status and the body. A late or long body is left out.
 ///
 /// # Errors
 ///
@@ -93,7 +95,7 @@ pub async fn post(
     url: &str,
     headers: &[(&str, &str)],
     body: String,
-) -> Result<StatusCode, HttpClientError> {
+) -> Result<(StatusCode, Bytes), HttpClientError> {
     let mut header_map = HeaderMap::new();
     for &(name, value) in headers {
         let name = HeaderName::try_from(name).map_err(|error| invalid_request(&error))?;
@@ -105,8 +107,16 @@ pub async fn post(
 
     // Drains the body, so that the connection can be reused. A failure only closes the connection;
     // the status stays valid.
-    let _ = timeout(DRAIN_TIMEOUT, read(body, MAX_DRAIN_LEN)).await;
-    Ok(head.status)
+    let limit = if head.status.is_success() {
+        DRAIN_TIMEOUT
+    } else {
+        REFUSAL_TIMEOUT
+    };
+    let body = timeout(limit, read(body, MAX_DRAIN_LEN))
+        .await
+        .ok()
+        .and_then(Result::ok);
+    Ok((head.status, body.unwrap_or_default()))
 }
 
 /// Sends a GET request, and returns the status and the body, which may have up to `limit` bytes.
@@ -267,7 +277,7 @@ mod tests {
         let post_request = post(&url, &[("Title", "a")], "b".to_owned());
         let (status, request) = tokio::join!(post_request, respond(&server, "202 Accepted"));
 
-        assert_eq!(status.unwrap(), StatusCode::ACCEPTED);
+        assert_eq!(status.unwrap().0, StatusCode::ACCEPTED);
         assert!(request.starts_with("post /hook?key=1 http/1.1\r\n"), "{request}");
         for header in [format!("host: {address}\r\n"), "title: a\r\n".to_owned()] {
             assert!(request.contains(&header), "{request}");
@@ -283,7 +293,7 @@ mod tests {
         let post_request = post(&url, &[("Authorization", "Bearer key")], String::new());
         let (status, _) = tokio::join!(post_request, respond(&server, redirect));
 
-        assert_eq!(status.unwrap(), StatusCode::TEMPORARY_REDIRECT);
+        assert_eq!(status.unwrap().0, StatusCode::TEMPORARY_REDIRECT);
     }
 
     #[tokio::test]

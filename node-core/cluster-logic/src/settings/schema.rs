@@ -145,7 +145,7 @@ schema! {
     alert_targets: AlertTargets = AlertTargets::NONE, "alerts.notify" Cluster
         AlertTargets {}
         Notifications "Addresses for notifications"
-        "Destinations of notifications: `https://example.org/hook ntfy:https://ntfy.sh/topic`.";
+        "Destinations of notifications: a Discord, Gotify or webhook URL, or `ntfy:https://…`.";
     alert_restarts: u32 = 3, "alerts.restarts" Node
         Count { min: 0, max: 1_000, unit: "crashes" }
         Alerts "Repeated crashes"

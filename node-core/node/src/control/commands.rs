@@ -753,7 +753,8 @@ crate::commands! {
         ["alert", "threshold", "watch"];
     "problem.test" problem::test: TestAlertTargets => Vec<AlertTargetOutcome>,
         Operator T0 "Test the notifications" "Send a test to every address of the setting \
-        alerts.notify, and list each outcome." ["webhook", "ntfy", "mail", "notify", "alarm"];
+        alerts.notify, and list each outcome." ["webhook", "ntfy", "mail", "notify", "alarm",
+        "discord", "gotify"];
     "secret.set" secret::set: SetSecret => (),
         Operator T0 "Set a secret" "Set or change a value that agents get as an environment \
         variable." ["token", "password", "key", "credentials"];

@@ -14,6 +14,8 @@ use tokio::time::timeout;
 use super::{
     mail::{self, MailError},
     message::OutgoingMessage,
+    quote::quote_response,
+    service,
 };
 use crate::base::requests::RequestQueue;
 
@@ -23,7 +25,10 @@ pub(crate) enum DeliveryError {
     /// The server has not answered.
     #[error(transparent)]
     Post(#[from] HttpClientError),
-    /// The server rejected the notification.
+    /// The server rejected the notification, with this explanation.
+    #[error("the server answered with status {0}: \"{1}\"")]
+    Refused(StatusCode, String),
+    /// The server rejected the notification without an explanation.
     #[error("the server answered with status {0}")]
     Status(StatusCode),
     /// The mail server has not confirmed the email.
@@ -69,12 +74,16 @@ async fn send(
     };
     // All attempts carry the same key, so that the receiver can recognize a repeated message.
     let key = ("Idempotency-Key", message.id.as_str());
+    let json_headers = [key, ("Content-Type", "application/json")];
+
+    if let AlertTarget::Webhook(url) | AlertTarget::Ntfy(url) = &target
+        && let Some((url, body)) = service::request_for(url, message)
+    {
+        return post(&url, &json_headers, body.to_string()).await;
+    }
 
     match &target {
-        AlertTarget::Webhook(url) => {
-            let headers = [key, ("Content-Type", "application/json")];
-            post(url, &headers, message.to_json().to_string()).await
-        }
+        AlertTarget::Webhook(url) => post(url, &json_headers, message.to_json().to_string()).await,
         AlertTarget::Ntfy(url) => {
             let (priority, tag) = message.level.ntfy_priority_and_tag();
             let title = message.title_header();
@@ -114,8 +123,11 @@ async fn decrypt_secret(
 
 async fn post(url: &str, headers: &[(&str, &str)], body: String) -> Result<(), DeliveryError> {
     match http_client::post(url, headers, body).await {
-        Ok(status) if status.is_success() => Ok(()),
-        Ok(status) => Err(DeliveryError::Status(status)),
+        Ok((status, _)) if status.is_success() => Ok(()),
+        Ok((status, response)) => match quote_response(&response, url) {
+            reason if reason.is_empty() => Err(DeliveryError::Status(status)),
+            reason => Err(DeliveryError::Refused(status, reason)),
+        },
         Err(HttpClientError::Invalid(_)) => Err(DeliveryError::Address),
         Err(error) => Err(error.into()),
     }

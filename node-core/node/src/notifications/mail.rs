@@ -8,9 +8,11 @@ use lettre::{
     message::{Mailbox, header::ContentType},
     transport::smtp::{self, authentication::Credentials},
 };
-use percent_encoding::percent_decode_str;
 
-use super::message::OutgoingMessage;
+use super::{
+    message::OutgoingMessage,
+    quote::{decode, quote_smtp},
+};
 
 type SmtpTransport = AsyncSmtpTransport<Tokio1Executor>;
 
@@ -31,7 +33,7 @@ pub(crate) enum MailError {
     Certificate(CertificateError),
     /// The server is unreachable, offers no TLS, or has rejected the login or the email.
     #[error("the mail server did not accept the email: {0}")]
-    Smtp(smtp::Error),
+    Smtp(String),
 }
 
 /// Sends a notification to an email address.
@@ -41,7 +43,16 @@ pub(super) async fn send(
     message: &OutgoingMessage,
 ) -> Result<(), MailError> {
     let url = server.url().ok_or(MailError::NoServer)?;
-    transport(url)?.send(email(url, recipient, message)?).await?;
+    let explain = |error: smtp::Error| match CertificateError::find(&error) {
+        Some(refusal) => MailError::Certificate(refusal),
+        None => MailError::Smtp(quote_smtp(&error.to_string(), url.login)),
+    };
+
+    let transport = transport(url).map_err(explain)?;
+    transport
+        .send(email(url, recipient, message)?)
+        .await
+        .map_err(explain)?;
     Ok(())
 }
 
@@ -90,17 +101,4 @@ fn email(
 
     let link = link.as_ref().map(|link| format!("\n{link}\n")).unwrap_or_default();
     Ok(builder.body(format!("{}\n{link}", message.body()))?)
-}
-
-fn decode(text: &str) -> String {
-    percent_decode_str(text).decode_utf8_lossy().into_owned()
-}
-
-impl From<smtp::Error> for MailError {
-    fn from(error: smtp::Error) -> Self {
-        match CertificateError::find(&error) {
-            Some(refusal) => Self::Certificate(refusal),
-            None => Self::Smtp(error),
-        }
-    }
 }

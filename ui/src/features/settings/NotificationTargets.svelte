@@ -29,13 +29,13 @@
     webhook: {
       label: "Webhook",
       field: "Web address",
-      hint: "Gets each message as JSON, by POST.",
+      hint: "Discord: paste the channel's webhook URL. Gotify: https://your-server/message?token=APP_TOKEN. Any other address gets each message as JSON, by POST.",
       fault: "Enter an address that begins with https:// or http://, without spaces.",
     },
   } as const satisfies Record<TargetKind, object>;
   const options = (["ntfy", "mail", "webhook"] as const).map((value) => ({
     value,
-    label: KINDS[value].label,
+    label: value === "webhook" ? "Discord, Gotify, webhook" : KINDS[value].label,
   }));
 
   let kind = $state<TargetKind>("ntfy");

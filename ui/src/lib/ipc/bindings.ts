@@ -13162,7 +13162,7 @@ export const COMMANDS = [
   {"description":"Stop counting and notifying an open problem.","keywords":["acknowledge","alert","mute","silence"],"name":"problem.dismiss","role":"operator","tier":"t0","title":"Dismiss a problem"},
   {"description":"Take back the dismissal of a problem.","keywords":["unmute"],"name":"problem.restore","role":"operator","tier":"t0","title":"Restore a problem"},
   {"description":"List the rules with their thresholds.","keywords":["alert","threshold","watch"],"name":"problem.rules","role":"observer","tier":"read","title":"Show the limits for problems"},
-  {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm"],"name":"problem.test","role":"operator","tier":"t0","title":"Test the notifications"},
+  {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm","discord","gotify"],"name":"problem.test","role":"operator","tier":"t0","title":"Test the notifications"},
   {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
   {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"operator","tier":"t0","title":"Choose who reads a secret"},
   {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},

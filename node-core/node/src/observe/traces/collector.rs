@@ -92,8 +92,8 @@ async fn send(origin: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQu
     let request = http_client::post(&url, &headers, otlp::document(spans, &names).to_string());
 
     let (reason, is_retryable) = match timeout(TIMEOUT, request).await {
-        Ok(Ok(status)) if status.is_success() => return true,
-        Ok(Ok(status)) => (status.to_string(), RETRYABLE.contains(&status)),
+        Ok(Ok((status, _))) if status.is_success() => return true,
+        Ok(Ok((status, _))) => (status.to_string(), RETRYABLE.contains(&status)),
         Ok(Err(error)) => (error.to_string(), true),
         Err(_elapsed) => ("no answer in time".to_owned(), true),
     };
