@@ -157,7 +157,7 @@ impl Node {
 
         // During a trial, a connection could pass for a client of the new version.
         let update = Update::of(&self.gossip, &spec.name);
-        if update.is_some_and(|update| spec.instances().any(|name| update.is_on_trial(&name))) {
+        if update.is_some_and(|update| update.failure().is_none() && !update.pending().is_empty()) {
             return None;
         }
 
@@ -202,16 +202,19 @@ impl Node {
     fn listener_at(&self, agent: &ServingAgent<'_>, port: OpenPort) -> Option<PathListener> {
         let entrance = self.supervision.entrance();
         let name = &agent.spec.name;
-        let is_proxied = entrance.lan_published.get(&port.number) == Some(name)
-            || (port.number == Port::LAN && entrance.web.contains(name));
+        let is_host = agent.host == self.me;
+        // Servers of other protocols count silent connections, and some ban their source.
+        if is_host && !port.is_web {
+            return None;
+        }
 
-        if is_proxied {
+        let is_gateway = entrance.lan_published.get(&port.number) == Some(name)
+            || entrance.lan_tcp.get(&port.number) == Some(name)
+            || (port.number == Port::LAN && entrance.web.contains(name));
+        if is_gateway {
             Some(PathListener::Gateway)
-        } else if agent.host == self.me {
-            // Servers of other protocols count silent connections, and some ban their source.
-            port.is_web.then_some(PathListener::Agent)
         } else {
-            (entrance.lan_tcp.get(&port.number) == Some(name)).then_some(PathListener::Gateway)
+            is_host.then_some(PathListener::Agent)
         }
     }
 
