@@ -133,12 +133,29 @@ impl Registry {
         self.publish_layer(name, &layer, &json!({ "Env": ["PATH=/usr/sbin:/usr/bin"] }));
     }
 
+    /// Publishes [`Image::Busybox`] in an index that also lists `foreign_version` for s390x.
+    pub fn publish_index(&self, name: &str, version: &str, foreign_version: &str) {
+        self.run_script(
+            name,
+            "busybox",
+            &Image::Busybox.config(version, ""),
+            Some(foreign_version),
+        );
+    }
+
     fn publish_layer(&self, name: &str, layer: &str, config: &Value) {
+        self.run_script(name, layer, config, None);
+    }
+
+    fn run_script(&self, name: &str, layer: &str, config: &Value, foreign_version: Option<&str>) {
         let (repository, tag) = name.split_once(':').unwrap_or((name, "latest"));
 
         let mut script = Command::new("sh");
         script.args(["-c", include_str!("registry/publish.sh"), "sh", layer, repository, tag]);
-        script.arg(config.to_string()).current_dir(self.folder.path());
+        script
+            .arg(config.to_string())
+            .args(foreign_version)
+            .current_dir(self.folder.path());
         assert!(script.status().is_ok_and(|status| status.success()), "cannot publish {name}");
     }
 

@@ -29,6 +29,7 @@ on_each_engine! {
     standby_takes_over_with_the_registry_off,
     private_image_is_pulled_and_updated_after_a_move,
     only_pulled_images_without_a_version_are_removed,
+    image_of_another_platform_is_no_update,
 }
 
 fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
@@ -138,6 +139,21 @@ fn private_image_is_pulled_and_updated_after_a_move(engine: EngineKind) {
 
     desk.site(8080).await_page("/", "2");
     desk.site(8081).await_page("/", "1");
+}
+
+fn image_of_another_platform_is_no_update(engine: EngineKind) {
+    let Some((home, desk)) = household(engine) else { return };
+    home.registry.publish_index("web", "1", "1");
+    apply(&home, &desk, COMPOSE_FILE);
+    await_state_of_web(&desk, ImageState::Newest);
+
+    for (version, expected) in [("1", ImageState::Newest), ("2", ImageState::Available)] {
+        home.registry.publish_index("web", version, "2");
+
+        let view: ImagesView = desk.node.cli_as(&["pull", "wiki", "--dry-run"]);
+        let web = view.services.iter().find(|image| image.service == "web").unwrap();
+        assert_eq!(web.state, expected, "{view:?}");
+    }
 }
 
 fn only_pulled_images_without_a_version_are_removed(engine: EngineKind) {

@@ -103,6 +103,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::on_docker::one_service_is_stopped",
         "::on_docker::stop_by_hand",
         "::on_docker::watchdog_stops",
+        "::on_docker::image_of_another_platform",
         "::on_docker::only_pulled_images",
         "::on_docker::private_image",
         "::on_docker::standby_takes_over",

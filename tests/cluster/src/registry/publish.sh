@@ -1,6 +1,6 @@
 #!/bin/sh
 # Writes an image into the storage of the registry in the current folder.
-# Usage: publish.sh LAYER NAME TAG CONFIG
+# Usage: publish.sh LAYER NAME TAG CONFIG [FOREIGN_VERSION]
 # LAYER is `busybox`, `dnsmasq`, `postgres`, or the path of an archive without its `.tar`.
 # Layers are not compressed, which saves seconds in each test.
 set -eu
@@ -102,8 +102,9 @@ fi
 store "$layer.tar" layer.v1.tar
 layers="[{$descriptor}]"
 
+architecture=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 cat > config.json <<END
-{"architecture": "$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')", "os": "linux", "created": "2025-01-01T00:00:00Z",
+{"architecture": "$architecture", "os": "linux", "created": "2025-01-01T00:00:00Z",
  "config": $config, "history": [{"created": "2025-01-01T00:00:00Z"}],
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$hash"]}}
 END
@@ -115,4 +116,16 @@ cat > manifest.json <<END
 END
 store manifest.json manifest.v1+json
 link "_manifests/revisions/sha256/$hash"
+
+# The image for the other platform is only listed, because no test pulls it.
+if [ $# = 5 ]; then
+    foreign=$(echo "$5" | openssl dgst -sha256 -r | cut -c -64)
+    cat > index.json <<END
+{"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": [
+ {$descriptor, "platform": {"os": "linux", "architecture": "$architecture"}},
+ {$(echo "$descriptor" | sed "s/$hash/$foreign/"), "platform": {"os": "linux", "architecture": "s390x"}}]}
+END
+    store index.json index.v1+json
+    link "_manifests/revisions/sha256/$hash"
+fi
 link "_manifests/tags/$tag/current"
