@@ -214,7 +214,7 @@ fn inject_random_fault(
 /// Waits until a node reports data that exists only on its own disk.
 fn await_data_problem(node: &Node) {
     let ((), elapsed) = eventually("the risk is reported", RECOVERY_TIMEOUT, || {
-        let problems = node.status().problems;
+        let problems = Vec::from_iter(node.status().all_problems().cloned());
         let is_reported = problems
             .iter()
             .any(|problem| problem.kind == ProblemKind::DataUnprotected);

@@ -199,11 +199,13 @@ fn disk_that_becomes_read_only_is_reported_and_recovers() {
 /// state is healthy.
 fn await_disk_state(node: &Node, peer: &Node, disk: DiskState) {
     await_eq("the state of the disk is known", || node.member(peer.id()).disk, disk);
-    if disk == DiskState::Healthy {
-        node.await_no_problem(ProblemKind::DiskFailing);
-    } else {
-        node.await_problem(ProblemKind::DiskFailing);
-    }
+    node.await_status("the problems match the disk", |status| {
+        let kinds = [ProblemKind::DiskFull, ProblemKind::DiskFailing, ProblemKind::DataDamaged];
+        let is_reported = status
+            .all_problems()
+            .any(|it| kinds.contains(&it.kind) && it.subject.node() == Some(peer.id()));
+        is_reported != (disk == DiskState::Healthy)
+    });
 }
 
 /// Waits until the node refuses a change, and checks the reason.

@@ -143,7 +143,7 @@ impl<'a> ActualNetwork<'a> {
 
     fn compare_status(&self) -> Result<(), String> {
         let status = self.node.status();
-        let has_problem = |kind| status.problems.iter().any(|problem| problem.kind == kind);
+        let has_problem = |kind| status.all_problems().any(|problem| problem.kind == kind);
         let is_reported_down = |node: &Node| {
             status.problems.iter().any(|problem| {
                 problem.kind == ProblemKind::NodeDown && problem.subject == Subject::Node(node.id())
@@ -246,7 +246,8 @@ impl<'a> ActualNetwork<'a> {
             panel.badge == count,
             panel.headline == headline,
             self.peers.iter().all(is_peer_shown_correctly),
-            has_problem("Too few computers") != self.has_majority(),
+            // A lost majority is folded into its cause.
+            !has_problem("Too few computers"),
         ];
         if statements == [true; 6] {
             Ok(())

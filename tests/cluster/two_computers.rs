@@ -237,8 +237,7 @@ fn acquire(node: &Node, lock: &str) -> Result<LeaseHeld, ErrorResponse> {
 pub(crate) fn await_work_without_majority(survivor: &Node) {
     survivor.await_status("work continues without a majority", |status| {
         let mut texts = status
-            .problems
-            .iter()
+            .all_problems()
             .flat_map(|problem| [&problem.text, &problem.detail]);
         texts.any(|text| text.contains("Jobs and schedules continue"))
     });

@@ -2,10 +2,7 @@
 
 use std::time::Duration;
 
-use covey_node_logic::{
-    Command, CommandOutcome,
-    problems::{Operation, ProblemKind},
-};
+use covey_node_logic::{Command, CommandOutcome, problems::Operation};
 use covey_simulator::World;
 use covey_types::{
     Name, NodeId,
@@ -46,7 +43,7 @@ fn stack_returns_by_itself_after_a_crash_for_every_seed() {
         let mut world = taken_over(seed);
         world.write_unasked(0, &notes());
         world.write_unasked(1, &notes());
-        assert!(has_problem(&world, ProblemKind::OriginalsDiffer));
+        assert!(has_problem(&world, "are out of date"));
         assert!(
             !world
                 .node(1)
@@ -61,7 +58,7 @@ fn stack_returns_by_itself_after_a_crash_for_every_seed() {
 
         assert_eq!((machine_of(&world, &notes()), world.folder(0, &notes())), (0, current));
         assert_eq!(conflicts(&world).len(), 1);
-        assert!(!has_problem(&world, ProblemKind::OriginalsDiffer));
+        assert!(!has_problem(&world, "are out of date"));
         Ok(())
     });
 }
@@ -82,7 +79,7 @@ fn edit_waits_for_a_person_even_beside_an_idle_stack_for_every_seed() {
         world.run_for(LATER);
 
         assert_eq!(world.instances(&notes()), instance);
-        assert!(has_problem(&world, ProblemKind::OriginalsDiffer));
+        assert!(has_problem(&world, "have changes"));
         let spec = Box::new(stack(world.id(0), "serve", 1));
         execute(&mut world, Command::UpdateAgent { spec });
         world.run_for(SOON);
@@ -138,7 +135,7 @@ fn stack_is_still_updated_after_its_home_is_revoked() {
 
     assert_eq!(world.agent(1, &notes()).unwrap().node, Some(to));
     assert_eq!((world.count(&notes()), world.original_folder(0, &notes()).len()), (Some(1), 1));
-    assert!(has_problem(&world, ProblemKind::OriginalsDiffer));
+    assert!(has_problem(&world, "are out of date"));
 }
 
 /// Returns a stack with one bind mount, whose service runs `script` in a version.
@@ -208,11 +205,11 @@ fn conflicts(world: &World) -> Vec<DataSnapshot> {
         .collect()
 }
 
-fn has_problem(world: &World, kind: ProblemKind) -> bool {
+fn has_problem(world: &World, words: &str) -> bool {
     world
         .node(1)
         .unwrap()
         .problems()
         .iter()
-        .any(|problem| problem.kind == kind)
+        .any(|problem| problem.text.contains(words))
 }

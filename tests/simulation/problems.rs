@@ -2,6 +2,7 @@
 
 mod events;
 mod home;
+mod incidents;
 
 use std::time::Duration;
 
@@ -9,11 +10,9 @@ use covey_node_logic::{
     Command,
     problems::{ProblemCommand, ProblemKind},
 };
-use covey_simulator::workload;
-use covey_types::agent::{AgentSpec, DataFolder, Program, Runtime};
 
 use self::home::Home;
-use crate::harness::{each_seed, machine_of, name, run_agent, start_agent};
+use crate::harness::{each_seed, name, run_agent};
 
 const NOTHING: [&str; 0] = [];
 
@@ -94,45 +93,6 @@ fn problem_that_ends_just_before_the_receiver_returns_is_not_announced() {
 
     assert_eq!(home.phone.take(), ["missed"]);
     assert_eq!(home.problems(0), []);
-}
-
-#[test]
-fn lost_computer_is_one_message_with_the_fate_of_its_agents() {
-    each_seed("problems::lost_computer", 0..8, |seed| {
-        let machines = if seed % 2 == 0 { 2 } else { 3 };
-        let mut home = Home::new(seed, machines);
-        let notes = name("notes");
-        let runtime =
-            Runtime::Program(Program { command: vec!["notes".to_owned()], ..Program::default() });
-        let spec = AgentSpec {
-            runtime,
-            data: Some(DataFolder::default()),
-            ..workload::spec(notes.clone())
-        };
-        start_agent(&mut home.world, 0, spec);
-        home.run(10);
-        assert!(home.world.call(0, &notes).is_some());
-        home.run(20);
-        let lost = machine_of(&home.world, &notes);
-        let (lost_name, survivor) = (home.name(lost), (lost + 1) % machines);
-
-        home.world.power_off(lost);
-        home.run(15);
-        let problems = home.problems(survivor);
-        let has_countdown = |detail: &str| detail.starts_with("Covey tries to move notes in 1");
-        assert!(problems.iter().any(|problem| has_countdown(&problem.detail)), "{problems:?}");
-        home.run(300);
-
-        assert_eq!(home.phone.take(), [format!("No connection to {lost_name}")]);
-        let host = home.name(machine_of(&home.world, &notes));
-        let fate = format!("notes moved to {host}. notes continued from the last snapshot");
-        assert!(home.phone.detail.starts_with(&fate), "{}", home.phone.detail);
-
-        home.world.boot(lost);
-        home.run(120);
-        assert_eq!(home.phone.take(), [format!("{lost_name} is back")]);
-        Ok(())
-    });
 }
 
 #[test]

@@ -120,5 +120,7 @@ fn forecast(world: &World) -> FailoverTargetView {
 
 fn has_notice(world: &World, index: usize) -> bool {
     let problems = world.node(index).unwrap().problems();
-    problems.iter().any(|problem| problem.kind == ProblemKind::NoFailover)
+    problems
+        .iter()
+        .any(|problem| problem.kind == ProblemKind::NoFailover && problem.subject.agent().is_some())
 }

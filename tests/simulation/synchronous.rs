@@ -83,7 +83,8 @@ fn computer_that_is_on_never_counts_zero_computers() {
 
     let problems = service.world.node(1).unwrap().problems();
     let problem = problems.iter().find(|problem| problem.kind == ProblemKind::NoQuorum);
-    assert!(problem.unwrap().text.ends_with("one that is missing"), "{problems:?}");
+    let voter = service.world.node_view(1, 0).unwrap().name;
+    assert!(problem.unwrap().text.ends_with(&format!("depends on {voter}")), "{problems:?}");
 }
 
 #[test]

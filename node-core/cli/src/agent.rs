@@ -252,7 +252,7 @@ enum ListScope {
 /// Prints the table of the agents; with `quiet`, only their names.
 async fn list(client: &Client, out: &Out, scope: ListScope, quiet: bool) -> CliResult<()> {
     let mut agents = client.request(&ListAgents {}).await?;
-    let problems = client.request(&GetStatus {}).await?.problems;
+    let problems = Vec::from_iter(client.request(&GetStatus {}).await?.all_problems().cloned());
 
     let total = agents.len();
     if scope == ListScope::Active {

@@ -142,7 +142,8 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     if is_healthy { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
-/// Formats a problem: its summary, its detail, and the commands that would fix it.
+/// Formats a problem: its summary, its detail, the commands that would fix it, and one line for each
+/// kind of consequence.
 pub(super) fn problem_lines(problem: &ProblemView) -> Vec<String> {
     if problem.dismissed {
         return vec![format!("dismissed {}", problem.text)];
@@ -158,6 +159,26 @@ pub(super) fn problem_lines(problem: &ProblemView) -> Vec<String> {
         lines.push(format!("          {}", problem.detail));
     }
 
+    if let Some(next) = &problem.next {
+        lines.push(format!("          {}", next.sentence(clock::wall())));
+    }
+    lines.extend(remedy_lines(problem));
+
+    for alike in problem.consequences.chunk_by(|a, b| a.kind == b.kind) {
+        let [first, others @ ..] = alike else { continue };
+        let rest = match others.len() {
+            0 => String::new(),
+            count => format!(" (and {count} more: `covey problem ls`)"),
+        };
+        lines.push(format!("          - {}{rest}", first.text));
+        lines.extend(remedy_lines(first).iter().map(|line| format!("  {line}")));
+    }
+
+    lines
+}
+
+fn remedy_lines(problem: &ProblemView) -> Vec<String> {
+    let mut lines = Vec::new();
     for Remedy { label, line, snapshot_taken, .. } in &problem.remedies {
         let snapshot = match snapshot_taken {
             Some(taken) => format!(" from the snapshot of {}", text::format_time(*taken)),

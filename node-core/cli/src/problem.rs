@@ -59,7 +59,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<ProblemVerb>) -
 
 /// Finds the open problem whose text contains `words`. Fails if there is none, or more than one.
 async fn find(client: &Client, words: &str) -> CliResult<ProblemKey> {
-    let mut problems = client.request(&GetStatus {}).await?.problems;
+    let mut problems = Vec::from_iter(client.request(&GetStatus {}).await?.all_problems().cloned());
     problems.retain(|problem| problem.text.to_lowercase().contains(&words.to_lowercase()));
 
     // An exact match wins. Otherwise a problem whose text is part of another problem's text could
@@ -91,7 +91,14 @@ fn list_text(problems: &[ProblemView]) -> String {
         return "No problems.".to_owned();
     }
 
-    problems.iter().flat_map(problem_lines).collect::<Vec<_>>().join("\n")
+    // Unlike the status, the list shows each consequence in full.
+    let mut lines = Vec::new();
+    for problem in problems {
+        lines.extend(problem_lines(&ProblemView { consequences: Vec::new(), ..problem.clone() }));
+        let consequences = problem.consequences.iter().flat_map(problem_lines);
+        lines.extend(consequences.map(|line| format!("          {line}")));
+    }
+    lines.join("\n")
 }
 
 fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {

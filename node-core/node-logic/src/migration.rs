@@ -76,5 +76,6 @@ pub use drain::HandOverReason;
 pub use machine::Migration;
 pub(crate) use machine::scheduling_of;
 pub use plan::{ImmovableAgents, RebalancePreview, plan_moves};
+pub(crate) use returns::RETURN_DELAY;
 pub use scheduling_view::{DrainView, MoveState, PlanView, PlannedMoveView, SchedulingView};
 pub(crate) use scheduling_view::{plan_view, scheduling_view};

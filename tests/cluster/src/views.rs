@@ -80,7 +80,7 @@ impl Node {
     /// Waits for a problem of this kind, and returns the problem.
     pub fn await_problem(&self, kind: ProblemKind) -> ProblemView {
         await_ok(&self.describe(&format!("{kind:?} is reported")), || {
-            let problems = self.status().problems;
+            let problems = Vec::from_iter(self.status().all_problems().cloned());
             problems
                 .iter()
                 .find(|problem| problem.kind == kind)
@@ -92,7 +92,7 @@ impl Node {
     /// Waits until no problem of this kind is open.
     pub fn await_no_problem(&self, kind: ProblemKind) {
         self.await_status(&format!("{kind:?} has ended"), |status| {
-            status.problems.iter().all(|problem| problem.kind != kind)
+            status.all_problems().all(|problem| problem.kind != kind)
         });
     }
 

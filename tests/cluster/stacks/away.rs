@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fs, time::Duration};
 
 use covey_cluster::{
     Computer, EngineKind, Household, Image, TIMEOUT,
-    api::{DataHistory, ProblemKind, SnapshotStanding},
+    api::{DataHistory, ProblemKind, SnapshotStanding, StatusView},
     hold, until,
 };
 use rustix::process::Signal;
@@ -45,7 +45,7 @@ fn file_edited_after_a_takeover_survives(engine: EngineKind) {
     wiki.home.write("wiki/pages/new", "added");
     wiki.desk.power_on();
 
-    wiki.desk.node.await_problem(ProblemKind::OriginalsDiffer);
+    wiki.desk.node.await_status("the edits are reported", reports_edits);
     assert_ne!(wiki.desk.node.cli(&["move", "wiki", "desk"]).code, Some(0));
     assert_eq!(wiki.attic.node.agent("wiki").since, instance.since);
     wiki.attic.site(8080).await_page("/motd", "first");
@@ -108,7 +108,7 @@ fn compose_up_and_down_by_habit_lose_nothing(engine: EngineKind) {
     let stray = desk.site(8081).add_row();
     desk.engine.compose(&file, &["down"]);
 
-    attic.node.await_problem(ProblemKind::OriginalsDiffer);
+    attic.node.await_status("the edits are reported", reports_edits);
     let refusal = desk.node.cli(&["data", "send", "wiki"]);
     assert!(format!("{refusal:?}").contains("has also changed"), "{refusal:?}");
     assert_eq!(attic.node.agent("wiki").since, instance.since);
@@ -216,4 +216,10 @@ impl Wiki {
         self.desk.power_on();
         self.attic.node.await_alive(2);
     }
+}
+
+fn reports_edits(status: &StatusView) -> bool {
+    status
+        .all_problems()
+        .any(|it| it.kind == ProblemKind::OriginalsDiffer && !it.is_notice())
 }

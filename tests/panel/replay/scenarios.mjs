@@ -232,7 +232,9 @@ function waitForPairing(node, isReady) {
 function waitForProblem(node, kind) {
   return waitUntil(`the problem ${kind} is listed`, async () => {
     const { problems } = await node.call("status.get");
-    return problems.some((problem) => problem.kind === kind);
+    return problems
+      .flatMap((problem) => [problem, ...(problem.consequences ?? [])])
+      .some((problem) => problem.kind === kind);
   });
 }
 

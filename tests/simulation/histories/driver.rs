@@ -9,7 +9,11 @@ use covey_history_checker::{
     Agent, Computer, Driver, Event, Home, Instance, Load, Outcome, Snapshot, SnapshotKind, Write,
     WriteId,
 };
-use covey_node_logic::{Command, Input, Node, migration::HandOverReason, problems::RemedyAction};
+use covey_node_logic::{
+    Command, Input, Node,
+    migration::HandOverReason,
+    problems::{ProblemView, RemedyAction},
+};
 use covey_simulator::{World, trace::Trace, world::DiskImage};
 use covey_types::{
     ClusterId,
@@ -309,6 +313,7 @@ impl Driver for SimulatedHome {
         let problems = status
             .problems
             .iter()
+            .flat_map(ProblemView::with_consequences)
             .map(|each| format!("{}. {}", each.text, each.detail));
         let agents = self.node(from).agents().into_iter();
         let agents = agents.map(|each| format!("{}: {:?} {:?}", each.id, each.phase, each.waiting));

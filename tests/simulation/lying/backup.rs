@@ -3,7 +3,7 @@
 use covey_node_logic::{
     CommandError,
     node::BackupCommand,
-    problems::{ProblemCommand, ProblemKind},
+    problems::ProblemCommand,
     records::{
         AgentBackup, BackupConfig, BackupPlan, BackupReport, BackupWork, SpareFiles, VerifiedBackup,
     },
@@ -63,11 +63,11 @@ fn later_admin_gets_the_password_and_a_former_one_is_reported() {
     assert!(world.run_until(TIMEOUT, |world| has_password(world, 1)));
 
     run(&mut world, 2, Command::Revoke { node: founder });
-    assert!(world.run_until(TIMEOUT, |world| reports(world, 1, ProblemKind::SecretExposed)));
+    assert!(world.run_until(TIMEOUT, |world| reports(world, 1, "able to open the backup")));
     assert!(has_password(&world, 2));
 
     switch_to(&mut world, 2, "2", "new");
-    assert!(!reports(&world, 2, ProblemKind::SecretExposed));
+    assert!(!reports(&world, 2, "able to open the backup"));
 }
 
 #[test]
@@ -84,18 +84,18 @@ fn only_a_new_repository_with_a_new_password_locks_a_former_admin_out() {
         (8, "6", PASSWORD, true),
     ] {
         switch_to(&mut world, version, repository, password);
-        assert_eq!(reports(&world, 1, ProblemKind::SecretExposed), is_exposed, "{version}");
+        assert_eq!(reports(&world, 1, "able to open the backup"), is_exposed, "{version}");
     }
 
     change(&mut world, 2, BackupCommand::SetPlan(BackupPlan { is_on: false, options: options() }));
-    assert!(reports(&world, 2, ProblemKind::SecretExposed));
+    assert!(reports(&world, 2, "able to open the backup"));
 }
 
 #[test]
 fn trusted_former_admin_stays_dismissed_after_a_change_of_the_password() {
     let mut world = cluster_with_former_admin();
     let problems = node(&world, 2).problems();
-    let exposure = problems.iter().find(|it| it.kind == ProblemKind::SecretExposed);
+    let exposure = problems.iter().find(|it| it.text.contains("able to open the backup"));
     let key = exposure.unwrap().key().unwrap();
 
     run(&mut world, 2, Command::Problem { key, command: ProblemCommand::Dismiss });
@@ -106,7 +106,7 @@ fn trusted_former_admin_stays_dismissed_after_a_change_of_the_password() {
     assert!(
         problems
             .iter()
-            .any(|it| it.kind == ProblemKind::SecretExposed && it.dismissed)
+            .any(|it| it.text.contains("able to open the backup") && it.dismissed)
     );
 }
 
@@ -157,7 +157,7 @@ fn lone_computer_brings_its_backup_along_or_reports_its_end() {
         for index in 0..2 {
             assert_eq!(node(&world, index).backup_config().map(|config| config.version), version);
             assert_eq!(has_password(&world, index), version.is_some());
-            assert_eq!(reports(&world, index, ProblemKind::BackupFailed), version != Some(1));
+            assert_eq!(reports(&world, index, "changed clusters"), version != Some(1));
         }
     }
 }
@@ -170,9 +170,9 @@ fn backup_stays_with_the_cluster_when_an_admin_leaves() {
     world.run_for(TIMEOUT);
 
     assert!(has_password(&world, 2) && !has_password(&world, 0));
-    assert!(reports(&world, 0, ProblemKind::BackupFailed));
+    assert!(reports(&world, 0, "changed clusters"));
     set_up(&mut world, 0, 2);
-    assert!(!reports(&world, 0, ProblemKind::BackupFailed));
+    assert!(!reports(&world, 0, "changed clusters"));
 }
 
 #[test]
@@ -183,12 +183,12 @@ fn operator_reports_an_interrupted_and_overdue_backup_while_no_admin_is_up() {
 
     world.kill(0);
     world.kill(2);
-    assert!(world.run_until(TIMEOUT, |world| reports(world, 1, ProblemKind::BackupFailed)));
-    assert!(!reports(&world, 1, ProblemKind::BackupFailed));
+    assert!(world.run_until(TIMEOUT, |world| reports(world, 1, "backup was interrupted")));
+    assert!(!reports(&world, 1, "backup is overdue"));
     for index in 0..3 {
         world.jump_clock(index, 2 * 86_400_000);
     }
-    assert!(world.run_until(TIMEOUT, |world| reports(world, 1, ProblemKind::BackupFailed)));
+    assert!(world.run_until(TIMEOUT, |world| reports(world, 1, "backup is overdue")));
 
     world.boot(2);
     world.run_for(TIMEOUT);
@@ -313,9 +313,9 @@ fn has_password(world: &World, index: usize) -> bool {
         .is_some_and(|access| access.password.reveal() == PASSWORD)
 }
 
-fn reports(world: &World, index: usize, kind: ProblemKind) -> bool {
+fn reports(world: &World, index: usize, words: &str) -> bool {
     node(world, index)
         .problems()
         .iter()
-        .any(|problem| problem.kind == kind)
+        .any(|problem| problem.text.contains(words))
 }

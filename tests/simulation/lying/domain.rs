@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_node_logic::{CommandError, node::DomainCommand, problems::ProblemKind};
+use covey_node_logic::{CommandError, node::DomainCommand};
 use covey_types::{
     domain::{DomainAccess, DomainSettings, DomainState, WildcardCertificate},
     secret::SecretValue,
@@ -105,13 +105,13 @@ fn names_stay_until_a_changed_domain_has_a_certificate() {
     let first = fail(&mut world);
     assert_ne!(fail(&mut world), first, "the admins take turns");
 
-    assert!(reports(&world, ProblemKind::HttpsFailing));
+    assert!(reports(&world, "can't get a certificate"));
     assert_eq!(node(&world, 1).domain_view().unwrap().state, DomainState::Failed);
     assert_eq!(node(&world, 1).domain().unwrap().as_str(), DOMAIN);
     assert_eq!(node(&world, 2).domain_certificate(), Some(secret(PEM)));
 
     succeed(&mut world);
-    assert!(!reports(&world, ProblemKind::HttpsFailing));
+    assert!(!reports(&world, "can't get a certificate"));
     assert_eq!(node(&world, 1).domain().unwrap().as_str(), "example.net");
 }
 
@@ -122,10 +122,10 @@ fn absence_of_all_admins_is_reported_before_the_expiry() {
     world.kill(2);
 
     world.run_for(LIFETIME * 5 / 6);
-    assert!(reports(&world, ProblemKind::HttpsFailing));
+    assert!(reports(&world, "can't get a certificate"));
 
     world.run_for(LIFETIME / 5);
-    assert!(reports(&world, ProblemKind::HttpsFailing));
+    assert!(reports(&world, "has expired"));
     assert!(!node(&world, 1).has_domain_certificate(world.id(0)));
 }
 
@@ -144,7 +144,7 @@ fn former_admin_causes_a_new_key_and_a_problem_until_the_token_is_new() {
 
     for (token, is_exposed) in [(TOKEN, true), ("new", false), (TOKEN, true)] {
         configure(&mut world, 2, DOMAIN, token);
-        assert_eq!(reports(&world, ProblemKind::SecretExposed), is_exposed, "{token}");
+        assert_eq!(reports(&world, "provider's token"), is_exposed, "{token}");
     }
 }
 
@@ -243,8 +243,11 @@ fn change(world: &mut World, index: usize, command: DomainCommand) {
     world.run_for(SPREAD);
 }
 
-fn reports(world: &World, kind: ProblemKind) -> bool {
-    node(world, 1).problems().iter().any(|problem| problem.kind == kind)
+fn reports(world: &World, words: &str) -> bool {
+    node(world, 1)
+        .problems()
+        .iter()
+        .any(|problem| problem.text.contains(words))
 }
 
 fn secret(text: &str) -> SecretValue {

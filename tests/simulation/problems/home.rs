@@ -20,7 +20,7 @@ use crate::harness::{name, setup};
 pub(super) struct Inbox {
     pub(super) is_down: bool,
     texts: Vec<String>,
-    /// Detail of the latest message about an open problem.
+    /// Detail of the latest message about a problem.
     pub(super) detail: String,
 }
 
@@ -50,7 +50,10 @@ impl Inbox {
                 self.detail.clone_from(&problem.detail);
                 problem.text.clone()
             }
-            NotificationContent::Ending { text, .. } => text.clone(),
+            NotificationContent::Ending { text, detail, .. } => {
+                self.detail.clone_from(detail);
+                text.clone()
+            }
             NotificationContent::Question { id, .. } => format!("question {id}"),
             NotificationContent::Missed { .. } => "missed".to_owned(),
         });

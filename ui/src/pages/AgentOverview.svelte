@@ -43,9 +43,7 @@
     singleName !== undefined && acceptsMessages(agent.runtime) && statusOf(agent) === "running",
   );
   const problems = $derived(
-    (cluster.status?.problems ?? []).filter(
-      ({ subject }) => "agent" in subject && subject.agent === agent.id,
-    ),
+    cluster.problems.filter(({ subject }) => "agent" in subject && subject.agent === agent.id),
   );
   let range = $state.raw<AgentRange>(AGENT_RANGES[0]);
 </script>
@@ -56,7 +54,7 @@
     <div class="copies" style:--local-rows={group.agents.length + 1}>
       <AgentsTable
         label="Copies"
-        problems={cluster.status?.problems ?? []}
+        problems={cluster.problems}
         groups={group.agents.map((copy): AgentGroup => ({ id: copy.id, agents: [copy] }))}
         now={now()}
         {nodeName}

@@ -244,7 +244,7 @@
       <AgentsTable
         card
         groups={matchingGroups}
-        problems={cluster.status?.problems ?? []}
+        problems={cluster.problems}
         selected={lastOpenedId}
         now={now()}
         {nodeName}

@@ -49,6 +49,9 @@
   const recentFolds = $derived(foldNotable(cluster.recent, MAX_RECENT_LINES));
   const moveEvents = $derived(recentMoveEvents(cluster.recent, now()));
   const problems = $derived(cluster.status?.problems.map(addressed) ?? []);
+  const hasOutage = $derived(
+    problems.some(({ kind, dismissed }) => kind === "node_down" && !dismissed),
+  );
   const isEmpty = $derived(
     cluster.agentsLoaded && cluster.agents.length === 0 && overview.maps.length === 0,
   );
@@ -88,7 +91,7 @@
   </section>
 {/snippet}
 
-<div class="home">
+<div class={["home", { outage: hasOutage }]}>
   <Joining />
   <Problems label="Health" {problems} />
   <Questions />
@@ -191,6 +194,11 @@
   @media (width < 640px) {
     .home {
       padding: 0 var(--space-page) var(--space-3);
+    }
+
+    /* The problem tells of the same moves, and the computers must stay on the first screen. */
+    .outage > :global(.story) {
+      display: none;
     }
   }
 </style>

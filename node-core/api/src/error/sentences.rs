@@ -208,9 +208,14 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         },
         ErrorCode::NoQuorum { have, need } => Sentences {
             what: "Nothing was changed.",
-            why: format!(
-                "Too few computers are reachable: the cluster needs {need} and has {have}."
-            ),
+            // Only voters count, and "has 0" would contradict the computer that answers.
+            why: match have {
+                0 => "Too few computers are reachable: this needs one that Home shows as missing."
+                    .into(),
+                _ => format!(
+                    "Too few computers are reachable: the cluster needs {need} and has {have}."
+                ),
+            },
             next: "Start a missing computer. If it is gone for good, `covey coordination \
                    recovery` shows how to continue without it.",
         },

@@ -28,6 +28,10 @@ use crate::{
     },
 };
 
+/// Time for which a node must be up before agents return to it. This keeps agents from moving to a
+/// laptop that is opened only briefly, or to a computer that keeps crashing.
+pub(crate) const RETURN_DELAY: Duration = Duration::from_mins(2);
+
 /// Members that are back, and the agents of this node that may belong there.
 #[derive(Debug)]
 pub(super) struct Returns {
@@ -44,7 +48,7 @@ pub(super) struct Returns {
 struct ReturnedNode {
     /// Next time at which agents move there.
     due: Instant,
-    /// `true` once the node has been up for `STABLE_AFTER`.
+    /// `true` once the node has been up for `RETURN_DELAY`.
     is_stable: bool,
     /// Agents that this node started before it first heard from the member. They may be here only
     /// because this computer booted faster.
@@ -61,12 +65,9 @@ struct Attempt {
 }
 
 impl Returns {
-    /// How long a node must be up before agents return to it. This keeps agents from moving to a
-    /// laptop that is opened only briefly, or to a computer that keeps crashing.
-    const STABLE_AFTER: Duration = Duration::from_mins(2);
     /// Interval at which the agents of this node are compared with the nodes where they belong.
     const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-    /// Longest pause between two returns of an agent. The pause doubles from `STABLE_AFTER`,
+    /// Longest pause between two returns of an agent. The pause doubles from `RETURN_DELAY`,
     /// because a failed return interrupts an agent that runs well here.
     const MAX_PAUSE: Duration = Duration::from_hours(6);
     /// Maximum number of concurrent hand-offs, each of which may transfer a folder.
@@ -84,7 +85,7 @@ impl Returns {
     /// Starts the waiting time of a node that can take agents.
     pub(super) fn on_node_available(&mut self, node: NodeId, view: LocalView<'_>) {
         let returned = self.returned.entry(node).or_default();
-        returned.due = view.now.at + Self::STABLE_AFTER;
+        returned.due = view.now.at + RETURN_DELAY;
         returned.is_stable = false;
 
         if self.unheard.remove(&node) {
@@ -153,7 +154,7 @@ impl Returns {
 
             let pause = match returned.attempts.get(&name) {
                 Some(last) => (last.pause * 2).min(Self::MAX_PAUSE),
-                None => Self::STABLE_AFTER,
+                None => RETURN_DELAY,
             };
             returned.attempts.insert(name.clone(), Attempt { at: now.at, pause });
 

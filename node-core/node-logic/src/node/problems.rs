@@ -14,6 +14,7 @@ mod alerts;
 mod data;
 mod dismissals;
 mod endings;
+mod incidents;
 mod loss;
 mod notifications;
 mod originals;
@@ -25,8 +26,9 @@ mod thresholds;
 use covey_cluster_logic::cluster_state::Voters;
 use covey_types::{alert::Subject, node_summary::DiskState, time::Wall, uplink::Witness};
 
+pub(super) use self::incidents::fold_incidents;
 use crate::{
-    node::{Node, NodeState, NodeView},
+    node::{Node, NodeState, NodeView, headline::list_or_count},
     problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
 };
 
@@ -35,7 +37,8 @@ use crate::{
 const SURVIVOR_GRACE_MS: u64 = 5_000;
 
 impl Node {
-    /// Returns the open problems and notices, the most severe first.
+    /// Returns the open problems and notices, the most severe first. Unlike in the status,
+    /// consequences are listed beside their causes.
     #[must_use]
     pub fn problems(&self) -> Vec<ProblemView> {
         self.problems_with(&self.nodes())
@@ -90,6 +93,7 @@ impl Node {
         self.add_consequences(&mut problems, nodes);
         self.add_threshold_problems(&mut problems);
         self.add_reported_problems(&mut problems, nodes);
+        self.link_incidents(&mut problems, nodes);
 
         problems.sort_by_key(|problem| (problem.severity, problem.kind));
         problems
@@ -135,15 +139,25 @@ impl Node {
             return None;
         }
 
+        let absent = nodes.iter().filter(|node| !self.membership.is_present(node.id));
+        let absent = Vec::from_iter(absent.map(|node| node.name.as_str()));
+
         // Only voters count, and "has 0" would contradict the computers that are on.
-        let text = if has_single_voter {
-            "Too few computers are reachable: the cluster depends on one that is missing".to_owned()
-        } else {
-            format!("Too few computers are reachable: the cluster needs {need} and has {have}")
+        let lack = match (has_single_voter, absent.as_slice()) {
+            (true, [voter]) => format!("depends on {voter}"),
+            (true, _) => "depends on one that is missing".to_owned(),
+            (false, _) => format!("needs {need} and has {have}"),
         };
+        let awaited = if absent.is_empty() {
+            "the lost computers".to_owned()
+        } else {
+            list_or_count(&absent, "computers")
+        };
+
+        let text = format!("Too few computers are reachable: the cluster {lack}");
         let problem =
             ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
-                "Jobs, schedules, sessions and settings wait until the lost computers are back.",
+                format!("Jobs, schedules, sessions, auctions and settings wait for {awaited}."),
             );
         Some(problem.remedy(Remedy::view_recovery()))
     }
@@ -261,8 +275,6 @@ fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
     let mut problem =
         member_problem(kind, node, format!("{fault} on {}", node.name)).detail(detail);
 
-    // The member raises the alert itself, and its report then replaces this summary.
-    problem.rule = None;
     if node.disk == DiskState::Filling {
         problem.severity = ProblemSeverity::Warning;
     }

@@ -35,7 +35,7 @@ use crate::{
     node::{
         AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, Node,
         NodeState, NodeView, PeerOpinionView, People, PlacementView, SlowdownView, StatusView,
-        machine::local_view,
+        machine::local_view, problems::fold_incidents,
     },
     pairing::PairingView,
     problems::{DataAtStake, Operation},
@@ -193,6 +193,8 @@ impl Node {
             .count();
         let mut problems = self.problems_with(nodes);
         People::new(nodes).address(&mut problems);
+        let summary = self.status_summary(nodes, agents, &problems);
+        let problems = fold_incidents(problems);
 
         StatusView {
             node: self.me,
@@ -211,7 +213,7 @@ impl Node {
             writable: self.read_only.is_none(),
             witness: self.membership.witness(),
             headline: self.headline(agents, &problems),
-            summary: self.status_summary(nodes, agents, &problems),
+            summary,
             problems,
             frozen: freeze_of(&self.gossip).map(|(stamp, _)| FreezeView {
                 by: stamp.node,

@@ -152,7 +152,11 @@ impl Node {
                 if may_return && !has_lapsed(order, &Lineage::of(name, self.local_view())) {
                     let detail =
                         "It continues when it is back, unless another computer takes over.";
-                    return Some(operation_problem(name, text).detail(detail));
+                    return Some(
+                        operation_problem(name, text)
+                            .detail(detail)
+                            .waiting_for(order.executor),
+                    );
                 }
                 text
             }

@@ -28,8 +28,8 @@ pub struct Notification {
 pub enum NotificationContent {
     /// A problem is open. `episode` counts how often this problem has occurred.
     Problem { key: ProblemKey, episode: u64, problem: Box<ProblemView> },
-    /// A problem has ended. `was` describes the problem, and `text` says how it ended.
-    Ending { key: ProblemKey, episode: u64, text: String, was: String },
+    /// A problem has ended. `text` says how, and `detail` what was lost and what happens next.
+    Ending { key: ProblemKey, episode: u64, text: String, detail: String },
     /// A question waits for a person. Once it is delivered, `receipts` becomes the list of
     /// questions that the receiver has been sent.
     Question { id: u64, receipts: Vec<QuestionReceipt> },

@@ -34,7 +34,7 @@ pub struct ProblemView {
     pub alerted: Option<Wall>,
     /// `true` if a user has dismissed the problem, which makes it a notice.
     pub dismissed: bool,
-    /// Agents that a lost computer ran, or that wait for it.
+    /// Agents that depend on the computer or the engine that the problem is about.
     pub affects: Vec<Name>,
     /// Next thing that Covey does by itself; `None` if only a person can help.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -47,7 +47,7 @@ pub struct ProblemView {
     /// Problem from which this one follows, if that is open.
     #[serde(skip)]
     pub cause: Option<ProblemKey>,
-    /// Member whose absence causes the problem.
+    /// Member whose absence or refusal causes the problem.
     #[serde(skip)]
     pub waits_for: Option<NodeId>,
     /// Both forms of `text`, if the problem concerns the person at the computer `subject`.
@@ -148,6 +148,11 @@ impl ProblemView {
         Self { cause: kind.rule().map(|rule| ProblemKey { rule, subject }), ..self }
     }
 
+    /// Names the member whose absence or refusal causes the problem.
+    pub(crate) fn waiting_for(self, node: NodeId) -> Self {
+        Self { waits_for: Some(node), ..self }
+    }
+
     /// Replaces the usual severity of the kind.
     #[must_use]
     pub fn severity(self, severity: ProblemSeverity) -> Self {
@@ -177,29 +182,64 @@ impl ProblemView {
         std::iter::once(self).chain(&self.consequences)
     }
 
-    /// Returns a hash that tells apart problems with the same key. Alerts and one-time dismissals
-    /// store it, so that people hear of something new, such as the next failed update.
-    pub(crate) fn fingerprint(&self) -> u64 {
+    pub(crate) fn has_key(&self, key: &ProblemKey) -> bool {
+        self.rule == Some(key.rule) && self.subject == key.subject
+    }
+
+    /// Returns `true` if the message about the problem's cause makes another one needless. An
+    /// overdue backup is the exception, because it comes days after that message.
+    pub(crate) fn is_covered(&self) -> bool {
+        let is_overdue =
+            self.kind == ProblemKind::BackupFailed && self.severity == ProblemSeverity::Critical;
+        self.cause.is_some() && !is_overdue
+    }
+
+    /// Returns a hash that tells apart the stages and detectors of a kind, such as an incomplete
+    /// and an overdue backup. Neither a dismissal nor a message for one topic covers another.
+    pub(crate) fn topic(&self) -> u64 {
         use ProblemKind::{
-            BackupFailed, DataConflict, DataDamaged, OperationFailed, ScheduleFailed,
-            SecretExposed, UpdateFailed,
+            BackupFailed, OperationFailed, ScheduleFailed, SecretExposed, UpdateFailed,
         };
 
-        // A lasting condition stays the same problem while its text changes, but a single event does
-        // not. Work that fails in the same way at each retry is nothing new.
-        let is_event = matches!(
-            self.kind,
-            DataConflict | DataDamaged | OperationFailed | SecretExposed | UpdateFailed
-        );
-        let is_retried = matches!(self.kind, BackupFailed | ScheduleFailed);
-        let text = if is_event || is_retried || self.is_notice() {
+        let words = match self.kind {
+            // The text changes with each secret that a person replaces.
+            SecretExposed => self.detail.as_str(),
+            BackupFailed | OperationFailed | ScheduleFailed | UpdateFailed => {
+                self.text.split(": ").next().unwrap_or_default()
+            }
+            _ => "",
+        };
+        short_hash(&format!("{:?} {words}", self.severity))
+    }
+
+    /// Returns a hash that changes when another message is due: with the topic, and with each
+    /// repetition of a single event, such as the next failed update.
+    pub(crate) fn occurrence(&self) -> u64 {
+        let time = self.since.filter(|_| self.is_event());
+        self.topic() ^ time.map_or(0, |time| time.0)
+    }
+
+    /// Returns a hash that changes when there is something new to see. A one-time dismissal stores
+    /// it. A lasting condition stays the same problem while its text changes.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let text = if self.is_event() || self.is_notice() {
             self.text.as_str()
         } else {
             ""
         };
-        let since = self.since.filter(|_| is_event).map_or(0, |since| since.0);
+        self.occurrence() ^ short_hash(text)
+    }
 
-        short_hash(&format!("{:?} {since} {text}", self.severity))
+    fn is_event(&self) -> bool {
+        use ProblemKind::{
+            DataConflict, DataDamaged, OperationFailed, SecretExposed, UpdateFailed,
+        };
+
+        matches!(
+            (self.kind, &self.subject),
+            (DataConflict | OperationFailed | SecretExposed | UpdateFailed, _)
+                | (DataDamaged, Subject::Cluster(_))
+        )
     }
 
     /// Puts the `name` of the reporting computer into the texts, so that they are also true when

@@ -36,9 +36,12 @@ pub struct Alert {
     pub severity: ProblemSeverity,
     /// Sentence that states the problem. A reporter keeps it current, like `detail` and `since`.
     pub text: String,
+    /// Consequence and advice; after the end, the data that was lost, if any was at stake.
     pub detail: String,
     pub since: Option<Wall>,
     pub state: AlertState,
+    /// Hashes of the problems that were announced since the alert last ended, the latest first.
+    pub occurrences: Vec<u64>,
 }
 
 /// State of an [`Alert`].
@@ -63,9 +66,9 @@ impl Alert {
 /// Decision of a user to hide the problems of a rule and a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Dismissal {
-    /// Covers current and future problems. `only_notices` is set if the user dismissed a mere
-    /// notice, so that a more severe problem is still shown.
-    Always { only_notices: bool },
+    /// Covers all notices, and the current and future problems with one of these hashes, so that a
+    /// more severe or a different problem is still shown.
+    Always { topics: Vec<u64> },
     /// Covers the problems that were open at the time.
     Once {
         /// Node that deletes the dismissal after the end of the problems.

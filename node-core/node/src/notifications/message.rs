@@ -86,9 +86,8 @@ impl OutgoingMessage {
                 Self::new(format!("{episode}/open"), level, &problem.text, &problem.detail)
                     .about_problem(key, node, panels)
             }
-            NotificationContent::Ending { key, episode, text, was } => {
-                let detail = format!("The problem was: {was}");
-                Self::new(format!("{episode}/ended"), MessageLevel::Ended, text, &detail)
+            NotificationContent::Ending { key, episode, text, detail } => {
+                Self::new(format!("{episode}/ended"), MessageLevel::Ended, text, detail)
                     .about_problem(key, node, panels)
             }
             NotificationContent::Question { id, .. } => {

@@ -25,8 +25,10 @@
 
   /** Problems that the view of the domain does not contain. */
   const problems = $derived(
-    (cluster.status?.problems ?? []).filter(
-      ({ kind }) => kind === "domain_exposed" || kind === "https_failing",
+    cluster.problems.filter(
+      ({ kind, subject, remedies }) =>
+        (kind === "secret_exposed" && remedies.some(({ line }) => line === "covey address")) ||
+        (kind === "https_failing" && "node" in subject),
     ),
   );
 

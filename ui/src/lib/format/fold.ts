@@ -222,6 +222,8 @@ function topicOf({ origin, payload }: EventRecord): string {
       return "connection";
     case "problem_opened":
     case "problem_ended":
+      // A second sentence is the verdict about lost data, which needs a line of its own.
+      if (payload.kind === "problem_ended" && payload.text.includes(". ")) return payload.text;
       if (payload.rule === "node_lost" || payload.rule === "no_quorum") return "connection";
       return JSON.stringify([payload.kind, payload.rule, payload.subject]);
     case "agent_exited":

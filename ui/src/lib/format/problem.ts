@@ -1,8 +1,8 @@
 // Layout of the node's list of problems. The node supplies the sentences.
 
-import type { AgentView, ProblemView, Remedy } from "$lib/ipc/bindings";
+import type { AgentView, NextStep, ProblemView, Remedy } from "$lib/ipc/bindings";
 
-import { formatTime } from "./time";
+import { formatTime, span } from "./time";
 import { groupBy } from "./text";
 
 /** Number of problems that are shown before the rest is folded. */
@@ -10,6 +10,13 @@ const MAX_SHOWN = 4;
 
 export const isNotice = ({ severity }: Pick<ProblemView, "severity">): boolean =>
   severity === "notice";
+
+export const nextSentence = ({ text, at }: NextStep, now: number): string =>
+  at === null ? `${text}.` : `${text} ${at - now < 1_000 ? "now" : `in ${span(at - now)}`}.`;
+
+/** Lists the consequences beside their causes. */
+export const unfolded = (problems: readonly ProblemView[]): ProblemView[] =>
+  problems.flatMap((problem) => [problem, ...(problem.consequences ?? [])]);
 
 export const remedyLabel = ({ label, snapshot_taken }: Remedy, now: number): string =>
   snapshot_taken === null
@@ -48,7 +55,11 @@ export function problemsOnPage(
   const isAboutAgents = ({ subject, affects }: ProblemView) =>
     ("agent" in subject ? [subject.agent] : affects).some((name) => names.has(name));
 
-  return problems
-    .filter(isAboutAgents)
-    .filter((problem) => !(isNotice(problem) && STATED_ON_PAGE.includes(problem.kind)));
+  const isShown = (problem: ProblemView) =>
+    isAboutAgents(problem) && !(isNotice(problem) && STATED_ON_PAGE.includes(problem.kind));
+
+  // The remedies for these agents are not folded away, and those for other agents are left out.
+  return unfolded(problems)
+    .filter(isShown)
+    .map((problem) => ({ ...problem, consequences: [] }));
 }

@@ -3,6 +3,7 @@
 import type { AgentView, EventRecord, NodeView, PairingView, StatusView } from "$lib/ipc/bindings";
 
 import { byName } from "$lib/format/id";
+import { unfolded } from "$lib/format/problem";
 
 import { Topic } from "./topic.svelte";
 
@@ -46,6 +47,8 @@ class Cluster {
 
   self = $derived(this.nodes.find((node) => node.this));
   nearby = $derived(this.pairing.nearby);
+  /** Problems and notices, including those that follow from another. */
+  problems = $derived(unfolded(this.status?.problems ?? []));
   /** True if this computer reaches no other member. */
   cutOff = $derived(this.status?.problems.some(({ kind }) => kind === "cut_off") ?? false);
   alone = $derived(nodesTopic.loaded && this.nodes.length <= 1);

@@ -68,7 +68,13 @@ impl Node {
                 AddressUse::Stack(name) => Subject::Agent(name.clone()),
             };
             let text = format!("The address {ip} of {} doesn't work: {cause}", owner_phrase(usage));
-            let problem = ProblemView::new(ProblemKind::AddressDown, subject, text).detail(advice);
+            let mut problem =
+                ProblemView::new(ProblemKind::AddressDown, subject, text).detail(advice);
+            if state != AddressState::Conflict {
+                problem.waits_for = self.responsible_for(usage).into_iter().find(|node| {
+                    !self.membership.is_present(*node) && !self.local_view().is_portable(*node)
+                });
+            }
             problems.push(problem.remedy(Remedy::view_address()));
         }
 

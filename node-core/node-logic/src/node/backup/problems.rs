@@ -60,7 +60,10 @@ impl Node {
             BackupOutcome::Interrupted => format!("The last backup was interrupted on {computer}"),
             _ => format!("The last backup failed on {computer}"),
         };
-        let problem = self.backup_problem(ProblemKind::BackupFailed, text);
+        let mut problem = self.backup_problem(ProblemKind::BackupFailed, text);
+        if run.outcome == BackupOutcome::Interrupted {
+            problem.waits_for = Some(run.node);
+        }
 
         let error = run.error.as_deref().unwrap_or_default();
         let problem = problem.detail(format!("{error} Covey tries again by itself."));

@@ -8,7 +8,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_types::{
-    alert::{AlertRule, Subject},
+    alert::{AlertRule, ProblemSeverity, Severity, Subject},
     certificate::Role,
     event::{EventKind, Excerpt},
     ids::NodeId,
@@ -20,7 +20,7 @@ use crate::{
     metrics::AlertThresholds,
     node::{Node, NodeView},
     problems::{ProblemKey, ProblemKind, ProblemView, ProblemWatch, Remedy, alerts},
-    records::{Alert, AlertState, Breach, SharedKey, SharedValue},
+    records::{Alert, AlertState, Breach, PeerState, SharedKey, SharedValue},
     supervision::placement,
 };
 
@@ -33,6 +33,11 @@ pub(super) const DETECTION_TIME: Duration = Duration::from_secs(90);
 /// Maximum length of an alert's text and of its detail, in characters. Together they fit into one
 /// message of the push service ntfy.
 const MAX_TEXT_CHARS: usize = 500;
+/// Longest time for which the end of an outage waits to learn what was lost. A computer with a
+/// wiped disk never tells.
+const VERDICT_TIMEOUT: Duration = Duration::from_mins(2);
+/// Number of occurrences that an alert remembers. No kind has half as many topics.
+const MAX_OCCURRENCES: usize = 16;
 
 impl Node {
     /// Stores the exceeded thresholds, which are reported once a second. Then raises and ends
@@ -71,11 +76,10 @@ impl Node {
             }
         }
 
-        // A problem that merely follows from a lost member is covered by that member's alert. It is
-        // left out here, so that its own delay starts only if it outlasts its cause.
+        // Consequences are left out, so that their own delay starts only if they outlast their cause.
         let causes: Vec<&ProblemKey> = open
             .iter()
-            .filter(|(_, problem)| !self.is_consequence(problem))
+            .filter(|(_, problem)| !problem.is_covered())
             .map(|(key, _)| key)
             .collect();
         self.problem_watch
@@ -157,13 +161,6 @@ impl Node {
                 continue;
             }
 
-            let is_listed = problems.iter().any(|listed| {
-                listed.severity <= alert.severity && listed.key().as_ref() == Some(&key)
-            });
-            if is_listed {
-                continue;
-            }
-
             let mut problem = ProblemView::new(alert.kind, key.subject.clone(), &alert.text)
                 .detail(&alert.detail)
                 .remedy(remote_remedy(alert.kind, &key.subject, reporter, nodes));
@@ -171,26 +168,40 @@ impl Node {
             problem.severity = alert.severity;
             problem.since = alert.since;
 
-            // A member's own report of a disk fault replaces the summary that this node derived.
-            let summary = problems.iter_mut().find(|listed| {
-                listed.kind == alert.kind && listed.rule.is_none() && listed.subject == key.subject
-            });
-            match summary {
-                Some(summary) => *summary = problem,
+            let listed = problems
+                .iter_mut()
+                .find(|listed| listed.has_key(&key) && listed.severity <= alert.severity);
+            match listed {
+                // A member's report about itself says more than the summary that this node derived.
+                Some(listed)
+                    if key.subject == Subject::Node(reporter) && listed.kind == alert.kind =>
+                {
+                    *listed = problem.severity(listed.severity);
+                }
+                Some(_) => {}
                 None => problems.push(problem),
             }
         }
     }
 
     /// Starts the next episode of a problem, and returns its number.
-    pub(super) fn raise_alert(&mut self, key: &ProblemKey, problem: &ProblemView) -> u64 {
+    pub(super) fn raise_alert(
+        &mut self,
+        key: &ProblemKey,
+        problem: &ProblemView,
+        all: &[ProblemView],
+    ) -> u64 {
         let episode = key.alert(&self.gossip).map_or(1, |last| last.episode.wrapping_add(1));
-        let alert = self.alert_for(key, problem, episode);
+        let alert = self.alert_for(key, problem, episode, all);
+        let severity = match problem.severity {
+            ProblemSeverity::Critical => Severity::Critical,
+            ProblemSeverity::Warning | ProblemSeverity::Notice => Severity::Warning,
+        };
 
         self.out.event(EventKind::ProblemOpened {
             rule: key.rule,
             subject: key.subject.clone(),
-            severity: key.rule.severity(),
+            severity,
             text: Excerpt::new(&alert.text),
             episode,
         });
@@ -210,26 +221,39 @@ impl Node {
                 && let Some(delay) = self.alert_delay(key, problem, all)
                 && self.problem_watch.is_open_for(key, delay, self.now.at)
             {
-                self.raise_alert(key, problem);
+                self.raise_alert(key, problem, all);
             }
             return;
         };
 
-        // A second update can fail while the alert about the first is still active. That is a new
-        // episode, so that people are notified again.
-        let is_next_failure =
-            problem.kind == ProblemKind::UpdateFailed && problem.since > stored.since;
-        if is_in_charge && is_next_failure && !self.is_dismissed(problem) {
-            self.raise_alert(key, problem);
+        // A problem can get worse, or a second update can fail, while the alert is active. That is a
+        // new episode, so that people are notified again.
+        let is_own_report = stored.reporter == Some(self.me);
+        let news = all.iter().find(|it| {
+            it.has_key(key)
+                && it.severity <= stored.severity
+                && !it.is_covered()
+                && !stored.occurrences.contains(&it.occurrence())
+                && !self.is_dismissed(it)
+        });
+        if let Some(news) = news
+            && (is_own_report || (is_in_charge && stored.reporter.is_none()))
+        {
+            self.raise_alert(key, news, all);
             return;
         }
 
-        // A reporter keeps its own alert up to date. If the alert is pending or its reporter is
-        // offline, the node in charge writes it again, because the problem is evidently still open.
-        let is_own_report = stored.reporter == Some(self.me);
-        if is_own_report || (is_in_charge && !self.is_still_reported(stored)) {
-            let alert =
-                Alert { raised: stored.raised, ..self.alert_for(key, problem, stored.episode) };
+        // A reporter keeps its own alert up to date, and takes over the steward's alert about it. If
+        // the alert is pending or its reporter is offline, the node in charge writes it again,
+        // because the problem is evidently still open.
+        let knows_better = key.subject.node() == Some(self.me)
+            && stored.reporter.is_none()
+            && self.is_seen_only_here(key, problem);
+        if is_own_report || knows_better || (is_in_charge && !self.is_still_reported(stored)) {
+            let alert = Alert {
+                raised: stored.raised,
+                ..self.alert_for(key, problem, stored.episode, all)
+            };
             self.write_alert(key, alert);
         }
     }
@@ -245,14 +269,25 @@ impl Node {
             }
         };
 
+        let verdict = match (key.rule, &key.subject) {
+            (AlertRule::NodeLost, Subject::Node(node)) => self.loss_sentences(*node).join(" "),
+            _ => String::new(),
+        };
+        let report = if verdict.is_empty() {
+            text.clone()
+        } else {
+            format!("{text}. {verdict}")
+        };
+
         self.out.event(EventKind::ProblemEnded {
             rule: key.rule,
             subject: key.subject.clone(),
-            text: Excerpt::new(&text),
+            text: Excerpt::new(&report),
             episode: alert.episode,
         });
         let state = AlertState::Ended { at: self.now.wall, text };
-        self.write_alert(key, Alert { state, ..alert.clone() });
+        let detail = verdict.chars().take(MAX_TEXT_CHARS).collect();
+        self.write_alert(key, Alert { detail, state, ..alert.clone() });
     }
 
     /// Returns how long a problem must last before it raises an alert; `None` if its rule is off.
@@ -262,9 +297,12 @@ impl Node {
         problem: &ProblemView,
         all: &[ProblemView],
     ) -> Option<Duration> {
-        if key.rule == AlertRule::NodeLost {
+        if key.rule == AlertRule::NodeLost
+            && let Subject::Node(node) = key.subject
+            && self.membership.state(node) == PeerState::Down
+        {
             let delay = self.settings.alert_node_lost;
-            let is_failing_over = self.is_failing_over(key.subject.node()?, all);
+            let is_failing_over = self.is_failing_over(node, all);
             return Some(if is_failing_over {
                 delay.max(FAILOVER_TIME)
             } else {
@@ -296,7 +334,8 @@ impl Node {
     /// if it were still there.
     fn is_end_certain(&self, key: &ProblemKey, alert: &Alert) -> bool {
         if key.rule == AlertRule::NodeLost {
-            return true;
+            return !key.subject.node().is_some_and(|node| self.awaits_loss_verdict(node))
+                || self.problem_watch.is_ended_for(key, VERDICT_TIMEOUT, self.now.at);
         }
 
         let detection_time = match AlertThresholds::of(key.rule, &self.settings) {
@@ -332,13 +371,25 @@ impl Node {
     /// Returns `true` if only this node can see a problem, and therefore has to report it.
     fn is_seen_only_here(&self, key: &ProblemKey, problem: &ProblemView) -> bool {
         matches!(problem.kind, ProblemKind::Threshold | ProblemKind::CutOff)
-            || self
-                .local_problems()
-                .iter()
-                .any(|local| local.key().as_ref() == Some(key))
+            || self.local_problems().iter().any(|local| local.has_key(key))
     }
 
-    fn alert_for(&self, key: &ProblemKey, problem: &ProblemView, episode: u64) -> Alert {
+    fn alert_for(
+        &self,
+        key: &ProblemKey,
+        problem: &ProblemView,
+        episode: u64,
+        all: &[ProblemView],
+    ) -> Alert {
+        let earlier = key.active_alert(&self.gossip);
+        let mut occurrences = earlier.map(|alert| alert.occurrences.clone()).unwrap_or_default();
+        for open in all.iter().filter(|it| it.has_key(key)).take(MAX_OCCURRENCES) {
+            if !occurrences.contains(&open.occurrence()) {
+                occurrences.insert(0, open.occurrence());
+            }
+        }
+        occurrences.truncate(MAX_OCCURRENCES);
+
         let reporter = if self.is_seen_only_here(key, problem) {
             Some(self.me)
         } else {
@@ -356,6 +407,7 @@ impl Node {
             detail: problem.detail.chars().take(MAX_TEXT_CHARS).collect(),
             since: problem.since,
             state: AlertState::Open,
+            occurrences,
         }
     }
 

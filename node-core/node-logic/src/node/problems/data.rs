@@ -405,7 +405,10 @@ fn risk_problem(
                 problem.quiet().detail(detail).remedy(Remedy::connect_computer())
             } else if let Some((refusing_node, reason)) = refusal {
                 let detail = format!("{} refuses a copy: {reason}", name_of(*refusing_node, nodes));
-                problem.detail(detail).remedy(Remedy::view_snapshots(name))
+                problem
+                    .detail(detail)
+                    .waiting_for(*refusing_node)
+                    .remedy(Remedy::view_snapshots(name))
             } else {
                 let detail = "No other computer has a current snapshot. Turn on a computer that \
                     is allowed to run this agent.";
@@ -469,7 +472,9 @@ fn conflict_problem(
         let text = format!("Unreplicated changes to {name} on {node} are set aside");
         let detail = "An automatic failover keeps every confirmed HTTP write. You need that \
             version only for other changes, or if you accepted a loss.";
-        let problem = agent_problem(ProblemKind::DataConflict, name, text).quiet();
+        let problem = agent_problem(ProblemKind::DataConflict, name, text)
+            .quiet()
+            .waiting_for(worst.snapshot.node);
         return Some(problem.detail(detail).remedy(Remedy::view_conflicts(name)));
     }
 
@@ -478,7 +483,9 @@ fn conflict_problem(
         agent_problem(ProblemKind::DataConflict, name, text).quiet()
     } else if worst.is_minor {
         let text = format!("{name} continued without its last seconds on {node}");
-        agent_problem(ProblemKind::DataConflict, name, text).quiet()
+        agent_problem(ProblemKind::DataConflict, name, text)
+            .quiet()
+            .waiting_for(worst.snapshot.node)
     } else if worst.snapshot.trial.is_some() {
         let text = format!("Conflict: {name} continued without changes made during an update");
         agent_problem(ProblemKind::DataConflict, name, text)

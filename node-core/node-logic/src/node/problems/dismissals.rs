@@ -4,7 +4,7 @@
 //! a shared value, so it applies on every node. It holds either forever, or only for the current
 //! *episode*: this one occurrence of the problem, which is over when its alert ends.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use covey_types::{
     certificate::Role,
@@ -29,14 +29,20 @@ impl Node {
         command: ProblemCommand,
     ) -> Result<(), CommandError> {
         let mut problems = self.detected_problems(&self.nodes());
-        problems.retain(|problem| problem.key().as_ref() == Some(key));
+        problems.retain(|problem| problem.has_key(key));
         let worst = problems.first().ok_or(CommandError::NoProblem)?;
 
         let value = match command {
             ProblemCommand::Restore => SharedValue::Deleted,
-            ProblemCommand::DismissAlways => SharedValue::Dismissal(Arc::new(Dismissal::Always {
-                only_notices: worst.is_notice(),
-            })),
+            ProblemCommand::DismissAlways => {
+                let mut topics: BTreeSet<u64> = problems.iter().map(ProblemView::topic).collect();
+                if let Some(Dismissal::Always { topics: earlier }) = key.dismissal(&self.gossip) {
+                    topics.extend(earlier);
+                }
+                SharedValue::Dismissal(Arc::new(Dismissal::Always {
+                    topics: Vec::from_iter(topics),
+                }))
+            }
             ProblemCommand::Dismiss => {
                 let episode = if worst.is_notice() {
                     None
@@ -45,7 +51,7 @@ impl Node {
                 } else {
                     // A dismissal lasts as long as the alert. This problem is too new to have an
                     // alert, so raise it now.
-                    Some(self.raise_alert(key, worst))
+                    Some(self.raise_alert(key, worst, &problems))
                 };
 
                 let fingerprints = problems.iter().map(ProblemView::fingerprint).collect();
@@ -75,7 +81,9 @@ impl Node {
 
         match key.dismissal(&self.gossip) {
             None => false,
-            Some(Dismissal::Always { only_notices }) => !only_notices || problem.is_notice(),
+            Some(Dismissal::Always { topics }) => {
+                problem.is_notice() || topics.contains(&problem.topic())
+            }
             Some(Dismissal::Once { episode, fingerprints, .. }) => {
                 let active = key.active_alert(&self.gossip).map(|alert| alert.episode);
                 // A dismissed notice has no episode, because notices raise no alerts.
@@ -99,7 +107,7 @@ impl Node {
             }
 
             // Absence from the list is not enough: this node may just be unable to see the problem.
-            let is_listed = problems.iter().any(|problem| problem.key().as_ref() == Some(&key));
+            let is_listed = problems.iter().any(|problem| problem.has_key(&key));
             let is_obsolete = !is_listed
                 && self.problem_watch.would_see(&key, DETECTION_TIME, self.now.at)
                 && self.ending(&key, problems).is_some();

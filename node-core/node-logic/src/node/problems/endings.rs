@@ -50,10 +50,11 @@ impl Node {
             Subject::Cluster(_) => self.cluster_ending(key.rule)?,
         };
 
-        // The problem is not open, so anything still listed under its key is a notice.
+        // The problem is not open, so anything still listed under its key is a notice. That of a
+        // returned member only repeats the ending.
         let notice = problems
             .iter()
-            .find(|problem| problem.subject == key.subject && problem.rule == Some(key.rule));
+            .find(|problem| problem.has_key(key) && key.rule != AlertRule::NodeLost);
         match notice {
             Some(notice) => Some(format!("Now only a notice: {}", notice.text)),
             None => Some(text),

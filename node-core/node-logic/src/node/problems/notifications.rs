@@ -23,6 +23,8 @@ use crate::{
 
 /// Number of failed attempts in a row that make a problem. One or two happen on any network.
 const FAILURES_FOR_PROBLEM: u32 = 3;
+/// Number of consequences that a message quotes. More would not fit a phone's notification.
+const MAX_QUOTED: usize = 3;
 
 impl Node {
     /// Returns the next message for each receiver that lacks one, if this node is the sender.
@@ -132,7 +134,7 @@ impl Node {
         let episode = alert.episode;
         let open: Vec<&ProblemView> = problems
             .iter()
-            .filter(|problem| !problem.is_notice() && problem.key().as_ref() == Some(&key))
+            .filter(|problem| !problem.is_notice() && problem.has_key(&key))
             .collect();
 
         if let AlertState::Ended { text, .. } = &alert.state {
@@ -145,12 +147,14 @@ impl Node {
             // reported the problem itself, its description of the end is used.
             let is_self_reported = alert.reporter.is_some() && key.subject.node().is_some();
             let text = if is_self_reported { text.clone() } else { current };
-            return Some(NotificationContent::Ending {
-                key,
-                episode,
-                text,
-                was: alert.text.clone(),
-            });
+
+            let notice = problems.iter().find(|problem| problem.has_key(&key));
+            let next = notice.and_then(|notice| notice.next.as_ref());
+            let mut sentences = vec![alert.detail.clone()];
+            sentences.extend(next.map(|next| next.sentence(self.now.wall)));
+            sentences.push(format!("The problem was: {}", alert.text));
+            let detail = sentences.join(" ").trim_start().to_owned();
+            return Some(NotificationContent::Ending { key, episode, text, detail });
         }
 
         // "Notifications are failing" goes only to receivers that work, and only while another one
@@ -161,11 +165,39 @@ impl Node {
             return None;
         }
 
+        // Of several problems with this key, the one that began the episode is the news.
         let problem = open
             .into_iter()
-            .find(|problem| !self.is_dismissed(problem) && !self.is_consequence(problem))?;
-        let problem = Box::new(self.for_other_screens(problem));
+            .filter(|problem| !self.is_dismissed(problem) && !problem.is_covered())
+            .min_by_key(|problem| problem.text != alert.text)?;
+        let incident = problem.clone().detail(self.incident_detail(&key, problem, problems));
+        let problem = Box::new(self.for_other_screens(&incident));
         Some(NotificationContent::Problem { key, episode, problem })
+    }
+
+    /// Returns the detail of a problem with its next step and its consequences, because a message
+    /// cannot be unfolded.
+    fn incident_detail(
+        &self,
+        key: &ProblemKey,
+        problem: &ProblemView,
+        all: &[ProblemView],
+    ) -> String {
+        let mut lines = vec![problem.detail.clone()];
+        lines.extend(problem.next.iter().map(|next| next.sentence(self.now.wall)));
+
+        let mut others = all.iter().filter(|it| {
+            let belongs = it.cause.as_ref() == Some(key) || it.has_key(key);
+            belongs && !it.is_notice() && it.text != problem.text
+        });
+        lines.extend(others.by_ref().take(MAX_QUOTED).map(|it| format!("- {}", it.text)));
+        let rest = others.count();
+        if rest > 0 {
+            lines.push(format!("- and {rest} more"));
+        }
+
+        lines.retain(|line| !line.is_empty());
+        lines.join("\n")
     }
 
     /// Returns a message for each open question that a receiver has not been told about.

@@ -31,7 +31,8 @@ impl Node {
         let text = format!("The original folders of {name} on {computer} are out of date");
         let notice =
             ProblemView::new(ProblemKind::OriginalsDiffer, Subject::Agent(name.clone()), text)
-                .quiet();
+                .quiet()
+                .waiting_for(home);
         let primary = lineage.primary()?.node;
         let location = format!("The current data is on {}.", name_of(primary, nodes));
 

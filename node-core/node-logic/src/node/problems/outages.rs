@@ -1,25 +1,31 @@
-//! Consequences of a lost member, summarized in a single problem.
+//! Course of a member's outage: what became of its agents, what Covey does next, and what was lost.
 //!
-//! One lost computer can cause many problems: agents without a node, data without a second copy, a
-//! lost majority. People should get a single notification. The problem of the lost member therefore
-//! tells what became of its agents, and the problems that merely follow from it raise no alert.
+//! While the member is lost, its problem tells all this. After its return a notice does, and
+//! announces that agents move back.
 
 use std::{collections::BTreeSet, time::Duration};
 
 use covey_types::{
     agent::AgentPhase,
-    alert::AlertRule,
+    alert::{AlertRule, Subject},
     ids::{Name, NodeId},
 };
 
 use super::data::name_of;
 use crate::{
     membership::Loss,
+    migration::RETURN_DELAY,
     node::{Node, NodeView, headline::list_or_count},
-    problems::{ProblemKind, ProblemView},
-    records::PeerState,
-    supervision::{DecisionInputs, DesiredState, HoldReason, Lineage, desired_state, primary_loss},
+    problems::{ProblemKey, ProblemKind, ProblemView},
+    records::AlertState,
+    supervision::{
+        DecisionInputs, DesiredState, HoldReason, TargetChoice, desired_state, freeze_of,
+        primary_loss,
+    },
 };
+
+/// Time after the end of an outage for which its outcome is listed. The event of the end keeps it.
+const OUTCOME_TIME: Duration = Duration::from_mins(10);
 
 /// Agents of a lost member, by their fate.
 #[derive(Debug, Default)]
@@ -27,10 +33,10 @@ struct Fates<'a> {
     all: Vec<Name>,
     /// Agents that run on another node already.
     moved: Vec<&'a str>,
-    /// Moved agents whose data was restored from a snapshot.
-    restored: Vec<&'a str>,
-    /// Moved agents whose standby had every acknowledged write. They are not in `restored`.
-    replicated: Vec<&'a str>,
+    /// Moved agents that fail on their new node.
+    failing: Vec<&'a str>,
+    /// Moved agents that go back when the member returns.
+    displaced: Vec<&'a str>,
     /// Nodes to which the agents have moved.
     targets: BTreeSet<NodeId>,
     /// Agents that will be taken over when a waiting period ends.
@@ -72,53 +78,86 @@ impl Node {
         let lost = problem.subject.node()?;
 
         let fates = self.fates(lost, all);
-        let mut sentences = fates.sentences(&name_of(lost, nodes), nodes);
-        if all.iter().any(|other| self.lacks_second_computer(other)) {
-            sentences.push("New data has no second copy.".to_owned());
+        let computer = name_of(lost, nodes);
+        let mut sentences = fates.sentences(nodes);
+        sentences.extend(self.loss_sentences(lost));
+        if self.supervision.voters().is_lost() {
+            sentences.push(format!("Settings, sessions and auctions wait for {computer}."));
+        }
+        if self.backup_waits_for(lost) {
+            sentences.push(format!("The backup needs {computer}."));
         }
         sentences.push(problem.detail.clone());
 
-        Some(ProblemView { detail: sentences.join(" "), affects: fates.all, ..problem.clone() })
+        let mut problem = problem.clone().detail(sentences.join(" "));
+        if let Some((text, left)) = fates.next_step(&computer) {
+            problem = problem.next(text, left.map(|left| self.now.wall + left));
+        }
+        Some(ProblemView { affects: fates.all, ..problem })
     }
 
-    /// Returns `true` if the message about a lost connection covers `problem`.
-    pub(super) fn is_consequence(&self, problem: &ProblemView) -> bool {
-        use ProblemKind::{AgentUnplaced, DataUnprotected, DataWaiting, NoQuorum};
+    /// Returns the notice about a member that is back from an outage. It has neither a detail nor a
+    /// next step if the outage is long past, or did not touch any agent.
+    pub(super) fn return_notice(&self, node: &NodeView) -> Option<ProblemView> {
+        let key = ProblemKey { rule: AlertRule::NodeLost, subject: Subject::Node(node.id) };
+        let alert = key
+            .alert(&self.gossip)
+            .filter(|_| self.membership.is_present(node.id))?;
 
-        if !matches!(problem.kind, AgentUnplaced | DataUnprotected | DataWaiting | NoQuorum) {
+        let text = format!("{} is back", node.name);
+        let mut notice = ProblemView::new(ProblemKind::NodeDown, key.subject, text).quiet();
+        if let AlertState::Ended { at, .. } = alert.state {
+            notice.since = Some(at);
+            if self.now.wall.since(at) >= OUTCOME_TIME {
+                return Some(notice);
+            }
+        }
+        notice.detail = self.loss_sentences(node.id).join(" ");
+
+        let candidates = self.supervision.candidates(self.local_view());
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
+        let mut returning = Vec::new();
+        for name in self.specs().flat_map(|spec| spec.instances()) {
+            let Some(desired) = desired_state(&self.gossip, &name) else {
+                continue;
+            };
+            if !desired.intent.run || desired.intent.pin != Some(node.id) {
+                continue;
+            }
+
+            // The agent's host asks the same question before it sends the agent back.
+            let as_steward = true;
+            if inputs.host_of(&name).is_some_and(|(host, _)| host != node.id)
+                && matches!(inputs.choose_capable(&desired, as_steward), TargetChoice::Node(to) if to == node.id)
+            {
+                returning.push(name.clone());
+            }
+            notice.affects.push(name.clone());
+        }
+        if returning.is_empty() || freeze_of(&self.gossip).is_some() {
+            return Some(notice);
+        }
+
+        let names = list_or_count(&Vec::from_iter(returning.iter().map(Name::as_str)), "agents");
+        let text = format!("With a short interruption, Covey moves {names} back to {}", node.name);
+        let due = node.since + RETURN_DELAY;
+        Some(notice.next(text, (due > self.now.wall).then_some(due)))
+    }
+
+    /// Returns `true` if no backup can be made without the member `absent`.
+    pub(super) fn backup_waits_for(&self, absent: NodeId) -> bool {
+        let Some(config) = self.backup_config() else {
             return false;
-        }
+        };
 
-        if self.local_view().is_isolated() {
-            return true;
-        }
-
-        self.members()
-            .any(|(node, _, state)| state == PeerState::Down && self.is_caused_by(problem, node))
-    }
-
-    /// Returns `true` if the loss of the member `lost` explains a problem.
-    fn is_caused_by(&self, problem: &ProblemView, lost: NodeId) -> bool {
-        if problem.waits_for == Some(lost) || self.lacks_second_computer(problem) {
-            return true;
-        }
-
-        problem.kind == ProblemKind::AgentUnplaced
-            && self
-                .gossip
-                .agents_of(lost)
-                .any(|(name, _)| problem.subject.agent() == Some(name))
+        self.backup_home() == Some(absent)
+            && (config.folder_hash.is_some() || self.backup_admins().is_empty())
     }
 
     /// Returns `true` while agents of a lost member are on their way to other nodes.
     pub(super) fn is_failing_over(&self, lost: NodeId, problems: &[ProblemView]) -> bool {
         let fates = self.fates(lost, problems);
         !fates.delayed.is_empty() || !fates.starting.is_empty()
-    }
-
-    /// Returns `true` if data lacks a second copy simply because no other member is online.
-    fn lacks_second_computer(&self, problem: &ProblemView) -> bool {
-        problem.kind == ProblemKind::DataUnprotected && self.present() == 1
     }
 
     /// Returns the agents that a lost member hosted, or that wait for it.
@@ -138,6 +177,7 @@ impl Node {
         // problems still reveal the agents that wait for that member.
         for problem in problems {
             if problem.waits_for == Some(lost)
+                && problem.rule.is_some_and(AlertRule::is_agent_outage)
                 && let Some(name) = problem.subject.agent()
             {
                 names.insert(name);
@@ -176,11 +216,11 @@ impl Node {
             fates.all.push(name.clone());
             if let Some((node, _)) = host {
                 fates.moved.push(name.as_str());
-                let lineage = Lineage::of(name, self.local_view());
-                if lineage.leased_verdicts().any(|verdict| verdict.node == lost) {
-                    fates.replicated.push(name.as_str());
-                } else if desired.spec.data.is_some() {
-                    fates.restored.push(name.as_str());
+                if stranded.contains(name) {
+                    fates.failing.push(name.as_str());
+                }
+                if desired.intent.pin == Some(lost) {
+                    fates.displaced.push(name.as_str());
                 }
                 fates.targets.insert(node);
             } else if stranded.contains(name) {
@@ -228,8 +268,8 @@ impl Node {
 }
 
 impl Fates<'_> {
-    /// Describes what has become of the agents; `lost` is the name of the member.
-    fn sentences(&self, lost: &str, nodes: &[NodeView]) -> Vec<String> {
+    /// Describes what has become of the agents.
+    fn sentences(&self, nodes: &[NodeView]) -> Vec<String> {
         let mut sentences = Vec::new();
 
         if !self.moved.is_empty() {
@@ -243,32 +283,36 @@ impl Fates<'_> {
             sentences.push(format!("{names} moved to {targets}."));
         }
 
-        if !self.replicated.is_empty() {
-            let names = list_or_count(&self.replicated, "agents");
-            sentences.push(format!("{names} continued with every confirmed HTTP write."));
-        }
-
-        if !self.restored.is_empty() {
-            let names = list_or_count(&self.restored, "agents");
-            sentences.push(format!(
-                "{names} continued from the last snapshot; any later changes are only on {lost}."
-            ));
-        }
-
-        if !self.delayed.is_empty() {
-            let names = list_or_count(&self.delayed, "agents");
-            // Round up, so that the countdown never shows 0 s.
-            let seconds = self.countdown.as_secs() + 1;
-            sentences.push(format!("Covey tries to move {names} in {seconds} s."));
-        }
-
-        let down = [self.stranded.as_slice(), self.starting.as_slice()].concat();
-        if !down.is_empty() {
-            let names = list_or_count(&down, "agents");
-            let verb = if down.len() == 1 { "does" } else { "do" };
-            sentences.push(format!("{names} {verb} not run."));
+        for (agents, state) in [(&self.failing, "work there yet"), (&self.stranded, "run")] {
+            if !agents.is_empty() {
+                let verb = if agents.len() == 1 { "does" } else { "do" };
+                sentences.push(format!("{} {verb} not {state}.", list_or_count(agents, "agents")));
+            }
         }
 
         sentences
+    }
+
+    /// Returns Covey's next action, and the time until then; `lost` is the name of the member.
+    fn next_step(&self, lost: &str) -> Option<(String, Option<Duration>)> {
+        let list = |agents: &[&str]| (!agents.is_empty()).then(|| list_or_count(agents, "agents"));
+
+        if let Some(names) = list(&self.delayed) {
+            let text = format!("Unless {lost} answers, Covey tries to move {names}");
+            return Some((text, Some(self.countdown)));
+        }
+
+        let text = if let Some(names) = list(&self.starting) {
+            format!("Covey tries to start {names} on another computer")
+        } else if let Some(names) = list(&self.stranded) {
+            format!("Covey waits for {lost} to run {names}")
+        } else {
+            let minutes = RETURN_DELAY.as_secs() / 60;
+            format!(
+                "Covey moves {} back {minutes} minutes after {lost} returns",
+                list(&self.displaced)?
+            )
+        };
+        Some((text, None))
     }
 }

@@ -57,27 +57,15 @@ impl Node {
         Some(notice.remedy(Remedy::view_agent(instance)))
     }
 
-    /// Adds a problem for each engine that has agents but does not answer. It replaces the problems
-    /// of those agents that are only symptoms of the engine's failure.
+    /// Adds a problem for each engine that has agents but does not answer.
     pub(super) fn add_engine_problems(&self, problems: &mut Vec<ProblemView>, nodes: &[NodeView]) {
-        const SYMPTOMS: [ProblemKind; 2] =
-            [ProblemKind::AgentUnhealthy, ProblemKind::SnapshotFailing];
-
         for node in nodes.iter().filter(|node| self.reports_unmet(node.id)) {
-            let names = self.agents_without_engine(node.id);
-            if names.is_empty() {
+            let affects = self.agents_without_engine(node.id, problems);
+            if affects.is_empty() {
                 continue;
             }
 
-            problems.retain(|problem| {
-                let Some(agent) = problem.subject.agent() else {
-                    return true;
-                };
-                let is_symptom =
-                    SYMPTOMS.contains(&problem.kind) && names.contains(&agent.as_str());
-                !is_symptom
-            });
-
+            let names = Vec::from_iter(affects.iter().map(Name::as_str));
             let text = format!("Docker or Podman on {} does not answer", node.name);
             let detail = format!(
                 "Restart it there, as with `sudo systemctl restart docker`. Until then Covey can't \
@@ -86,12 +74,13 @@ impl Node {
                 node.name
             );
             let problem = ProblemView::new(ProblemKind::EngineSilent, Subject::Node(node.id), text);
+            let problem = ProblemView { affects, ..problem };
             problems.push(problem.detail(detail).remedy(Remedy::view_node(node.id, &node.name)));
         }
     }
 
     /// Returns the projects on `host` whose container engine does not answer.
-    fn agents_without_engine(&self, host: NodeId) -> Vec<&str> {
+    fn agents_without_engine(&self, host: NodeId, problems: &[ProblemView]) -> Vec<Name> {
         let mut names = Vec::new();
         for (name, status) in self.gossip.agents_of(host) {
             // The engine check may be a few seconds old. A starting agent is about to find out
@@ -101,7 +90,19 @@ impl Node {
             }
 
             if self.spec(name).is_some_and(|spec| self.lacks_engine(spec, host)) {
-                names.push(name.as_str());
+                names.push(name.clone());
+            }
+        }
+
+        // If the engine did not come up after a reboot, the stacks of this computer have no host.
+        for problem in problems.iter().filter(|it| it.kind == ProblemKind::AgentUnplaced) {
+            if let Some(name) = problem.subject.agent()
+                && let Some(spec) = self.spec(name)
+                && spec.home_of_data() == Some(host)
+                && self.lacks_engine(spec, host)
+                && !names.contains(name)
+            {
+                names.push(name.clone());
             }
         }
         names

@@ -33,6 +33,7 @@ pub(super) fn replication_problem(
         ReplicationStatus::Alone { failure: Some((standby, reason)) } => {
             let computer = name_of(*standby, nodes);
             problem(&format!("Copies to {computer} fail: {reason}"))
+                .waiting_for(*standby)
                 .remedy(Remedy::view_node(*standby, &computer))
         }
         ReplicationStatus::Alone { failure: None } if nodes.len() == 1 => {

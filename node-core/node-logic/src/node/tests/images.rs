@@ -12,7 +12,6 @@ use covey_types::{
 use super::TestNode;
 use crate::{
     node::{Command, ImageState, Input},
-    problems::ProblemKind,
     records::{ImageCheck, ImageFinding},
 };
 
@@ -20,7 +19,7 @@ use crate::{
 fn newer_image_is_a_notice_and_is_installed_only_by_choice() {
     let mut node = running(project('a'));
     offer(&mut node, 'b');
-    assert!(has_problem(&node, ProblemKind::UpdatePending));
+    assert!(has_problem(&node, "Update available"));
     assert!(node.node.automatic_updates().is_empty());
 
     choose_automatic(&mut node, &[]);
@@ -38,7 +37,7 @@ fn automatic_update_needs_consent_for_each_unprotected_mount() {
     offer(&mut node, 'b');
 
     choose_automatic(&mut node, &["/srv/films"]);
-    assert!(has_problem(&node, ProblemKind::UpdatePending));
+    assert!(has_problem(&node, "are paused"));
     assert!(node.node.automatic_updates().is_empty());
 
     choose_automatic(&mut node, &["/srv/films", "/srv/music"]);
@@ -110,7 +109,7 @@ fn stopped_service_pauses_updates_until_its_stack_is_restarted() {
         || Input::StoppedServices { name: shop(), epoch, services: ["web".to_owned()].into() };
 
     node.input(report());
-    assert!(has_problem(&node, ProblemKind::UpdatePending));
+    assert!(has_problem(&node, "are paused"));
     assert!(node.node.automatic_updates().is_empty());
 
     node.command(Command::RestartAgent { name: shop() });
@@ -177,8 +176,11 @@ fn offer(node: &mut TestNode, digit: char) -> ImageState {
     node.node.images(&shop()).unwrap().services[0].state
 }
 
-fn has_problem(node: &TestNode, kind: ProblemKind) -> bool {
-    node.node.problems().iter().any(|problem| problem.kind == kind)
+fn has_problem(node: &TestNode, words: &str) -> bool {
+    node.node
+        .problems()
+        .iter()
+        .any(|problem| problem.text.contains(words))
 }
 
 fn project(digit: char) -> Project {

@@ -166,6 +166,49 @@ fn dismissal_does_not_cover_the_next_failed_update() {
 }
 
 #[test]
+fn another_trouble_of_the_same_kind_is_shown_and_announced() {
+    for command in [ProblemCommand::Dismiss, ProblemCommand::DismissAlways] {
+        let mut node = TestNode::start();
+        let subject = Subject::Cluster(node.node.cluster());
+        let [incomplete, failed] = ["The backup is incomplete", "The backup failed"]
+            .map(|text| ProblemView::new(ProblemKind::BackupFailed, subject.clone(), text));
+        let key = failed.key().unwrap();
+        node.input(Input::Problems(vec![incomplete.clone()]));
+        command_first_problem(&mut node, command);
+        node.measure_for_seconds(100);
+
+        node.input(Input::Problems(vec![incomplete, failed]));
+        node.measure_for_seconds(100);
+
+        let entries = node.node.status().problems;
+        assert!(entries.len() == 1 && !entries[0].dismissed, "{entries:?}");
+        assert_eq!(key.active_alert(&node.node.gossip).unwrap().episode, 2);
+    }
+}
+
+#[test]
+fn chain_of_causes_is_one_entry_and_one_alert_until_its_root_ends() {
+    let mut node = TestNode::start();
+    let [proxy, app] = ["proxy", "app"].map(|name| Subject::Agent(Name::new(name).unwrap()));
+    let update = ProblemView::new(ProblemKind::UpdateFailed, proxy.clone(), "Its update hangs")
+        .next("Covey goes back", None);
+    let dead = ProblemView::new(ProblemKind::AgentUnhealthy, proxy.clone(), "proxy is dead");
+    let unreachable = ProblemView::new(ProblemKind::Unreachable, app, "app is unreachable")
+        .caused_by(ProblemKind::AgentUnhealthy, proxy);
+    start(&mut node, echo("proxy"));
+
+    node.input(Input::Problems(vec![update, dead, unreachable.clone()]));
+    node.measure_for_seconds(100);
+    let entries = node.node.status().problems;
+    assert!(entries.len() == 1 && entries[0].consequences.len() == 2, "{entries:?}");
+    assert_eq!(node.alerts(), [AlertRule::Problem(ProblemKind::UpdateFailed)]);
+
+    node.input(Input::Problems(vec![unreachable]));
+    node.measure_for_seconds(100);
+    assert!(node.alerts().contains(&AlertRule::Problem(ProblemKind::Unreachable)));
+}
+
+#[test]
 fn failing_calls_are_a_problem_only_if_no_outage_explains_them() {
     let mut node = node_with_agent();
     for _ in 0..3 {

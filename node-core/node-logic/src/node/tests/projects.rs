@@ -108,7 +108,13 @@ fn silent_engine_is_one_problem_and_its_projects_are_not_healthy() {
 
     assert_eq!(node.node.agents()[0].health, AgentHealth::Unhealthy);
     report(&mut node, ProjectHealth::Failing(FAULT.to_owned()));
-    let kinds: Vec<_> = node.node.problems().iter().map(|problem| problem.kind).collect();
+    let kinds: Vec<_> = node
+        .node
+        .status()
+        .problems
+        .iter()
+        .map(|problem| problem.kind)
+        .collect();
     assert_eq!(kinds, [ProblemKind::EngineSilent]);
 }
 

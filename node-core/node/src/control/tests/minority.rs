@@ -42,7 +42,7 @@ async fn exclusive_agent_is_started_only_if_a_majority_answers() {
 async fn without_a_majority_only_stale_reads_are_answered() {
     let (_site, control) = Box::pin(node_without_quorum()).await;
     let is_no_quorum = |problem: &ProblemView| problem.kind == ProblemKind::NoQuorum;
-    until(&control, |views| views.status.problems.iter().any(is_no_quorum)).await;
+    until(&control, |views| views.status.all_problems().any(is_no_quorum)).await;
     let read = async |stale: bool| {
         let arguments = json!({ "counter": "hits", "stale": stale });
         control
