@@ -9,7 +9,7 @@ use std::{
 
 use covey_cluster::{
     Address, Cluster, Node, StopOnDrop, TestAgent,
-    api::{GetAgentHistory, Port, SpecVersionState, SpecVersionView},
+    api::{GetAgentHistory, Port, ProblemKind, SpecVersionState, SpecVersionView},
     await_state, hold, is_sampled, named,
 };
 
@@ -28,14 +28,51 @@ fn broken_update_ends_with_the_old_version_on_the_old_data() {
 
     assert_eq!(output.code, Some(1), "{output:?}");
     assert!(format!("{output:?}").contains("no module named missing"), "{output:?}");
-    assert!(format!("{output:?}").contains("kept as a conflict"), "{output:?}");
+    assert!(format!("{output:?}").contains("is set aside"), "{output:?}");
     assert_eq!(node.http_get("app").unwrap(), (200, "first: first".to_owned()));
     let history: Vec<SpecVersionView> = node.cli_as(&["history", "app"]);
     assert!(matches!(history[0].state, SpecVersionState::Failed { .. }), "{history:?}");
     assert_eq!(history[1].state, SpecVersionState::Current);
 
+    // No client could reach the broken version, so its files are kept without a question.
+    await_state(
+        "the files of the failed update are listed",
+        || node.cli(&["data", "ls", "app"]),
+        |list| list.json.to_string().contains("failed_update"),
+    );
+    let status = node.cli(&["status"]);
+    assert!(!status.json.to_string().contains("data_conflict"), "{status:?}");
+
     let rollback = node.cli(&["rollback", "app", "--with-data"]);
     assert!(rollback.stderr.contains("the number of the version"), "{rollback:?}");
+}
+
+#[test]
+fn update_that_answers_errors_asks_before_it_takes_data_back() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = &cluster.nodes[0];
+    cluster.serve(release("app").keep_data());
+    // The trial of a good update gives the probe the time to pass.
+    set_release(node, "app", "second", 0);
+
+    node.cli_ok(&["agent", "set", "app", "--env", "RELEASE=failing", "--wait", "0s"]);
+
+    await_state(
+        "Covey asks, because the new version has saved something for a client",
+        || (node.http_get("app").ok(), node.agent("app").wait),
+        |(_, wait)| {
+            wait.as_ref().is_some_and(|wait| {
+                wait.reason.contains("status 500") && wait.next.text.contains("Clients may have")
+            })
+        },
+    );
+    let change = node.cli(&["agent", "set", "app", "--env", "RELEASE=third"]);
+    assert!(change.stderr.contains("your decision"), "{change:?}");
+
+    node.cli_ok(&["agent", "decide", "app", "back"]);
+
+    node.await_page_that("app", |page| page.starts_with("second:") && !page.contains("failing"));
+    node.await_problem(ProblemKind::DataConflict);
 }
 
 #[test]

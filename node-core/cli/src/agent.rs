@@ -80,6 +80,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
         AgentVerb::Calls { name } => calls::run(client, out, name).await,
         AgentVerb::Why { name } => explain(client, out, &name).await,
+        AgentVerb::Decide(args) => update::decide(client, out, args.name, args.decision).await,
         AgentVerb::Tools { name, search } => mcp::tools(client, out, name, search).await,
     }
 }
@@ -636,6 +637,7 @@ pub(super) async fn wait_for(
     limit: Duration,
     is_done: impl Fn(&AgentView) -> bool,
 ) -> CliResult<AgentView> {
+    let mut progress = wait::WaitText::default();
     let check = |agents: &TopicTable<AgentView>| {
         let Some(agent) = agents.rows.get(name.as_str()) else {
             return ControlFlow::Continue(format!("{name} is not listed yet"));
@@ -656,7 +658,10 @@ pub(super) async fn wait_for(
                 "{name} has no computer yet: {}",
                 agent.waiting.join("; ")
             )),
-            Some(_) => ControlFlow::Continue(format!("{name} is {}", text::agent_state(agent))),
+            Some(_) => ControlFlow::Continue(match &agent.wait {
+                Some(wait) => progress.text(wait).to_owned(),
+                None => format!("{name} is {}", text::agent_state(agent)),
+            }),
         }
     };
 
@@ -665,6 +670,12 @@ pub(super) async fn wait_for(
 
 /// Explains the placement of an agent, or of each of its replicas.
 async fn explain(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
+    if !out.json {
+        for agent in instances(client, name).await? {
+            agent.wait.iter().for_each(|it| out.line(&wait::describe(it)));
+        }
+    }
+
     let instances = instance_names(client, name).await?;
 
     for instance in &instances {

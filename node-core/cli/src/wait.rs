@@ -3,6 +3,8 @@
 use std::{ops::ControlFlow, time::Duration};
 
 use covey_node::control::Topic;
+use covey_node_logic::node::AgentWaitView;
+use covey_os::clock;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -59,5 +61,54 @@ pub(super) async fn until<R: DeserializeOwned, T>(
             ControlFlow::Break(result) => return result,
             ControlFlow::Continue(text) => awaited_condition = text,
         }
+    }
+}
+
+/// Formats the wait for an instance: its reason, its deadline, and a line for each choice.
+pub(super) fn describe(wait: &AgentWaitView) -> String {
+    let mut lines = vec![format!("{} {}", wait.reason, wait.next.sentence(clock::wall()))];
+    for remedy in &wait.remedies {
+        lines.push(format!("  {}: {}", remedy.label, remedy.line));
+    }
+    lines.join("\n")
+}
+
+/// Progress message about a wait. It stays the same while only the time passes.
+#[derive(Default)]
+pub(super) struct WaitText {
+    shown: Option<AgentWaitView>,
+    text: String,
+}
+
+impl WaitText {
+    /// Drift of a deadline that is not worth another message, in milliseconds.
+    const TOLERANCE_MS: u64 = 60_000;
+
+    /// Returns the message, without a final full stop.
+    pub(super) fn text(&mut self, wait: &AgentWaitView) -> &str {
+        self.refresh(wait);
+        self.text.trim_end_matches('.')
+    }
+
+    /// Prints the message if it has changed.
+    pub(super) fn print(&mut self, out: &Out, wait: &AgentWaitView) {
+        if self.refresh(wait) {
+            out.note(&format!("waiting: {}", self.text));
+        }
+    }
+
+    /// Returns `true` if `wait` has changed the message.
+    fn refresh(&mut self, wait: &AgentWaitView) -> bool {
+        let deadline = |wait: &AgentWaitView| wait.next.at.map_or(0, |at| at.0);
+        let is_same = self.shown.as_ref().is_some_and(|shown| {
+            shown.reason == wait.reason
+                && shown.next.text == wait.next.text
+                && deadline(shown).abs_diff(deadline(wait)) < Self::TOLERANCE_MS
+        });
+
+        if !is_same {
+            *self = Self { shown: Some(wait.clone()), text: describe(wait) };
+        }
+        !is_same
     }
 }

@@ -60,6 +60,7 @@ mod tls;
 mod uplink;
 mod versions;
 mod view;
+mod waits;
 mod writes;
 
 pub use availability::{Evidence, Observation, OutageCause, ServiceState, Sighting};
@@ -84,3 +85,4 @@ pub use view::{
     GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,
     SlowdownView, StatusView, TakeoverView,
 };
+pub use waits::AgentWaitView;

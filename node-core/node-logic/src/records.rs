@@ -62,7 +62,7 @@ pub use secret::{Envelope, SealedKey, SealedSecret, WrappedKey};
 pub use service_access::{ServiceAccess, ServiceAccessRecord};
 pub use tally::{CounterEntry, CounterTotal};
 pub use tls::TlsAuthority;
-pub use update::{SpecVersion, UpdateFailure, UpdateRecord};
+pub use update::{DecisionRecord, SpecVersion, UpdateFailure, UpdateRecord};
 pub use variable::{CrdtWrite, LocalVariable, MergeTerms, VariableEntry};
 pub use views::{MemberViews, PeerState};
 pub use write::{SharedWrite, WriteSignature};

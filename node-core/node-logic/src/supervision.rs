@@ -100,6 +100,7 @@ mod takeover;
 mod tcp_ports;
 #[cfg(test)]
 mod tests;
+mod trial;
 mod update;
 mod versions;
 mod virtual_addresses;
@@ -130,6 +131,7 @@ pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use stopped_services::{record_first_stopped, stopped_services};
 pub(crate) use takeover::published_snapshot;
 pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off, sites};
+pub(crate) use trial::unused_trials;
 pub use update::{TRIAL_TIME, needs_restart};
 pub(crate) use update::{Update, is_data_final};
 pub(crate) use versions::{KnownVersion, overwritten_edit, versions_of};

@@ -637,7 +637,15 @@ impl Host {
                             .await
                     }
                 };
-                AgentExit { reason, tail: log.last_lines(), handling }
+
+                // The last lines of a stack are those of the services that stopped last.
+                let is_stack = agent.instance.project().is_some_and(|it| it.statuses().len() > 1);
+                let tail = match agent.instance.failed_service.get() {
+                    _ if !is_stack || reason.is_clean() => log.last_lines(),
+                    Some(service) => log.for_service(service).last_lines(),
+                    None => Vec::new(),
+                };
+                AgentExit { reason, tail, handling }
             }
             InstanceRuntime::Endpoint(server) => {
                 let log = self.inner.logs.open(&name);

@@ -39,6 +39,7 @@ mod state;
 mod status;
 mod sync_coverage;
 mod unprotected;
+pub mod wait;
 
 use serde::{Deserialize, Serialize};
 

@@ -2,6 +2,7 @@
 
 With a data folder, each release adds a table of its name at the start.
 The release `broken` exits after that, and `stuck` never listens.
+`failing` saves each request of a client, and answers with status 500.
 """
 
 import os
@@ -33,7 +34,10 @@ if RELEASE == "stuck":
 class Page(BaseHTTPRequestHandler):
     def do_GET(self):
         body = " ".join([RELEASE + ":", *TABLES]).encode()
-        self.send_response(200)
+        if RELEASE == "failing" and self.headers["User-Agent"] != "covey-probe":
+            with open(os.path.join(os.environ["COVEY_DATA"], "requests"), "a") as requests:
+                requests.write(self.path)
+        self.send_response(500 if RELEASE == "failing" else 200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

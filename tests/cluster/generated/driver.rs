@@ -119,7 +119,9 @@ impl RealHome {
         let kind = match field::<String>(view, "/standing").as_str() {
             "newest" => SnapshotKind::Newest,
             "earlier" | "superseded" => SnapshotKind::History,
-            "conflict" | "last_seconds" | "unreplicated" => SnapshotKind::Conflict,
+            "conflict" | "last_seconds" | "unreplicated" | "failed_update" => {
+                SnapshotKind::Conflict
+            }
             "removed" => SnapshotKind::Removed,
             standing => panic!("the model knows no standing {standing:?}"),
         };

@@ -241,6 +241,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::AcceptDataLoss { .. }
         | Command::ReportDataFailure { .. }
         | Command::DismissDataFailure { .. }
+        | Command::DecideUpdate { .. }
         | Command::FixImages { .. }
         | Command::ModelKey(_)
         | Command::Domain(_)

@@ -335,7 +335,7 @@ fn left_out(node: &Node, spec: &AgentSpec, name: &Name, live: &BTreeSet<String>)
 
     if node
         .data_status(name)
-        .is_some_and(|status| !status.conflicts.is_empty())
+        .is_some_and(|status| status.conflicts.iter().any(|conflict| !conflict.is_unused))
     {
         sentences.push(format!(
             "Not in the backup: the changes that were set aside in a conflict. See `covey data \

@@ -31,7 +31,7 @@ use crate::{
     out::Out,
     sync_replication,
     text::{self, NodeNameTable},
-    unprotected,
+    unprotected, wait,
 };
 
 /// Agent or replica in the JSON output.
@@ -77,6 +77,12 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
             agent_table(&agents, &names, clock::wall()),
             specification_text(&first.runtime, &addresses),
         ];
+        parts.extend(
+            agents
+                .iter()
+                .filter_map(|agent| agent.wait.as_ref())
+                .map(wait::describe),
+        );
 
         for replica in &details {
             if !replica.services.is_empty() {

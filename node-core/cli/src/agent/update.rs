@@ -6,12 +6,14 @@
 
 use std::time::{Duration, Instant};
 
-use covey_node::control::{GetAgentHistory, GetAgentSpec, PullAgentImages, UpdateAgent};
+use covey_node::control::{
+    DecideUpdate, GetAgentHistory, GetAgentSpec, PullAgentImages, UpdateAgent,
+};
 use covey_node_logic::node::{AgentView, SpecVersionState, SpecVersionView};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId,
-    agent::{AgentPhase, difference::FieldChange},
+    agent::{AgentPhase, difference::FieldChange, wait::UpdateDecision},
 };
 
 use super::{fields, images, instances, is_running, rollback};
@@ -24,6 +26,7 @@ use crate::{
     out::Out,
     sync_replication,
     text::{self, NodeNameTable},
+    wait::WaitText,
 };
 
 /// Interval at which the state of an update is polled. It is much shorter than a trial.
@@ -66,6 +69,24 @@ pub(super) async fn set(client: &Client, out: &Out, args: &SetAgentArgs) -> CliR
     if changes.iter().any(|change| change.field == "data.synchronous") {
         sync_replication::print(client, out, Some(&args.target.name)).await?;
     }
+    Ok(())
+}
+
+/// Decides about an update that waits.
+pub(super) async fn decide(
+    client: &Client,
+    out: &Out,
+    name: Name,
+    decision: UpdateDecision,
+) -> CliResult<()> {
+    away::confirm(client, out, &name).await?;
+    client.request(&DecideUpdate { name: name.clone(), decision }).await?;
+
+    out.done(&match decision {
+        UpdateDecision::Back => format!("taking {name} back to the previous version"),
+        UpdateDecision::Wait => format!("waiting another 30 minutes for {name}"),
+        UpdateDecision::Keep => format!("keeping the new version of {name}, once it has started"),
+    });
     Ok(())
 }
 
@@ -183,6 +204,7 @@ async fn wait_for_update(
 ) -> CliResult<()> {
     let start = Instant::now();
     let mut last_progress = String::new();
+    let mut wait_text = WaitText::default();
 
     loop {
         let pending = match latest(client, name).await?.state {
@@ -212,6 +234,9 @@ async fn wait_for_update(
             None => format!("the new version of {name} is being checked"),
         };
 
+        if let Some(wait) = agents.iter().find_map(|agent| agent.wait.as_ref()) {
+            wait_text.print(out, wait);
+        }
         if limit.is_some_and(|limit| start.elapsed() >= limit) {
             return Err(CliError::TimedOut(format!("timed out: {progress}")));
         }

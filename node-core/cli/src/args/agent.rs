@@ -29,7 +29,9 @@ use data::DataArgs;
 use place::PlacementArgs;
 
 pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
-pub(crate) use update::{ImagesArgs, RollbackArgs, SetAgentArgs, UpdateTarget, UpdateVerb};
+pub(crate) use update::{
+    DecideArgs, ImagesArgs, RollbackArgs, SetAgentArgs, UpdateTarget, UpdateVerb,
+};
 
 /// Group of the arguments of `covey start` that state what to run.
 const RUNTIME: &str = "runtime";
@@ -165,6 +167,8 @@ pub(crate) enum AgentVerb {
         #[arg(value_name = "AGENT")]
         name: Name,
     },
+    /// Decide about an update whose new version doesn't answer
+    Decide(DecideArgs),
     /// List the tools of MCP servers
     Tools {
         /// Name of the agent. Default: all

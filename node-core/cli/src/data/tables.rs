@@ -86,6 +86,7 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
             SnapshotStanding::Conflict => "conflict",
             SnapshotStanding::LastSeconds => "conflict (last seconds)",
             SnapshotStanding::Unreplicated => "unreplicated changes",
+            SnapshotStanding::FailedUpdate => "failed update",
             SnapshotStanding::Removed => "removed agent",
             SnapshotStanding::Superseded => "other history",
         };

@@ -17,6 +17,7 @@ use covey_adoption::{
     ReleasePreview, ReleaseStack, StartImport,
 };
 use covey_import::{ImportNeed, ImportPlan, ImportedAgent};
+use covey_node::control::ListAgents;
 use covey_types::Name;
 use serde_json::json;
 use tokio::time::sleep;
@@ -29,6 +30,7 @@ use crate::{
     data::tables::size,
     out::{Out, table},
     text::NodeNameTable,
+    wait::WaitText,
 };
 
 /// Interval at which the progress is read; most steps take about a second.
@@ -303,10 +305,19 @@ pub(super) async fn with_progress<T>(
     let report = async {
         // The step and tenth that were last printed for each stack, so that no line is repeated.
         let mut shown = BTreeMap::new();
+        let mut waits = BTreeMap::<Name, WaitText>::new();
         loop {
             sleep(PROGRESS_INTERVAL).await;
             // Progress is only informative, so a failed request must not end the work.
             let reports = client.request(&GetStackProgress {}).await.unwrap_or_default();
+
+            for agent in client.request(&ListAgents {}).await.unwrap_or_default() {
+                if let Some(wait) = &agent.wait
+                    && stacks.contains(&agent.replica_of.as_ref().unwrap_or(&agent.id))
+                {
+                    waits.entry(agent.id.clone()).or_default().print(out, wait);
+                }
+            }
 
             for progress in reports.iter().filter(|progress| stacks.contains(&&progress.name)) {
                 let tenths = progress.bytes.and_then(|(done, all)| (done * 10).checked_div(all));

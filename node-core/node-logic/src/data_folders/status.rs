@@ -60,6 +60,8 @@ pub struct DataConflict {
     pub is_unreplicated: bool,
     /// `true` if a person has set the changes aside by a rollback.
     pub is_undone: bool,
+    /// `true` if a failed update made the changes, before any client could reach it.
+    pub is_unused: bool,
 }
 
 /// Details of an agent that cannot start, because an offline node may have its newest data.
@@ -136,9 +138,10 @@ pub(super) fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataCo
     let is_undone = lineage
         .head()
         .is_some_and(|head| head.precedence.undone.contains(&snapshot.change));
+    let is_unused = lineage.is_unused_trial(snapshot);
 
     let StoredSnapshot { snapshot, nodes } = stored_snapshot(snapshot, lineage);
-    DataConflict { snapshot, nodes, is_minor, is_unreplicated, is_undone }
+    DataConflict { snapshot, nodes, is_minor, is_unreplicated, is_undone, is_unused }
 }
 
 /// Returns the confirmation of the primary's folder, if the primary is online and the folder open.

@@ -326,6 +326,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         SharedKey::Spec(_)
         | SharedKey::SpecVersion(..)
         | SharedKey::Update(_)
+        | SharedKey::UpdateDecision(_)
         | SharedKey::RemovedData(_)
         | SharedKey::Intent(_)
         | SharedKey::Scheduling(_)
@@ -354,6 +355,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // The node that runs an instance reports whether its update worked, and how well it runs.
         SharedKey::UpdatePass(_)
         | SharedKey::UpdateFailure(_)
+        | SharedKey::UnusedTrials(_)
         | SharedKey::ProvenHost(_)
         | SharedKey::StoppedServices(_) => Role::Worker,
 

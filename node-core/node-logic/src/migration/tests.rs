@@ -141,6 +141,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
         exit_times: Vec::new(),
         crash_epoch: Epoch(0),
         service_fault: None,
+        wait: None,
         needs_data_folder: false,
         lease: covey_types::agent::StackLease::Unlimited,
         last_exit: None,

@@ -45,6 +45,7 @@ impl Command {
             | Self::UpdateAgent { .. }
             | Self::UpdateAgentWithSecrets { .. }
             | Self::FixImages { .. }
+            | Self::DecideUpdate { .. }
             | Self::StopAgent { .. }
             | Self::RestartAgent { .. }
             | Self::ResumeAgent { .. }
@@ -264,6 +265,7 @@ impl Node {
             Command::RollBackWithData { spec, replacements, secrets } => {
                 self.roll_back_with_data(actor, *spec, replacements, secrets)?;
             }
+            Command::DecideUpdate { name, decision } => self.decide_update(name, decision)?,
             Command::ReportDataFailure { name, reason } => {
                 DataService::report_failure(name, &reason, local_view!(self), &mut self.out);
             }
@@ -429,6 +431,9 @@ impl Node {
 
         if order.replace {
             self.check_edit_keeps_address(&order.spec)?;
+        }
+        if order.replace && !order.restores_data {
+            self.check_no_open_question(&order.spec.name)?;
         }
 
         self.run_supervision(actor, order, Supervision::start_agent)

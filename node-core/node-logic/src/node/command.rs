@@ -11,7 +11,10 @@ use std::{
 
 use covey_types::{
     address::AddressUse,
-    agent::{AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ServiceImages},
+    agent::{
+        AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ServiceImages,
+        wait::UpdateDecision,
+    },
     audience::Audience,
     certificate::Role,
     event::{AppEvent, EventClass, EventKind},
@@ -80,6 +83,8 @@ pub enum Command {
     /// Records exactly which images an agent runs, without restarting it. The agent must belong to
     /// the member that issues the command. Does nothing during an update.
     FixImages { name: Name, images: ServiceImages },
+    /// Decides about the update of an agent that is still on trial.
+    DecideUpdate { name: Name, decision: UpdateDecision },
     /// Moves an agent to a node; `None` leaves the choice to the placement strategy.
     MoveAgent { name: Name, to: Option<NodeId> },
     /// Stops an agent and deletes its specification.

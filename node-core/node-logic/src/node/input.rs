@@ -17,6 +17,7 @@ use covey_types::{
     address::AddressReport,
     agent::{
         AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements, probe::ProbeStatus,
+        wait::StartProgress,
     },
     domain::RecordFinding,
     event::EventRecord,
@@ -206,6 +207,8 @@ pub enum Input {
     ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
     /// Probes of an instance on this node, reported about once a second.
     Probes { name: Name, epoch: Epoch, probes: Vec<ProbeStatus> },
+    /// Progress of an instance on this node that is not ready yet; reported with every sample.
+    StartProgress { name: Name, epoch: Epoch, progress: StartProgress },
     /// Services of a project on this node that a person has stopped; reported with every sample.
     StoppedServices { name: Name, epoch: Epoch, services: BTreeSet<String> },
 }

@@ -294,11 +294,15 @@ impl Node {
             Input::Unmet(unmet) => self.on_unmet(unmet),
             Input::Images { name, finding } => self.on_images(name, finding),
             Input::Probes { name, epoch, probes } => {
+                self.supervision.on_trial_probes(&name, epoch, &probes);
                 self.supervision.on_probes(&name, epoch, probes, &mut self.out);
             }
             Input::ProjectHealth { name, epoch, health } => {
                 self.supervision
                     .on_project_health(now, &name, epoch, health, &mut self.out);
+            }
+            Input::StartProgress { name, epoch, progress } => {
+                self.supervision.on_start_progress(&name, epoch, progress);
             }
             Input::StoppedServices { name, epoch, services } => {
                 self.supervision.on_stopped_services(

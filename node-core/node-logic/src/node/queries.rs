@@ -504,6 +504,7 @@ impl Node {
                 .map(|dependency| dependency.on.clone())
                 .collect(),
             updated: self.update_time(&spec.name),
+            wait: status.and_then(|status| self.wait_view(name, status)),
         }
     }
 

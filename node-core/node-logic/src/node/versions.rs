@@ -228,11 +228,12 @@ impl Node {
         Some(update.id.wall)
     }
 
-    /// Returns a problem for each agent whose latest update has failed, or has overwritten another.
+    /// Returns a problem for each agent whose latest update waits, failed, or overwrote another.
     pub(super) fn update_problems(&self) -> Vec<ProblemView> {
         self.specs()
             .filter_map(|spec| {
                 self.failed_update_problem(spec)
+                    .or_else(|| self.waiting_update_problem(spec))
                     .or_else(|| self.overwrite_notice(spec))
             })
             .collect()
@@ -310,9 +311,7 @@ fn failure_reason(update: Update<'_>) -> Option<String> {
 
     if update.spec.data.is_some() {
         let name = &failure.instance;
-        reason = format!(
-            "{reason}; any data that it saved is kept as a conflict (`covey data ls {name}`)"
-        );
+        reason = format!("{reason}; any data that it saved is set aside (`covey data ls {name}`)");
 
         let passed = update
             .spec

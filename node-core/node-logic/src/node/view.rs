@@ -363,6 +363,10 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub updated: Option<Wall>,
+    /// Wait for a start or an update that does not answer yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub wait: Option<super::AgentWaitView>,
 }
 
 /// Recent traffic of a service. Figures that do not apply to its kind are absent.

@@ -4,7 +4,7 @@
 //! command line and the panel give the same advice without knowing the kind of problem.
 
 use covey_types::{
-    agent::{DataLoss, SnapshotId},
+    agent::{DataLoss, SnapshotId, wait::UpdateDecision},
     ids::{Name, NodeId},
     secret::SecretName,
     time::Wall,
@@ -61,6 +61,9 @@ pub enum RemedyAction {
     /// Moves an agent.
     #[serde(rename = "agent.move")]
     MoveAgent { name: Name, to: NodeId },
+    /// Decides about an update that waits.
+    #[serde(rename = "agent.decide")]
+    DecideUpdate { name: Name, decision: UpdateDecision },
 }
 
 impl Remedy {
@@ -240,6 +243,18 @@ impl Remedy {
     pub fn move_agent(agent: &Name, to: NodeId, computer: &str) -> Self {
         let action = RemedyAction::MoveAgent { name: agent.clone(), to };
         Self::button(format!("Try on {computer}"), &format!("move {agent} {}", to.short()), action)
+    }
+
+    /// Decides about an update that waits.
+    #[must_use]
+    pub fn decide_update(agent: &Name, decision: UpdateDecision) -> Self {
+        let (label, word) = match decision {
+            UpdateDecision::Back => ("Go back now", "back"),
+            UpdateDecision::Wait => ("Keep waiting", "wait"),
+            UpdateDecision::Keep => ("Keep this version", "keep"),
+        };
+        let action = RemedyAction::DecideUpdate { name: agent.clone(), decision };
+        Self::button(label, &format!("agent decide {agent} {word}"), action)
     }
 
     /// Shows the snapshots of an agent.

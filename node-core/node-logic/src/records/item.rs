@@ -26,10 +26,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::records::{
     AddressRecord, AgentBackup, Alert, Amendment, BackupConfig, BackupHistory, BackupPlan,
-    CounterEntry, DataRecord, DeviceId, DeviceRecord, Discarded, Dismissal, DomainAttempts,
-    DomainCertificate, DomainConfig, Envelope, Freeze, ImageReport, InviteId, InviteRecord,
-    KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, PathReport, ProblemReceipt,
-    QuestionReceipt, RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret,
+    CounterEntry, DataRecord, DecisionRecord, DeviceId, DeviceRecord, Discarded, Dismissal,
+    DomainAttempts, DomainCertificate, DomainConfig, Envelope, Freeze, ImageReport, InviteId,
+    InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, PathReport,
+    ProblemReceipt, QuestionReceipt, RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret,
     ServiceAccessRecord, SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord,
     VariableEntry, WrappedKey, WriterId,
 };
@@ -304,6 +304,10 @@ pub enum SharedKey {
     ServiceAccess(Name),
     /// Name of the person who uses a node, or a device that was paired through that node.
     PersonName(NodeId, Option<Name>),
+    /// Latest decision of a person about an update of an agent.
+    UpdateDecision(Name),
+    /// Trials of an agent or a replica that ended before a client could reach it.
+    UnusedTrials(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -457,6 +461,10 @@ pub enum SharedValue {
     ServiceAccess(Arc<ServiceAccessRecord>),
     /// Name of a person.
     PersonName(String),
+    /// Decision of a person about an update.
+    UpdateDecision(Arc<DecisionRecord>),
+    /// Update and host of each trial that no client could reach, oldest first.
+    UnusedTrials(Arc<Vec<(Stamp, NodeId)>>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -6,7 +6,12 @@
 
 use std::sync::Arc;
 
-use covey_types::{agent::AgentSpec, event::Excerpt, hlc::Stamp, ids::Name};
+use covey_types::{
+    agent::{AgentSpec, wait::UpdateDecision},
+    event::Excerpt,
+    hlc::Stamp,
+    ids::Name,
+};
 use serde::{Deserialize, Serialize};
 
 /// Entry in the history of a specification. If an update falls back to this version, the node that
@@ -48,4 +53,12 @@ pub struct UpdateFailure {
     /// passed on a copy of the data that the agent no longer uses.
     #[serde(default)]
     pub overrides_pass: bool,
+}
+
+/// Latest decision of a person about an update.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DecisionRecord {
+    /// Stamp of the update.
+    pub of: Stamp,
+    pub decision: UpdateDecision,
 }

@@ -368,7 +368,12 @@ impl Supervision {
 
         delete_existing(target.spec.instances().map(SharedKey::Replacement), view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::UpdatePass), view.gossip, out);
-        let update_keys = [SharedKey::Update(name.clone()), SharedKey::UpdateFailure(name.clone())];
+        delete_existing(target.spec.instances().map(SharedKey::UnusedTrials), view.gossip, out);
+        let update_keys = [
+            SharedKey::UpdateDecision(name.clone()),
+            SharedKey::Update(name.clone()),
+            SharedKey::UpdateFailure(name.clone()),
+        ];
         delete_existing(update_keys.into_iter(), view.gossip, out);
 
         out.write_shared(SharedKey::Spec(name.clone()), SharedValue::Deleted);

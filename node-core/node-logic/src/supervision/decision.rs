@@ -196,10 +196,13 @@ impl DecisionInputs<'_> {
         }
 
         match self.check_running_conditions(hosted, desired) {
-            HostedDecision::Keep => match self.advance_update(hosted, desired) {
-                Decision::Nothing => self.decide_return(hosted, desired),
-                step => step,
-            },
+            HostedDecision::Keep => {
+                let decision = match self.advance_update(hosted, desired) {
+                    Decision::Nothing => self.decide_return(hosted, desired),
+                    step => step,
+                };
+                self.explain_wait(hosted, desired, decision)
+            }
             HostedDecision::Stop(reason) => Decision::Stop(reason),
             HostedDecision::Restart(reason) => Decision::Restart(reason),
         }

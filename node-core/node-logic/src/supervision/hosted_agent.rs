@@ -6,11 +6,15 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, AgentSpec, AgentStatus},
+    agent::{
+        AgentExit, AgentPhase, AgentSpec, AgentStatus, probe::ProbeStatus, wait::StartProgress,
+    },
     event::PlacementReason,
     ids::Epoch,
     time::Instant,
 };
+
+use super::trial::Trial;
 
 /// Agent hosted by this node.
 #[derive(Clone, Debug)]
@@ -26,6 +30,10 @@ pub struct HostedAgent {
     pub successor: Option<Successor>,
     /// Number of crashes on this node since the agent last recovered.
     pub crashes: u32,
+    /// Progress of the newest instance while it starts, which may be the successor.
+    pub(super) start: Option<StartProgress>,
+    /// Trial that this node has seen from its beginning.
+    pub(super) trial: Option<Trial>,
 }
 
 impl HostedAgent {
@@ -47,6 +55,8 @@ impl HostedAgent {
             running_since: None,
             successor: None,
             crashes: 0,
+            start: None,
+            trial: None,
         }
     }
 
@@ -64,6 +74,7 @@ pub struct Successor {
     pub spec: Arc<AgentSpec>,
     pub epoch: Epoch,
     pub stage: SuccessorStage,
+    pub probes: Vec<ProbeStatus>,
 }
 
 /// Stage of a [`Successor`].

@@ -20,6 +20,7 @@ mod synchronous;
 
 use covey_types::{
     agent::{AgentSpec, DataSetId, DataSnapshot, DataStart, Primary, PrimaryState, Version},
+    hlc::Stamp,
     ids::{Name, NodeId},
 };
 
@@ -30,7 +31,7 @@ use crate::{
         DesiredState, LocalView, desired_state,
         placement::{Exclusion, PlacementCandidate},
         replacement::replacing_node,
-        versions_of,
+        unused_trials, versions_of,
     },
 };
 
@@ -43,6 +44,8 @@ pub struct Lineage<'a> {
     /// Records of the members, including the last known records of absent members.
     records: Vec<(NodeId, &'a DataRecord)>,
     discarded: &'a [Discarded],
+    /// Update and host of each trial that no client could reach.
+    unused_trials: &'a [(Stamp, NodeId)],
     primary: Option<&'a Primary>,
     /// Tips on present members, of all data sets.
     tips: Vec<&'a DataSnapshot>,
@@ -95,6 +98,7 @@ impl<'a> Lineage<'a> {
             set,
             records,
             discarded: discarded(view.gossip, name),
+            unused_trials: unused_trials(view.gossip, name),
             primary,
             tips: Vec::new(),
             head: None,
@@ -109,6 +113,18 @@ impl<'a> Lineage<'a> {
         lineage.head = lineage.choose_head();
         lineage.replacing = replacing_node(name, &lineage, view);
         lineage
+    }
+
+    /// Returns `true` if a snapshot is from a trial that ended before a client could reach it.
+    pub(crate) fn is_unused_trial(&self, snapshot: &DataSnapshot) -> bool {
+        let Some(trial) = snapshot.trial else { return false };
+
+        // After a takeover from an older copy, the snapshot also has changes from before the trial
+        // that the head lacks.
+        self.unused_trials.contains(&(trial.update, snapshot.node))
+            && self.head.is_some_and(|head| {
+                head.version.may_descend_from(&snapshot.version.up_to(trial.position))
+            })
     }
 
     /// Returns the tip of the agent's data set that prevails over the others.

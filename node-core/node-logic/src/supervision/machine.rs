@@ -314,7 +314,11 @@ impl Supervision {
             InternalEvent::SharedChanged(SharedKey::UpdatePass(instance)) => {
                 self.on_pass(instance, view, out);
             }
-            InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
+            InternalEvent::SharedChanged(
+                SharedKey::Intent(name)
+                | SharedKey::Amendment(name)
+                | SharedKey::UpdateDecision(name),
+            ) => {
                 self.schedule_evaluation(name, view.gossip);
             }
             InternalEvent::SharedChanged(
@@ -527,7 +531,7 @@ impl Supervision {
             }
             Decision::Renew(Some((spec, serial))) => self.renew(now, name, spec, serial, out),
             Decision::Renew(None) => self.stop(now, name, StopReason::Outdated, out),
-            Decision::Update(step) => self.execute_update(now, name, step, out),
+            Decision::Update(step) => self.execute_update(now, name, step, gossip, out),
             Decision::Finish => amend(gossip, name, |amendment| amendment.finished = true, out),
             Decision::Start { spec, serials, rule, lost } => {
                 out.log(LogEntry::Placed { name: name.clone(), rule, lost });

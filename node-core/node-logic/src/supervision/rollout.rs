@@ -8,7 +8,11 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, AgentSpec, ServiceStatus, image::UpdateMode},
+    agent::{
+        AgentExit, AgentPhase, AgentSpec, ServiceStatus,
+        image::UpdateMode,
+        wait::{AgentWait, UpdateDecision, WaitPlan},
+    },
     hlc::Stamp,
     ids::Name,
     time::Instant,
@@ -22,6 +26,7 @@ use crate::{
         decision::Decision,
         needs_restart,
         start_failure::start_failure,
+        trial::failed_check,
         update::{FailedTrial, may_share_node},
     },
 };
@@ -47,6 +52,8 @@ pub(super) enum UpdateStep {
     Pass(Stamp),
     /// Ends the update.
     Fail(FailedTrial),
+    /// Publishes the wait for the instance, or its end.
+    Explain(Option<Box<AgentWait>>),
 }
 
 impl DecisionInputs<'_> {
@@ -57,6 +64,12 @@ impl DecisionInputs<'_> {
         desired: &DesiredState<'_>,
     ) -> Option<Decision> {
         let update = self.trial_of(desired)?;
+        let wait = self.trial_wait(hosted, desired, &update);
+        if let Some(reason) = self.reason_to_go_back(hosted, &update, wait.as_ref()) {
+            return Some(Decision::Update(UpdateStep::Fail(
+                update.verdict(&desired.name, &reason),
+            )));
+        }
         if needs_restart(&hosted.spec, desired.spec) {
             // This instance still runs another version.
             return None;
@@ -64,11 +77,9 @@ impl DecisionInputs<'_> {
 
         let exit = hosted.status.last_exit.as_ref();
         // A service that was stopped by hand, say by a backup script, does not fail the trial.
-        let fault = hosted
-            .status
-            .service_fault
-            .as_deref()
-            .filter(|text| !text.contains(ServiceStatus::BY_HAND));
+        let fault = hosted.status.service_fault.as_deref().filter(|text| {
+            !text.contains(ServiceStatus::BY_HAND) && failed_check(hosted).is_none()
+        });
 
         let step = match hosted.status.phase {
             AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating
@@ -80,6 +91,7 @@ impl DecisionInputs<'_> {
                 if hosted
                     .running_since
                     .is_some_and(|since| self.has_run_long_enough(since))
+                    && wait.is_none()
                     && !self.is_in_extended_trial(hosted, &update) =>
             {
                 UpdateStep::Pass(update.id)
@@ -99,6 +111,49 @@ impl DecisionInputs<'_> {
         };
 
         Some(Decision::Update(step))
+    }
+
+    /// Returns the reason to end an update whose new version has not crashed.
+    fn reason_to_go_back(
+        &self,
+        hosted: &HostedAgent,
+        update: &Update<'_>,
+        wait: Option<&AgentWait>,
+    ) -> Option<String> {
+        if matches!(update.decision(), Some((UpdateDecision::Back, _))) {
+            // A replica that awaits its turn leaves the verdict to the one that knows the reason.
+            return match wait {
+                Some(wait) => Some(wait.reason.as_str().to_owned()),
+                None if update.pending().first() == Some(&hosted.spec.name) => {
+                    Some("cancelled on request".to_owned())
+                }
+                None => None,
+            };
+        }
+
+        // The runner ends a start that has timed out, and adds the last output to its reason.
+        let wait = wait.filter(|wait| wait.is_probe || failed_check(hosted).is_some())?;
+        let is_due = wait.plan == WaitPlan::GoBack && wait.until? <= self.view.now.wall;
+        is_due.then(|| wait.reason.as_str().to_owned())
+    }
+
+    /// Replaces a decision that does nothing by the publication of a changed wait.
+    pub(super) fn explain_wait(
+        &self,
+        hosted: &HostedAgent,
+        desired: &DesiredState<'_>,
+        decision: Decision,
+    ) -> Decision {
+        if !matches!(decision, Decision::Nothing | Decision::Wait) {
+            return decision;
+        }
+
+        let wait = self.wait_to_publish(hosted, desired);
+        if wait == hosted.status.wait {
+            decision
+        } else {
+            Decision::Update(UpdateStep::Explain(wait))
+        }
     }
 
     /// Fails an update if no node can run the new version. Only the node that tried last reports
@@ -123,7 +178,7 @@ impl DecisionInputs<'_> {
     ) -> Decision {
         let new_spec = desired.instance_spec();
         if let Some(successor) = &hosted.successor {
-            return self.decide_successor(successor, new_spec, desired);
+            return self.decide_successor(hosted, successor, new_spec, desired);
         }
 
         let is_on_trial = self.trial_of(desired).is_some();
@@ -171,6 +226,7 @@ impl DecisionInputs<'_> {
     /// Returns the next step for an instance whose successor has already been started.
     fn decide_successor(
         &self,
+        hosted: &HostedAgent,
         successor: &Successor,
         new_spec: Arc<AgentSpec>,
         desired: &DesiredState<'_>,
@@ -182,7 +238,10 @@ impl DecisionInputs<'_> {
 
         let step = match (&successor.stage, self.trial_of(desired)) {
             (SuccessorStage::Starting, _) => return Decision::Nothing,
-            (SuccessorStage::Running(since), Some(_)) if !self.has_run_long_enough(*since) => {
+            (SuccessorStage::Running(since), Some(update))
+                if !self.has_run_long_enough(*since)
+                    || self.trial_wait(hosted, desired, &update).is_some() =>
+            {
                 return Decision::Wait;
             }
             (SuccessorStage::Running(_), _) => UpdateStep::Switch,

@@ -8,7 +8,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, BeforeUpdate, DataStart, Runtime},
+    agent::{AgentSpec, BeforeUpdate, DataStart, Runtime, wait::UpdateDecision},
     event::{EventKind, Excerpt},
     hlc::Stamp,
     ids::Name,
@@ -95,6 +95,19 @@ impl<'a> Update<'a> {
             Some(&**failure)
         } else {
             None
+        }
+    }
+
+    /// Returns the latest decision of a person about this update, and its time.
+    pub(crate) fn decision(&self) -> Option<(UpdateDecision, Wall)> {
+        let key = SharedKey::UpdateDecision(self.spec.name.clone());
+        let shared = self.gossip.shared();
+
+        match shared.get(&key)? {
+            SharedValue::UpdateDecision(record) if record.of == self.id => {
+                Some((record.decision, shared.stamp(&key)?.wall))
+            }
+            _ => None,
         }
     }
 

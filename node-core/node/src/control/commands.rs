@@ -72,6 +72,9 @@ crate::commands! {
     "agent.rollback" update::roll_back: RollBackAgent => Vec<FieldChange>,
         Operator T1 "Roll an agent back" "Return to an earlier version of an agent, with its \
         present data or that from before the update." ["undo", "revert", "previous"];
+    "agent.decide" update::decide: DecideUpdate => (),
+        Operator T1 "Decide about an update" "Go back, keep waiting, or keep a new version that \
+        does not answer." ["cancel", "stuck", "wait"];
     "agent.pull" image::pull: PullAgentImages => Vec<FieldChange>,
         Operator T1 "Update the images of an agent" "Pull the newest images under the tags of an \
         agent, and update it to them." ["upgrade", "docker", "latest", "digest"];

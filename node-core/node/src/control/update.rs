@@ -16,6 +16,7 @@ use covey_types::{
         AgentSpec, Runtime, SpecError,
         difference::{self, FieldChange},
         image::ServiceImages,
+        wait::UpdateDecision,
     },
 };
 use serde::{Deserialize, Serialize};
@@ -57,6 +58,19 @@ pub struct RollBackAgent {
     /// `true` also restores the data as that version left it. The newer data is not deleted, but is
     /// kept as a conflicting snapshot.
     pub with_data: Option<bool>,
+}
+
+/// Decides about an update whose new version does not answer yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct DecideUpdate {
+    pub name: Name,
+    pub decision: UpdateDecision,
+}
+
+pub(super) async fn decide(control: &Control, request: DecideUpdate) -> ApiResult<()> {
+    let DecideUpdate { name, decision } = request;
+    control.execute(Command::DecideUpdate { name, decision }).await
 }
 
 pub(super) async fn history(

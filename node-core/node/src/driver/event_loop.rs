@@ -561,6 +561,10 @@ impl Driver {
         for HealthReport { name, epoch, health } in self.parts.host.project_health() {
             self.handle(Input::ProjectHealth { name, epoch, health }).await;
         }
+        for (name, epoch, progress) in self.parts.host.start_progress() {
+            self.parts.host.hold_start(&name, epoch, self.node.holds_start(&name));
+            self.handle(Input::StartProgress { name, epoch, progress }).await;
+        }
         for StoppedServicesReport { name, epoch, services } in self.parts.host.stopped_services() {
             self.handle(Input::StoppedServices { name, epoch, services }).await;
         }

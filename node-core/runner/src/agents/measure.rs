@@ -4,12 +4,12 @@
 //! node reads the meters through these methods. A *project* is a stack: an agent whose containers,
 //! its *services*, come from a compose file.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::atomic::Ordering};
 
 use covey_node_logic::metrics::Histogram;
 use covey_types::{
     Epoch, Name,
-    agent::{AgentKind, ProjectHealth, ServiceStatus},
+    agent::{AgentKind, ProjectHealth, ServiceStatus, wait::StartProgress},
 };
 
 use super::{Host, InstanceRuntime};
@@ -147,6 +147,29 @@ impl Host {
         }
 
         projects
+    }
+
+    /// Returns the progress of each instance whose start timeout is running.
+    #[must_use]
+    pub fn start_progress(&self) -> Vec<(Name, Epoch, StartProgress)> {
+        let mut starts = Vec::new();
+        for agent in self.table.all() {
+            let instance = &agent.instance;
+            if let Some(progress) = instance.start_progress.lock().clone() {
+                starts.push((instance.name.clone(), instance.epoch, progress));
+            }
+        }
+
+        starts
+    }
+
+    /// Sets whether an instance may keep starting after its start timeout.
+    pub fn hold_start(&self, name: &Name, epoch: Epoch, is_held: bool) {
+        if let Some(agent) = self.table.latest(name)
+            && agent.instance.epoch == epoch
+        {
+            agent.instance.is_start_held.store(is_held, Ordering::Release);
+        }
     }
 
     /// Returns the status of each service of a stack on this node; empty until its containers

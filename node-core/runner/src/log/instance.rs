@@ -164,13 +164,14 @@ impl InstanceLog {
     }
 
     /// Returns the last lines that the agent wrote in this instance, for its [`AgentExit`].
+    /// The writer of a service returns only the lines of that service.
     pub(crate) fn last_lines(&self) -> Vec<String> {
         let ring = self.ring.lock();
         let mut tail = Vec::new();
         let mut free_bytes = AgentExit::MAX_TAIL_LEN;
 
         for line in ring.lines.iter().rev().take(ring.instance_line_count) {
-            if line.stream == LogStream::Host {
+            if line.stream == LogStream::Host || !line.text.starts_with(&self.prefix) {
                 continue;
             }
             if tail.len() == AgentExit::MAX_TAIL_LINES || line.text.len() > free_bytes {
@@ -284,6 +285,16 @@ mod tests {
             .collect();
         assert_eq!(disk.matches(r#""token ***""#).count(), 2, "{disk}");
         assert!(!disk.contains("corr"), "{disk}");
+    }
+
+    #[test]
+    fn tail_of_a_service_has_no_lines_of_another() {
+        let (logs, _name, log, _folder) = log();
+        log.for_service("web").write(LogStream::Stderr, "bad port".to_owned());
+        log.for_service("db").write(LogStream::Stderr, "shut down".to_owned());
+
+        assert_eq!(log.for_service("web").last_lines(), ["[web] bad port"]);
+        logs.close();
     }
 
     /// The tail is part of the agent's status, which is gossiped to every node and must fit into

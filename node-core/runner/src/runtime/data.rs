@@ -218,7 +218,7 @@ impl InstanceFolder {
 
         if let Some(log) = self.log.get() {
             let text = "restored its data folder to the state before the update; any writes since \
-                        then are kept as a conflict";
+                        then are set aside";
             log.write(LogStream::Host, text.to_owned());
         }
 

@@ -14,7 +14,7 @@ use std::{
 
 use covey_types::{
     Epoch, Name,
-    agent::{AgentKind, AgentLimits, AgentSpec, ExitReason, ProjectHealth},
+    agent::{AgentKind, AgentLimits, AgentSpec, ExitReason, ProjectHealth, wait::StartProgress},
 };
 use parking_lot::Mutex;
 use tokio::{
@@ -57,6 +57,12 @@ pub(crate) struct Instance {
     project: OnceLock<Arc<dyn ContainerGroup>>,
     /// `true` while a project waits for a data folder.
     pub(crate) needs_data_folder: AtomicBool,
+    /// Service whose failure has ended a project.
+    pub(crate) failed_service: OnceLock<String>,
+    /// Progress of the start, while its timeout is running.
+    pub(crate) start_progress: Mutex<Option<StartProgress>>,
+    /// `true` while the node lets the start go on beyond its timeout.
+    pub(crate) is_start_held: AtomicBool,
     workload: Mutex<Option<Workload>>,
     /// Set once the instance rejects calls.
     stopping: AtomicBool,
@@ -98,6 +104,9 @@ impl Instance {
             ports: OnceLock::new(),
             project: OnceLock::new(),
             needs_data_folder: AtomicBool::new(false),
+            failed_service: OnceLock::new(),
+            start_progress: Mutex::default(),
+            is_start_held: AtomicBool::new(false),
             workload: Mutex::default(),
             stopping: AtomicBool::new(false),
             requests_until: Mutex::default(),

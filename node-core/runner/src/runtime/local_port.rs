@@ -111,6 +111,14 @@ impl LocalPort {
         }
     }
 
+    /// Describes a server at `address` that has not passed the check.
+    pub(crate) fn silence(&self, address: &str) -> String {
+        match &self.health.path {
+            Some(path) => format!("GET {path} fails at {address}"),
+            None => format!("nothing listens at {address}"),
+        }
+    }
+
     /// Returns `true` if the check requests a path.
     pub(crate) fn has_path(&self) -> bool {
         self.health.path.is_some()

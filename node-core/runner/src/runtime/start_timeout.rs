@@ -45,6 +45,11 @@ impl PendingStarts {
 }
 
 impl ProgramStart {
+    /// Returns the rest of the timeout at the last call of [`Self::is_overdue`].
+    pub(crate) fn remaining(&self) -> Duration {
+        self.remaining
+    }
+
     /// Subtracts the program's share of the time since the last call from the timeout. Returns
     /// `true` once the timeout has elapsed.
     pub(crate) fn is_overdue(&mut self) -> bool {

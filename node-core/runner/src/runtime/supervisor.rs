@@ -4,9 +4,12 @@
 //! or ports signal, an order of the host, and the timeouts of the start and of calls. It only
 //! returns a `Verdict`; the runtime then does the stopping or killing.
 
-use std::{pin::pin, time::Duration};
+use std::{pin::pin, sync::atomic::Ordering, time::Duration};
 
-use covey_types::agent::{ExitReason, LogStream, Runtime};
+use covey_types::agent::{
+    ExitReason, LogStream, Runtime,
+    wait::{ClientAccess, StartProgress},
+};
 use tokio::{
     sync::{mpsc, oneshot},
     time,
@@ -115,6 +118,7 @@ impl Supervisor {
         let Some(ready) = self.ready.take() else { return };
 
         self.start = None;
+        *context.instance.start_progress.lock() = None;
         context.mailbox.open();
         started();
 
@@ -129,10 +133,12 @@ impl Supervisor {
             if context.mailbox.is_overdue(Duration::from_millis(limit_ms)) {
                 return Some(ExitReason::OverTime { limit_ms });
             }
-        } else if let Some(start) = &mut self.start
-            && start.is_overdue()
-        {
-            return Some(ExitReason::NotStarted { error: describe_timeout(context) });
+        } else if let Some(start) = &mut self.start {
+            let instance = context.instance;
+            if start.is_overdue() && !instance.is_start_held.load(Ordering::Acquire) {
+                return Some(ExitReason::NotStarted { error: describe_timeout(context) });
+            }
+            *instance.start_progress.lock() = Some(start_progress(context, start.remaining()));
         }
 
         None
@@ -196,6 +202,28 @@ pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> Exit
 
     let error = last_line.unwrap_or_else(|| "a program that it starts is missing".to_owned());
     ExitReason::CannotRun { error }
+}
+
+/// Describes a start whose timeout ends after `left`.
+fn start_progress(context: RunContext<'_>, left: Duration) -> StartProgress {
+    let instance = context.instance;
+    if let Some(progress) = instance.project().and_then(|project| project.start_progress(left)) {
+        return progress;
+    }
+
+    let silences: Vec<_> = instance
+        .ports()
+        .iter()
+        .map(|port| port.local.silence(&format!("port {}", port.own_number())))
+        .collect();
+    let reason = if context.spec.reads_input() {
+        "it has not answered `initialize`".to_owned()
+    } else if silences.is_empty() {
+        "it is starting".to_owned()
+    } else {
+        silences.join(", or ")
+    };
+    StartProgress { reason, left, check_left: None, access: ClientAccess::Unknown }
 }
 
 /// Describes a program that did not start in time, and the remedies.

@@ -6,10 +6,11 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Debug,
     sync::Arc,
+    time::Duration,
 };
 
 use covey_types::{
-    agent::{ProjectHealth, ServiceAction, ServiceStatus},
+    agent::{ProjectHealth, ServiceAction, ServiceStatus, wait::StartProgress},
     exec::{ExecCommand, ExecInput, ExecOutput},
 };
 use futures::future::BoxFuture;
@@ -55,6 +56,9 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
 
     /// Returns the health of all services together.
     fn health(&self) -> ProjectHealth;
+
+    /// Describes a start whose timeout ends after `left`; `None` if all services are ready.
+    fn start_progress(&self, left: Duration) -> Option<StartProgress>;
 
     /// Returns the status of each service.
     fn statuses(&self) -> BTreeMap<String, ServiceStatus>;

@@ -148,7 +148,8 @@ impl Version {
     }
 
     /// Returns this version without the changes after `position`, as the base for a new branch.
-    pub(super) fn up_to(&self, position: u64) -> Self {
+    #[must_use]
+    pub fn up_to(&self, position: u64) -> Self {
         let counts = self
             .changes()
             .map(|change| (change.writer, change.count.min(position)));

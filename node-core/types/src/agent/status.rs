@@ -13,6 +13,7 @@ use crate::{
     agent::{
         StackLease,
         probe::{ProbeState, ProbeStatus},
+        wait::AgentWait,
     },
     ansi,
     excerpt::Excerpt,
@@ -55,6 +56,9 @@ pub struct AgentStatus {
     /// Probes of the instance's ports, made on its own computer.
     #[serde(default)]
     pub probes: Vec<ProbeStatus>,
+    /// Wait for this instance, or for the new version that starts beside it.
+    #[serde(default)]
+    pub wait: Option<Box<AgentWait>>,
 }
 
 impl AgentStatus {

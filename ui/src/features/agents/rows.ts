@@ -159,6 +159,7 @@ export function describeNodes({ agents }: AgentGroup, nodeName: (id: string) => 
 
 function detailsOf(agent: AgentView): string {
   const status = statusOf(agent);
+  if (agent.wait !== undefined) return agent.wait.reason;
   if (status === "running") return agent.capabilities.join(", ") || runtimeLabel(agent.runtime);
   if (status === "unplaced" && agent.waiting.length > 0) return agent.waiting.join("; ");
   const hasEnded = ["failed", "backing_off", "unhealthy"].includes(status);

@@ -82,10 +82,11 @@
     {/if}
   </div>
   {#snippet footer()}
-    {#if snapshot.standing === "removed"}
+    {#if snapshot.standing === "removed" || snapshot.standing === "failed_update"}
+      {@const source = snapshot.standing === "removed" ? "removed agent" : "failed update"}
       <Confirm
         action="Discard for good"
-        sentence="Deletes the data of the removed agent on all computers. This cannot be undone."
+        sentence="Deletes the data of the {source} on all computers. This cannot be undone."
         line={commandLineOf("data.discard", name, shortSnapshot(id))}
         onconfirm={() => {
           void discard(name, id);

@@ -70,7 +70,7 @@
     return {
       tone,
       label: view.node === null ? label : `${label} on ${cluster.nodeName(view.node)}`,
-      detail: view.waiting[0] ?? (exit ? exitCause(exit.reason) : undefined),
+      detail: view.wait?.reason ?? view.waiting[0] ?? (exit ? exitCause(exit.reason) : undefined),
     };
   });
 

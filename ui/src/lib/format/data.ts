@@ -11,6 +11,7 @@ export const SNAPSHOT_STATUSES = {
   conflict: "Conflict",
   last_seconds: "Last seconds",
   unreplicated: "Unreplicated changes",
+  failed_update: "Failed update",
   removed: "Removed agent",
   superseded: "Other history",
 } as const satisfies Record<SnapshotStanding, string>;

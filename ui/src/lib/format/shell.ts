@@ -12,6 +12,7 @@ const LINES = {
   "agent.restart": `covey restart NAME`,
   "agent.move": `covey move NAME NODE`,
   "agent.rollback": `covey rollback NAME VERSION`,
+  "agent.decide": `covey agent decide NAME back`,
   "agent.pull": `covey pull NAME`,
   "agent.check_images": `covey agent images NAME --check`,
   "agent.set_updates": `covey agent images NAME --updates automatic`,

@@ -702,7 +702,13 @@ depends_on?: Array<string>,
 /**
  * Time at which the version in effect was written; `None` if it came without an update.
  */
-updated?: number, };
+updated?: number, wait?: AgentWaitView, };
+
+export type AgentWaitView = { reason: string, next: NextStep, remedies: Array<Remedy>, };
+
+export type UpdateDecision = "back" | "wait" | "keep";
+
+export type DecideUpdate = { name: string, decision: UpdateDecision, };
 
 /**
  * Alert rule; its thresholds are settings.
@@ -9022,7 +9028,7 @@ snapshot_taken: number | null, };
 /**
  * Effect of a button: it opens a page of the panel, or runs a command of the control interface.
  */
-export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
+export type RemedyAction = { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } } | { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
 
 /**
  * Error with which an agent answered a call, as in JSON-RPC 2.0.
@@ -10838,7 +10844,7 @@ export type DataLoss = "unknown" | { "at_most": { seconds: number, } } | "replic
 /**
  * Relation of a snapshot to the agent's current data.
  */
-export type SnapshotStanding = "newest" | "earlier" | "conflict" | "last_seconds" | "unreplicated" | "removed" | "superseded";
+export type SnapshotStanding = "newest" | "earlier" | "conflict" | "last_seconds" | "unreplicated" | "failed_update" | "removed" | "superseded";
 
 /**
  * Snapshot of a data folder: all files as of one instant.
@@ -12609,6 +12615,7 @@ export type Commands = {
   "agent.unsent_edits": { args: GetUnsentEdits; reply: UnsentEdits | null };
   "agent.update": { args: UpdateAgent; reply: Array<FieldChange> };
   "agent.history": { args: GetAgentHistory; reply: Array<SpecVersionView> };
+  "agent.decide": { args: DecideUpdate; reply: null };
   "agent.rollback": { args: RollBackAgent; reply: Array<FieldChange> };
   "agent.pull": { args: PullAgentImages; reply: Array<FieldChange> };
   "agent.images": { args: GetAgentImages; reply: ImagesView };
@@ -12942,6 +12949,7 @@ export const COMMANDS = [
   {"description":"Change the specification of an agent; the previous version returns if the new one fails.","keywords":["set","change","upgrade","scale"],"name":"agent.update","role":"operator","tier":"t1","title":"Update an agent"},
   {"description":"List the last ten specifications of an agent, with their differences.","keywords":["revisions","changes","diff"],"name":"agent.history","role":"observer","tier":"read","title":"List the versions of an agent"},
   {"description":"Return to an earlier version of an agent, with its present data or that from before the update.","keywords":["undo","revert","previous"],"name":"agent.rollback","role":"operator","tier":"t1","title":"Roll an agent back"},
+  {"description":"Go back, keep waiting, or keep a new version that does not answer.","keywords":["cancel","stuck","wait"],"name":"agent.decide","role":"operator","tier":"t1","title":"Decide about an update"},
   {"description":"Pull the newest images under the tags of an agent, and update it to them.","keywords":["upgrade","docker","latest","digest"],"name":"agent.pull","role":"operator","tier":"t1","title":"Update the images of an agent"},
   {"description":"List the images of an agent, and their updates.","keywords":["docker","outdated","tags"],"name":"agent.images","role":"observer","tier":"read","title":"List the images of an agent"},
   {"description":"Ask the registries for newer images of an agent, without downloading them.","keywords":["docker","outdated","upgrade"],"name":"agent.check_images","role":"operator","tier":"t0","title":"Look for newer images"},

@@ -11,6 +11,7 @@ const AGENT_CHANGES: readonly CommandName[] = [
   "agent.restart",
   "agent.move",
   "agent.rollback",
+  "agent.decide",
   "agent.remove",
 ];
 

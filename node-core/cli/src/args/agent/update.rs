@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
-use covey_types::{Name, agent::image::UpdateMode};
+use covey_types::{
+    Name,
+    agent::{image::UpdateMode, wait::UpdateDecision},
+};
 
 use crate::{args::pair, text::parse_span};
 
@@ -66,6 +69,20 @@ pub(crate) struct ImagesArgs {
     /// Folder or volume that an automatic update may change, although Covey can't restore it
     #[arg(long, value_name = "PATH", requires = "updates")]
     pub(crate) without_rollback: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DecideArgs {
+    /// Name of the agent
+    #[arg(value_name = "AGENT")]
+    pub(crate) name: Name,
+    /// back (to the previous version and its data), wait (30 minutes), or keep (the new version)
+    #[arg(value_parser = parse_decision)]
+    pub(crate) decision: UpdateDecision,
+}
+
+fn parse_decision(text: &str) -> Result<UpdateDecision, &'static str> {
+    serde_json::from_value(text.into()).map_err(|_| "expected back, wait or keep")
 }
 
 fn parse_mode(text: &str) -> Result<UpdateMode, &'static str> {

@@ -462,10 +462,13 @@ fn conflict_problem(
     conflicts: &[DataConflict],
     nodes: &[NodeView],
 ) -> Option<ProblemView> {
-    let worst = conflicts.iter().max_by_key(|conflict| {
-        let is_serious = !conflict.is_minor && !conflict.is_undone;
-        (is_serious, !conflict.is_unreplicated, conflict.snapshot.taken)
-    })?;
+    let worst = conflicts
+        .iter()
+        .filter(|conflict| !conflict.is_unused)
+        .max_by_key(|conflict| {
+            let is_serious = !conflict.is_minor && !conflict.is_undone;
+            (is_serious, !conflict.is_unreplicated, conflict.snapshot.taken)
+        })?;
     let node = name_of(worst.snapshot.node, nodes);
 
     if worst.is_unreplicated && !worst.is_undone {

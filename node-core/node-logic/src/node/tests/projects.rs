@@ -1,8 +1,15 @@
 //! Health of the services of a project: its problem, and the trial of an update.
 
+use std::time::Duration;
+
 use covey_types::{
-    agent::{AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Requirement, Runtime},
+    agent::{
+        AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Requirement, Runtime,
+        probe::{AnswerKind, ProbeAnswer, ProbeState, ProbeStatus, ProbeTarget},
+        wait::{ClientAccess, StartProgress, UpdateDecision},
+    },
     ids::Name,
+    time::Wall,
 };
 
 use super::TestNode;
@@ -129,6 +136,128 @@ fn full_disk_of_a_mount_is_a_problem() {
 
     let problem = node.node.problems().remove(0);
     assert!(problem.kind == ProblemKind::DiskFull && problem.text.ends_with("/srv/db"));
+}
+
+#[test]
+fn update_fails_if_a_probe_that_passed_keeps_failing() {
+    let mut node = update_that_answers_502(ProbeState::Up);
+    assert!(matches!(latest_state(&node), SpecVersionState::Updating { .. }));
+
+    node.run_for_ms(300_000);
+
+    let reason = "port 80 of the service web answers with status 502".to_owned();
+    assert_eq!(latest_state(&node), SpecVersionState::Failed { instance: shop(), reason });
+}
+
+#[test]
+fn probe_that_failed_before_does_not_hold_up_an_update() {
+    let node = update_that_answers_502(ProbeState::Down);
+
+    assert_eq!(latest_state(&node), SpecVersionState::Current);
+}
+
+#[test]
+fn slow_update_passes_if_a_person_keeps_waiting() {
+    let mut node = update_that_answers_502(ProbeState::Up);
+
+    decide(&mut node, UpdateDecision::Wait);
+    node.run_for_ms(400_000);
+    report_probe(&mut node, 200, ProbeState::Up);
+    node.run_for_ms(2_000);
+
+    assert_eq!(latest_state(&node), SpecVersionState::Current);
+    assert_eq!(node.node.agents()[0].wait, None);
+}
+
+#[test]
+fn person_may_keep_a_version_that_fails_its_probe() {
+    let mut node = update_that_answers_502(ProbeState::Up);
+
+    decide(&mut node, UpdateDecision::Keep);
+
+    assert_eq!(latest_state(&node), SpecVersionState::Current);
+}
+
+#[test]
+fn closed_port_of_an_update_shows_its_deadline_and_choices() {
+    let mut node = updating_project();
+
+    report_closed_port(&mut node);
+
+    let problems = node.node.problems();
+    let problem = problems
+        .iter()
+        .find(|it| it.kind == ProblemKind::UpdateFailed)
+        .unwrap();
+    let labels: Vec<_> = problem.remedies.iter().map(|it| it.label.as_str()).collect();
+    assert_eq!(problem.detail, "Nothing listens at port 8000 of web.");
+    assert!(problem.next.as_ref().unwrap().at.is_some(), "{problem:?}");
+    assert_eq!(labels, ["Go back now", "Keep waiting"]);
+
+    assert!(!node.node.holds_start(&shop()));
+    decide(&mut node, UpdateDecision::Wait);
+    assert!(node.node.holds_start(&shop()));
+
+    decide(&mut node, UpdateDecision::Back);
+    let reason = "nothing listens at port 8000 of web".to_owned();
+    assert_eq!(latest_state(&node), SpecVersionState::Failed { instance: shop(), reason });
+}
+
+#[test]
+fn first_start_shows_the_port_that_it_waits_for() {
+    let mut node = TestNode::start();
+    node.command(Command::StartAgent { spec: Box::new(spec("shop:1")), pin: None, replace: false });
+
+    report_closed_port(&mut node);
+
+    let wait = node.node.agents().remove(0).wait.unwrap();
+    assert!(wait.reason.contains("port 8000") && wait.remedies.is_empty(), "{wait:?}");
+}
+
+/// Returns a node on which a new version has answered 502 for longer than a plain trial.
+fn update_that_answers_502(before: ProbeState) -> TestNode {
+    let mut node = running_project();
+    report_probe(&mut node, if before == ProbeState::Up { 200 } else { 502 }, before);
+    node.run_for_ms(1_000);
+
+    node.command(Command::UpdateAgent { spec: Box::new(spec("shop:2")) });
+    node.report_exit("shop", ExitReason::Stopped);
+    node.report_started("shop");
+    report_probe(&mut node, 502, ProbeState::Pending);
+    node.run_for_ms(20_000);
+    node
+}
+
+fn report_probe(node: &mut TestNode, status: u16, state: ProbeState) {
+    let probe = ProbeStatus {
+        target: ProbeTarget { name: "web".to_owned(), port: Some(80) },
+        path: Some("/".to_owned()),
+        expected: Some(AnswerKind::Page),
+        answer: Some(ProbeAnswer::Status(status)),
+        state,
+        since: Wall(0),
+    };
+    let (name, epoch) = node.latest_instance("shop");
+    node.input(Input::Probes { name, epoch, probes: vec![probe] });
+}
+
+fn report_closed_port(node: &mut TestNode) {
+    let progress = StartProgress {
+        reason: "nothing listens at port 8000 of web".to_owned(),
+        left: Duration::from_secs(270),
+        check_left: None,
+        access: ClientAccess::Closed,
+    };
+    node.run_for_ms(30_000);
+
+    let (name, epoch) = node.latest_instance("shop");
+    node.input(Input::StartProgress { name, epoch, progress });
+    node.run_for_ms(1_000);
+}
+
+fn decide(node: &mut TestNode, decision: UpdateDecision) {
+    node.command(Command::DecideUpdate { name: shop(), decision });
+    node.run_for_ms(2_000);
 }
 
 fn running_project() -> TestNode {

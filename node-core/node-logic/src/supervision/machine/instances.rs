@@ -15,7 +15,7 @@ use covey_types::{
     DurationExt as _,
     agent::{
         AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
-        ProjectHealth, RestartPolicy, StackLease, probe::ProbeStatus,
+        ProjectHealth, RestartPolicy, StackLease, probe::ProbeStatus, wait::ClientAccess,
     },
     event::{EventKind, PlacementReason},
     ids::{Epoch, Name},
@@ -63,6 +63,10 @@ impl Supervision {
             HostReport::Started if hosted.status.phase == AgentPhase::Starting => {
                 hosted.migration = MigrationStage::None;
                 hosted.running_since = Some(now.at);
+                hosted.start = None;
+                if let Some(trial) = &mut hosted.trial {
+                    trial.access = Some(ClientAccess::Open);
+                }
                 set_phase(now, hosted, AgentPhase::Running, out);
 
                 out.internal_event(InternalEvent::AgentRunning(Arc::clone(&hosted.spec), epoch));
@@ -73,6 +77,8 @@ impl Supervision {
             HostReport::Exited(exit) => {
                 // These describe a running instance, and must not carry over to the next one.
                 hosted.status.service_fault = None;
+                hosted.status.wait = None;
+                hosted.start = None;
                 hosted.status.needs_data_folder = false;
                 hosted.status.probes.clear();
                 self.cancel_successor(name, out);
@@ -414,6 +420,7 @@ impl Supervision {
             last_exit: None,
             last_exit_at: None,
             service_fault: None,
+            wait: None,
             needs_data_folder: false,
             lease: StackLease::Unlimited,
             probes: Vec::new(),

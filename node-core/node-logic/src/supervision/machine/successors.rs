@@ -7,17 +7,26 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, ExitReason},
+    agent::{
+        AgentPhase, AgentSpec, ExitReason,
+        probe::{ProbeState, ProbeStatus},
+        wait::StartProgress,
+    },
     event::{EventKind, PlacementReason},
     ids::{Epoch, Name},
     time::{Instant, Now},
 };
 
-use super::instances::{record_exit, set_phase};
+use super::instances::{publish_status, record_exit, set_phase};
 use crate::{
-    outbox::{Effect, HostReport, InternalEvent, Outbox, StartReason, StopReason},
+    gossip::GossipState,
+    outbox::{Effect, HostReport, InternalEvent, LogEntry, Outbox, StartReason, StopReason},
     records::{SharedKey, SharedValue},
-    supervision::{Successor, SuccessorStage, Supervision, rollout::UpdateStep},
+    supervision::{
+        Successor, SuccessorStage, Supervision, Update, desired_state,
+        rollout::UpdateStep,
+        trial::{Trial, is_stack},
+    },
 };
 
 /// Replaced instance or cancelled successor that has not exited yet.
@@ -36,8 +45,11 @@ impl Supervision {
         now: Now,
         name: &Name,
         step: UpdateStep,
+        gossip: &GossipState,
         out: &mut Outbox,
     ) {
+        self.track_trial(now, name, &step, gossip, out);
+
         match step {
             UpdateStep::Adopt(spec) => {
                 if let Some(hosted) = self.hosted.get_mut(name) {
@@ -56,7 +68,12 @@ impl Supervision {
                     token: None,
                     reason: StartReason::Placed(PlacementReason::Update),
                 });
-                hosted.successor = Some(Successor { spec, epoch, stage: SuccessorStage::Starting });
+                hosted.successor = Some(Successor {
+                    spec,
+                    epoch,
+                    stage: SuccessorStage::Starting,
+                    probes: Vec::new(),
+                });
             }
             UpdateStep::CancelSuccessor => self.cancel_successor(name, out),
             UpdateStep::Switch => self.switch_to_successor(now, name, out),
@@ -66,11 +83,96 @@ impl Supervision {
                 out.write_shared(SharedKey::UpdatePass(name.clone()), value);
             }
             UpdateStep::Fail(failure) => failure.publish(out),
+            UpdateStep::Explain(wait) => {
+                if let Some(hosted) = self.hosted.get_mut(name) {
+                    if let Some(new) = &wait
+                        && hosted.status.wait.as_ref().is_none_or(|old| old.reason != new.reason)
+                    {
+                        let reason = new.reason.as_str().to_owned();
+                        out.log(LogEntry::Waits { name: name.clone(), reason });
+                    }
+
+                    hosted.status.wait = wait;
+                    publish_status(name, Some(&hosted.status), out);
+                }
+            }
         }
 
         // No event announces the next step, so look again right away and at the next sweep.
         self.dirty.insert(name.clone());
         self.waiting.insert(name.clone());
+    }
+
+    /// Begins or ends the observation of a trial, before `step` is carried out.
+    fn track_trial(
+        &mut self,
+        now: Now,
+        name: &Name,
+        step: &UpdateStep,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
+
+        let next = match step {
+            UpdateStep::Replace(_) | UpdateStep::StartSuccessor(_) => desired_state(gossip, name)
+                .and_then(|desired| Update::of(gossip, &desired.spec.name))
+                .filter(|update| update.is_on_trial(name))
+                .map(|update| Trial::begin(now.wall, &update, hosted)),
+            UpdateStep::Pass(_) | UpdateStep::Fail(_) | UpdateStep::CancelSuccessor => None,
+            UpdateStep::Adopt(_) | UpdateStep::Switch | UpdateStep::Explain(_) => return,
+        };
+
+        hosted.start = None;
+        if let Some(ended) = std::mem::replace(&mut hosted.trial, next)
+            && hosted.spec.data.is_some()
+        {
+            ended.publish_if_unused(self.me, name, gossip, out);
+        }
+    }
+
+    /// Notes the probes of an instance that is on trial.
+    pub(crate) fn on_trial_probes(&mut self, name: &Name, epoch: Epoch, probes: &[ProbeStatus]) {
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
+
+        if let Some(successor) = &mut hosted.successor {
+            if successor.epoch == epoch {
+                successor.probes = probes.to_vec();
+            }
+        } else if let Some(trial) = &mut hosted.trial
+            && hosted.status.epoch == epoch
+            && hosted.status.phase == AgentPhase::Running
+        {
+            trial.has_answered |= probes
+                .iter()
+                .any(|probe| probe.state == ProbeState::Up && probe.path.is_some());
+        }
+    }
+
+    /// Handles the runner's report on an instance that is not ready yet.
+    pub(crate) fn on_start_progress(&mut self, name: &Name, epoch: Epoch, progress: StartProgress) {
+        let Some(hosted) = self.hosted.get_mut(name) else {
+            return;
+        };
+        let is_starting = match &hosted.successor {
+            Some(successor) => successor.epoch == epoch,
+            None => hosted.status.epoch == epoch && hosted.status.phase == AgentPhase::Starting,
+        };
+        if !is_starting {
+            return;
+        }
+
+        if let Some(trial) = &mut hosted.trial
+            && is_stack(&hosted.spec)
+        {
+            trial.access = trial.access.max(Some(progress.access));
+        }
+        hosted.start = Some(progress);
+        self.dirty.insert(name.clone());
     }
 
     /// Stops the instance of an agent, and starts an instance of `spec` afterwards.
@@ -93,7 +195,7 @@ impl Supervision {
         let Some(hosted) = self.hosted.get_mut(name) else {
             return;
         };
-        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else {
+        let Some(Successor { spec, epoch, stage, probes }) = hosted.successor.take() else {
             return;
         };
         let SuccessorStage::Running(since) = stage else { return };
@@ -105,6 +207,8 @@ impl Supervision {
         hosted.spec = Arc::clone(&spec);
         hosted.running_since = Some(since);
         hosted.status.epoch = epoch;
+        hosted.status.probes = probes;
+        hosted.start = None;
         hosted.status.restarts = 0;
         hosted.status.exit_times.clear();
         set_phase(now, hosted, AgentPhase::Running, out);
@@ -127,7 +231,7 @@ impl Supervision {
         let Some(hosted) = self.hosted.get_mut(name) else {
             return;
         };
-        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else {
+        let Some(Successor { spec, epoch, stage, .. }) = hosted.successor.take() else {
             return;
         };
         if matches!(stage, SuccessorStage::Ended(_)) {

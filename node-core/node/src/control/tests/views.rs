@@ -80,6 +80,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         group: None,
         depends_on: Vec::new(),
         updated: None,
+        wait: None,
     }
 }
 

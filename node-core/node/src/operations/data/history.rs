@@ -102,7 +102,9 @@ impl KnownData {
         let id = snapshot.id();
 
         if let Some(conflict) = status.conflicts.iter().find(|stored| stored.snapshot.id() == id) {
-            return Some(if conflict.is_unreplicated {
+            return Some(if conflict.is_unused {
+                SnapshotStanding::FailedUpdate
+            } else if conflict.is_unreplicated {
                 SnapshotStanding::Unreplicated
             } else if conflict.is_minor {
                 SnapshotStanding::LastSeconds

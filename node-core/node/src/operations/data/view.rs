@@ -65,16 +65,25 @@ pub enum SnapshotStanding {
     LastSeconds,
     /// Minor conflict: what synchronous replication had not copied when a computer was lost.
     Unreplicated,
+    /// Changes of a failed update that no client could reach. They need no decision.
+    FailedUpdate,
     /// Data of a removed agent of the same name.
     Removed,
-    /// Ancestor of a `Conflict`, `LastSeconds`, `Unreplicated` or `Removed` snapshot.
+    /// Ancestor of a snapshot that stays until a person discards it.
     Superseded,
 }
 
 impl SnapshotStanding {
     /// Returns `true` for a snapshot that stays until a person discards it.
     pub(crate) fn is_undecided(self) -> bool {
-        matches!(self, Self::Conflict | Self::LastSeconds | Self::Unreplicated | Self::Removed)
+        matches!(
+            self,
+            Self::Conflict
+                | Self::LastSeconds
+                | Self::Unreplicated
+                | Self::FailedUpdate
+                | Self::Removed
+        )
     }
 }
 

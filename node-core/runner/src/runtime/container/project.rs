@@ -9,6 +9,7 @@
 //!
 //! A *standalone* project is an agent with a single container. Any other project is a *stack*.
 
+mod addresses;
 mod changes;
 mod containers;
 mod group;
@@ -136,6 +137,7 @@ async fn run(
     let project = &project;
     let log = context.log.masking(&secrets);
     let context = RunContext { log: &log, secrets: &secrets, ..context };
+    let former_addresses = addresses::of_replaced(containers, project, &kept).await;
     start::clear(programs, context, containers, &kept, begin_trial).await?;
     drop(kept_listeners);
 
@@ -161,7 +163,8 @@ async fn run(
         .set_project(Arc::<ProjectContainers>::clone(containers));
     context.attach(workload);
 
-    let instance = RunningProject { programs, context, project, containers, ports, kept };
+    let instance =
+        RunningProject { programs, context, project, containers, ports, kept, former_addresses };
     let Some(reason) = instance.supervise(orders, started).await else {
         // The instance is detaching, so its containers stay.
         context.instance.execs.close().await;
@@ -192,6 +195,8 @@ struct RunningProject<'a> {
     ports: Vec<AssignedPort>,
     /// Services whose containers the previous instance has left.
     kept: BTreeSet<String>,
+    /// Addresses of the containers that this instance has replaced.
+    former_addresses: addresses::ServiceAddresses,
 }
 
 impl RunningProject<'_> {
@@ -250,7 +255,14 @@ impl RunningProject<'_> {
             // The start has failed. A stack is still stopped gracefully, because the services that
             // did start may be databases.
             Verdict::Kill(ExitReason::NotStarted { error }) => {
-                let error = self.containers.describe_wait(context).unwrap_or(error);
+                let error = match self.containers.awaited_service() {
+                    Some((service, reason)) => {
+                        context.instance.failed_service.get_or_init(|| service);
+                        let limit = Duration::from_millis(context.instance.limits.start_ms);
+                        format!("not ready within {limit:?}: {reason}")
+                    }
+                    None => error,
+                };
                 let reason = ExitReason::NotStarted { error };
                 if self.project.standalone {
                     reason
@@ -261,6 +273,12 @@ impl RunningProject<'_> {
             Verdict::Kill(reason) => reason,
             Verdict::Stop(grace, reason) => self.stop(grace, reason, orders).await,
         };
+
+        if let ExitReason::Unhealthy { port, .. } = &reason
+            && let Some((service, _)) = self.project.target_of(port)
+        {
+            context.instance.failed_service.get_or_init(|| service.to_owned());
+        }
 
         self.containers.kill().await;
         context.instance.execs.close().await;
@@ -290,6 +308,7 @@ impl RunningProject<'_> {
         // Readiness is awaited only once for a set of containers. Otherwise a service that has
         // become unhealthy later would fail the start of an instance that merely attaches.
         if !containers.record().has_started {
+            self.restart_stale_clients().await;
             containers
                 .until_all(|phase| phase.meets(ServiceCondition::Healthy))
                 .await;

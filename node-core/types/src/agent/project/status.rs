@@ -68,6 +68,8 @@ impl ServiceStatus {
     /// Phrase in `fault` which shows that someone stopped the service directly, for example with
     /// `docker stop`. Such a fault is no reason to move the stack.
     pub const BY_HAND: &str = "outside of Covey";
+    /// Fault of a service that runs, but is unhealthy. Unlike a crash, it may pass with time.
+    pub const FAILS_CHECK: &str = "fails its health check";
 }
 
 impl ServicePhase {

@@ -88,6 +88,10 @@ pub(super) async fn versions(person: &Person<'_>) {
     person.run("agent.rollback", name.clone()).await;
     assert_eq!(person.run("agent.spec", name.clone()).await, first);
 
+    let decision = json!({ "name": "adder", "decision": "back" });
+    let error = person.expect_error("agent.decide", decision).await;
+    assert!(format!("{error:?}").contains("still being checked"), "{error:?}");
+
     assert_eq!(person.run("agent.images", name.clone()).await["services"], json!([]));
     let policy = json!({ "name": "adder", "policy": { "mode": "off" } });
     for (command, arguments) in

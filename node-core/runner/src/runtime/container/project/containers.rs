@@ -6,6 +6,7 @@
 
 pub(super) mod commands;
 mod pause;
+mod readiness;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,7 +27,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use self::{commands::ServiceCommand, pause::Pause};
+use self::{commands::ServiceCommand, pause::Pause, readiness::Readiness};
 use crate::runtime::{
     container::{
         InstanceContainer,
@@ -68,6 +69,8 @@ pub(crate) struct ProjectContainers {
     commands: Mutex<BTreeMap<String, mpsc::Sender<ServiceCommand>>>,
     /// Pause for a snapshot, while one is in progress.
     pause: Mutex<Option<Pause>>,
+    /// Progress of each service towards its readiness, once its container has started.
+    readiness: Mutex<BTreeMap<String, Readiness>>,
     /// Latest exit of each service that was restarted.
     exits: Mutex<BTreeMap<String, ServiceExit>>,
     /// Container outside of this project that writes to the project's files.
@@ -129,6 +132,7 @@ impl ProjectContainers {
             statuses: watch::Sender::new(statuses),
             commands: Mutex::default(),
             pause: Mutex::default(),
+            readiness: Mutex::default(),
             exits: Mutex::default(),
             other_writer: Mutex::default(),
             paused_service: Mutex::default(),
@@ -262,24 +266,6 @@ impl ProjectContainers {
             .await;
     }
 
-    /// Describes the service that kept the project from starting in time; `None` if all are ready.
-    pub(super) fn describe_wait(&self, context: RunContext<'_>) -> Option<String> {
-        // A service that merely waits for another service is blamed last.
-        let (name, status) = self
-            .statuses()
-            .into_iter()
-            .filter(|(_, status)| !is_ready(status))
-            .min_by_key(|(_, status)| status.phase == ServicePhase::Waiting)?;
-
-        let limit = Duration::from_millis(context.instance.limits.start_ms);
-        let cause = match &status.fault {
-            Some(fault) => fault.as_str(),
-            None if status.phase == ServicePhase::Waiting => "it waits for a service to complete",
-            None => "it does not answer at its ports or to its health check",
-        };
-        Some(format!("the service {name} was not ready within {limit:?}: {cause}"))
-    }
-
     /// Kills all containers without removing them, so that their last output can still be read.
     pub(super) async fn kill(&self) {
         let names: Vec<String> =
@@ -406,7 +392,7 @@ fn lasting_fault(
     now: Instant,
 ) -> Option<String> {
     match status.phase {
-        ServicePhase::Unhealthy => return Some("fails its health check".to_owned()),
+        ServicePhase::Unhealthy => return Some(ServiceStatus::FAILS_CHECK.to_owned()),
         ServicePhase::Stopped => return status.fault.clone(),
         ServicePhase::Finished if status.fault.is_none() => return None,
         ServicePhase::Finished => {

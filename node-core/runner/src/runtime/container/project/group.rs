@@ -6,10 +6,11 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
+    time::Duration,
 };
 
 use covey_types::{
-    agent::{ProjectHealth, ServiceAction, ServiceStatus},
+    agent::{ProjectHealth, ServiceAction, ServiceStatus, wait::StartProgress},
     exec::{ExecCommand, ExecInput, ExecOutput},
 };
 use futures::future::BoxFuture;
@@ -76,6 +77,10 @@ impl ContainerGroup for ProjectContainers {
 
     fn health(&self) -> ProjectHealth {
         Self::health(self)
+    }
+
+    fn start_progress(&self, left: Duration) -> Option<StartProgress> {
+        Self::start_progress(self, left)
     }
 
     fn statuses(&self) -> BTreeMap<String, ServiceStatus> {

@@ -11,8 +11,8 @@ use std::{future::pending, time::Duration};
 
 use covey_os::task::Task;
 use covey_types::agent::{
-    AgentLimits, ExitReason, LogStream, Project, ProjectService, RestartPolicy, ServiceCondition,
-    ServicePhase,
+    AgentExit, AgentLimits, ExitReason, LogStream, Project, ProjectService, RestartPolicy,
+    ServiceCondition, ServicePhase,
 };
 use futures::future::select_all;
 use tokio::{
@@ -31,7 +31,7 @@ use crate::{
     runtime::{
         container::{InstanceContainer, exit_reason, output::OutputCursor},
         lifecycle::ProgramStartError,
-        local_port::LocalPort,
+        ports::AssignedPort,
         stack_table::Halt,
     },
 };
@@ -125,6 +125,18 @@ impl<'a> RunningService<'a> {
     /// Returns the exit reason of the project if the service has failed for good: it cannot start,
     /// or it has failed and cannot restart alone.
     pub(super) async fn run(&mut self) -> Result<(), ExitReason> {
+        let result = self.run_with_commands().await;
+        if result.is_err() {
+            self.project
+                .context
+                .instance
+                .failed_service
+                .get_or_init(|| self.name.to_owned());
+        }
+        result
+    }
+
+    async fn run_with_commands(&mut self) -> Result<(), ExitReason> {
         let mut commands = self.containers().commands(self.name);
         if self.needs_start {
             self.await_prerequisites(&mut commands).await;
@@ -228,8 +240,10 @@ impl<'a> RunningService<'a> {
 
         let is_looping = exits >= CRASH_LOOP_EXITS && since.elapsed() >= CRASH_LOOP_TIME;
         let window = Duration::from_millis(spec.restart.window_ms);
+        let run =
+            AgentExit { reason: reason.clone(), tail: self.log.last_lines(), handling: false };
         let exit = ServiceExit {
-            cause: reason.to_string(),
+            cause: run.cause(),
             loops_until: if is_looping { Some(restart + window) } else { None },
             ready_by: restart + Duration::from_millis(spec.limits.start_ms),
         };
@@ -310,7 +324,7 @@ impl<'a> RunningService<'a> {
     }
 
     /// Returns the published ports that lead to this service.
-    fn ports(&self) -> Vec<LocalPort> {
+    fn ports(&self) -> Vec<AssignedPort> {
         self.project
             .context
             .spec
@@ -318,7 +332,7 @@ impl<'a> RunningService<'a> {
             .iter()
             .zip(&self.project.ports)
             .filter(|(port, _)| self.service.ports.iter().any(|link| link.name == port.name))
-            .map(|(_, assigned_port)| assigned_port.local.clone())
+            .map(|(_, assigned_port)| assigned_port.clone())
             .collect()
     }
 
@@ -364,7 +378,7 @@ struct ServiceWatcher<'a> {
     containers: &'a ProjectContainers,
     name: &'a str,
     log: InstanceLog,
-    ports: Vec<LocalPort>,
+    ports: Vec<AssignedPort>,
     /// `true` if the instance itself waits for all ports of the service.
     is_standalone: bool,
 }
@@ -374,13 +388,22 @@ impl ServiceWatcher<'_> {
     ///
     /// Without a check, the service is ready once one of its ports answers.
     async fn watch(&self, check: Option<CommandCheck>) {
+        // A server may serve clients although it fails a check.
+        let may_listen = check.is_some() || self.ports.iter().any(|port| port.local.has_path());
+        let unhealthy_at = check
+            .as_ref()
+            .and_then(|check| Instant::now().checked_add(check.start_allowance()));
+        self.containers.update_readiness(self.name, |readiness| {
+            readiness.may_listen |= may_listen;
+            readiness.unhealthy_at = unhealthy_at;
+        });
+
         if let Some(check) = check {
             return self.follow_check(&check).await;
         }
 
         if !self.is_standalone {
-            sleep(SETTLE_TIME).await;
-            self.until_any_port_answers().await;
+            tokio::join!(sleep(SETTLE_TIME), self.until_any_port_answers());
         }
 
         self.containers.set_phase(self.name, ServicePhase::Running, None);
@@ -391,13 +414,24 @@ impl ServiceWatcher<'_> {
     async fn until_any_port_answers(&self) {
         let mut waits = Vec::new();
         for port in &self.ports {
-            waits.push(Box::pin(port.until_healthy(PORT_CHECK_INTERVAL)));
+            waits.push(Box::pin(port.local.until_healthy(PORT_CHECK_INTERVAL)));
         }
 
         if !waits.is_empty() && !self.containers.container(self.name).has_unpublished_ports().await
         {
+            let silence = self.ports.first().map(|port| {
+                port.local
+                    .silence(&format!("port {} of {}", port.own_number(), self.name))
+            });
+            self.containers
+                .update_readiness(self.name, |readiness| readiness.silence = silence);
             select_all(waits).await;
         }
+
+        self.containers.update_readiness(self.name, |readiness| {
+            readiness.silence = None;
+            readiness.may_listen = true;
+        });
     }
 
     /// Runs the check again and again. As under Compose, an unhealthy service keeps running.
