@@ -140,3 +140,66 @@ fn shell(computer: &Computer, script: &str) -> String {
     assert!(is_ok, "{script}: {output}");
     output
 }
+
+mod variants {
+    use covey_cluster::await_state;
+
+    use super::*;
+
+    /// Stack whose service `db` changes its files at each stop, as a database does.
+    const SHOP: &str = "services:
+  web: { image: 'REGISTRY/web:1', ports: ['8080:80'] }
+  db:
+    image: REGISTRY/web:1
+    command: [sh, -c, 'trap \"echo shut down; echo >> /data/stops; exit\" TERM; sleep 999 & wait']
+    volumes: ['./data:/data']
+";
+
+    #[test]
+    fn port_typo_is_explained_and_leaves_no_conflict() {
+        let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+            return;
+        };
+        home.registry.publish("web:1", Image::Busybox);
+        let file = home.write("shop/compose.yaml", SHOP);
+        desk.node.cli_ok(&["apply", &file, "--yes"]);
+        desk.node.cli_ok(&["agent", "set", "shop", "limits.start_ms=20000"]);
+
+        let bindings = r#"runtime.services.web.bindings=[{"number":8080,"target":8000}]"#;
+        let name = desk.node.agent("shop").ports.remove(0).name;
+        let ports = format!(r#"runtime.services.web.ports=[{{"name":"{name}","target":8000}}]"#);
+        let output = shell(&desk, &format!("! covey agent set shop '{bindings}' '{ports}'"));
+
+        assert!(
+            output.contains("Nothing listens at port 8000 of web. Covey goes back"),
+            "{output}"
+        );
+        assert!(!output.contains("[db]"), "{output}");
+        await_state(
+            "the files of the failed update need no decision",
+            || shell(&desk, "covey data ls shop"),
+            |list| list.contains("failed update"),
+        );
+    }
+
+    #[test]
+    fn dependant_restarts_if_its_server_gets_another_address() {
+        let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+            return;
+        };
+        home.registry.publish("web:1", Image::Busybox);
+        let apply = |services: &str| {
+            let web = "web: { image: 'REGISTRY/web:1', depends_on: [api] }";
+            let text = format!("services: {{ {web}, {services} }}");
+            desk.node
+                .cli_ok(&["apply", &home.write("shop/compose.yaml", &text), "--yes"]);
+        };
+        apply("a: { image: 'REGISTRY/web:1' }, api: { image: 'REGISTRY/web:1', depends_on: [a] }");
+
+        // Docker gives a new container the lowest free address, which was that of `a`.
+        apply("api: { image: 'REGISTRY/web:1', environment: [MODE=new] }");
+
+        let log = shell(&desk, "covey logs shop");
+        assert!(log.contains("[web] restarting, because api has a new IP address"), "{log}");
+    }
+}

@@ -22,6 +22,7 @@
   import Mounts from "$features/stacks/Mounts.svelte";
   import Networks from "$features/stacks/Networks.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
+  import { nextSentence } from "$lib/format/problem";
   import { AGENT_RANGES, type AgentRange } from "$lib/state/availability.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -65,6 +66,12 @@
 {:else}
   {#if agent.waiting.length > 0}
     <Section title="Not running" card><Explain {agent} {strategy} /></Section>
+  {/if}
+  <!-- A wait with choices is among the problems at the top of the page. -->
+  {#if agent.wait?.remedies.length === 0}
+    <Section title="Starting" card>
+      <p>{agent.wait.reason} {nextSentence(agent.wait.next, now())}</p>
+    </Section>
   {/if}
   {#if agent.last_exit !== null && statusOf(agent) !== "stopped"}
     <Section title="Last exit" card

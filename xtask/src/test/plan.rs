@@ -118,6 +118,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::settings::lost_voter",
         "::spares::",
         "::stacks::clients::variants::",
+        "::stacks::editor::variants::",
         "::stacks::network::stacks_that_share",
         "::sync_replication::variants::",
         "::watch::variants::",
