@@ -114,6 +114,7 @@ fn full_disk_is_one_entry_and_one_message() {
 /// Returns a cluster whose server runs five programs and five adopted stacks, all with data.
 fn household(seed: u64, machines: usize) -> (Home, Vec<Name>) {
     let mut home = Home::new(seed, machines);
+    home.world.found_group();
     let pin = Some(home.world.id(SERVER));
     let agents = Vec::from_iter((0..10).map(|index| name(&format!("app-{index}"))));
 

@@ -31,11 +31,12 @@ const MAX_CHAIN_LEN: usize = 4;
 impl Node {
     /// Links each problem to its cause, and adds the causes that only their consequences reveal.
     pub(super) fn link_incidents(&self, problems: &mut Vec<ProblemView>, nodes: &[NodeView]) {
-        // A detector may have named a cause that is not open.
+        // A notice is a cause only while Covey works on it, as in the first minutes of an update.
         let mut causes = problems.clone();
-        causes.retain(|cause| !cause.is_notice());
+        causes.retain(|cause| !cause.is_notice() || cause.next.is_some());
         causes.sort_by_key(|cause| (cause.severity, cause.kind));
         for problem in problems.iter_mut() {
+            // A detector may have named a cause that is not open.
             let named = problem.cause.take();
             let named = causes.iter().find(|cause| named.is_some() && cause.key() == named);
             let cause = named.or_else(|| causes.iter().find(|cause| self.explains(cause, problem)));
@@ -118,7 +119,7 @@ impl Node {
                     && is_failure_to_serve(problem)
                     && problem.subject.agent().and_then(base) == base(agent)
             }
-            (Kind::AgentUnhealthy, subject) => {
+            (Kind::AgentUnhealthy | Kind::AgentUnplaced | Kind::DataWaiting, subject) => {
                 problem.kind == Kind::Unreachable && problem.subject == *subject
             }
             _ => false,
@@ -266,7 +267,7 @@ fn mentions_full_disk(problem: &ProblemView) -> bool {
 
 /// Moves each consequence into its cause. `problems` is sorted, the most severe first.
 pub(in crate::node) fn fold_incidents(problems: Vec<ProblemView>) -> Vec<ProblemView> {
-    use ProblemKind::{BackupFailed, DataDamaged, DiskFull, SecretExposed};
+    use ProblemKind::{BackupFailed, DataDamaged, DiskFull, SecretExposed, Unreachable};
 
     let (causes, consequences): (Vec<_>, Vec<_>) =
         problems.into_iter().partition(|problem| problem.cause.is_none());
@@ -278,8 +279,10 @@ pub(in crate::node) fn fold_incidents(problems: Vec<ProblemView>) -> Vec<Problem
             Some(cause) => entry.has_key(cause) && !(entry.dismissed && is_grave(&problem)),
             // These causes have several detectors, whose problems are dismissed together.
             None => {
-                matches!(problem.kind, BackupFailed | DataDamaged | DiskFull | SecretExposed)
-                    && entry.key() == problem.key()
+                matches!(
+                    problem.kind,
+                    BackupFailed | DataDamaged | DiskFull | SecretExposed | Unreachable
+                ) && entry.key() == problem.key()
             }
         });
         let Some(entry) = entry else {
