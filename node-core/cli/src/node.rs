@@ -142,8 +142,8 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     if is_healthy { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
-/// Formats a problem: its summary, its detail, the commands that would fix it, and one line for each
-/// kind of consequence.
+/// Formats a problem: its summary, its detail, the commands that would fix it, and one line for
+/// each kind of consequence.
 pub(super) fn problem_lines(problem: &ProblemView) -> Vec<String> {
     if problem.dismissed {
         return vec![format!("dismissed {}", problem.text)];

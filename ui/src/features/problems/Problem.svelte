@@ -88,7 +88,7 @@
     <Icon aria-hidden="true" />
   </span>
   <p>
-    <strong class={isNotice(problem) ? "aside" : "what"}>{shown.text}</strong>
+    <strong class={isNotice(shown) ? "aside" : "what"}>{shown.text}</strong>
     {#if shown.detail !== ""}<span class="quiet detail">{shown.detail.replaceAll("`", "")}</span
       >{/if}
     {#if shown.next}<span class="next">{nextSentence(shown.next, now())}</span>{/if}

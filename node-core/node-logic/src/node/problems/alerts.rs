@@ -76,7 +76,8 @@ impl Node {
             }
         }
 
-        // Consequences are left out, so that their own delay starts only if they outlast their cause.
+        // Consequences are left out, so that their own delay starts only if they outlast their
+        // cause.
         let causes: Vec<&ProblemKey> = open
             .iter()
             .filter(|(_, problem)| !problem.is_covered())
@@ -226,8 +227,8 @@ impl Node {
             return;
         };
 
-        // A problem can get worse, or a second update can fail, while the alert is active. That is a
-        // new episode, so that people are notified again.
+        // A problem can get worse, or a second update can fail, while the alert is active. That is
+        // a new episode, so that people are notified again.
         let is_own_report = stored.reporter == Some(self.me);
         let news = all.iter().find(|it| {
             it.has_key(key)
@@ -243,8 +244,8 @@ impl Node {
             return;
         }
 
-        // A reporter keeps its own alert up to date, and takes over the steward's alert about it. If
-        // the alert is pending or its reporter is offline, the node in charge writes it again,
+        // A reporter keeps its own alert up to date, and takes over the steward's alert about it.
+        // If the alert is pending or its reporter is offline, the node in charge writes it again,
         // because the problem is evidently still open.
         let knows_better = key.subject.node() == Some(self.me)
             && stored.reporter.is_none()

@@ -58,8 +58,8 @@ impl Node {
         for problem in problems {
             problem.cause = root_cause(problem, &linked);
 
-            // People may live with an almost full disk or a computer that is off. It is news to them
-            // once agents suffer.
+            // People may live with an almost full disk or a computer that is off. It is news to
+            // them once agents suffer.
             let is_absence = problem.kind == ProblemKind::NodeDown
                 && problem
                     .subject
@@ -275,7 +275,8 @@ pub(in crate::node) fn fold_incidents(problems: Vec<ProblemView>) -> Vec<Problem
     let mut entries: Vec<ProblemView> = Vec::new();
     for problem in causes.into_iter().chain(consequences) {
         let entry = entries.iter_mut().find(|entry| match &problem.cause {
-            // Dismissing a cause must not hide that an agent is down, or that its data is in danger.
+            // Dismissing a cause must not hide that an agent is down, or that its data is in
+            // danger.
             Some(cause) => entry.has_key(cause) && !(entry.dismissed && is_grave(&problem)),
             // These causes have several detectors, whose problems are dismissed together.
             None => {

@@ -127,8 +127,9 @@ impl Node {
 
             // The agent's host asks the same question before it sends the agent back.
             let as_steward = true;
+            let choice = inputs.choose_capable(&desired, as_steward);
             if inputs.host_of(&name).is_some_and(|(host, _)| host != node.id)
-                && matches!(inputs.choose_capable(&desired, as_steward), TargetChoice::Node(to) if to == node.id)
+                && matches!(choice, TargetChoice::Node(to) if to == node.id)
             {
                 returning.push(name.clone());
             }
