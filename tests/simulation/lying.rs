@@ -83,7 +83,8 @@ fn worker_does_not_start_a_stopped_agent() {
     assert!(world.run_until(TIMEOUT, |world| agree(world, [0, 1, 2])));
     let [_, (intent_key, intent)] = pinned_program(&agent, worker);
     let of = node(&world, 0).shared().stamp(&intent_key).unwrap();
-    let amendment = Amendment { of, finished: false, moves: 1, pin: Some(worker) };
+    let amendment =
+        Amendment { of, finished: false, moves: 1, pin: Some(worker), move_outcome: None };
     let amendment_key = SharedKey::Amendment(agent.clone());
     let stamp = fresh_stamp(&world, 2);
     let writes = [
@@ -112,7 +113,8 @@ fn amendment_by_a_worker_lapses_with_the_next_command() {
         .shared()
         .stamp(&SharedKey::Intent(agent.clone()))
         .unwrap();
-    let amendment = Amendment { of, finished: true, moves: u32::MAX, pin: Some(worker) };
+    let amendment =
+        Amendment { of, finished: true, moves: u32::MAX, pin: Some(worker), move_outcome: None };
     let key = SharedKey::Amendment(agent.clone());
     let value = SharedValue::Amendment(Arc::new(amendment));
     let write = signed(&world, 2, SharedWrite::new(key, fresh_stamp(&world, 2), value));
@@ -260,6 +262,7 @@ fn pinned_program(agent: &Name, target: NodeId) -> [(SharedKey, SharedValue); 2]
         owner: target,
         data_set: DataSetId::default(),
         has_first_data: false,
+        moved_from: None,
     };
     [
         (SharedKey::Spec(agent.clone()), SharedValue::Spec(Arc::new(program(agent, "intrude")))),

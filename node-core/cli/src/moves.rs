@@ -215,9 +215,7 @@ impl Progress {
 
         if matches!(target.state, NodeState::Down | NodeState::Left | NodeState::Sleeping) {
             let state = text::node_state(target.state);
-            return Some(format!(
-                "{name} did not move: {node} is {state}; the preference for {node} stays"
-            ));
+            return Some(format!("{name} did not move: {node} is {state}"));
         }
 
         let has_ended = matches!(agent.phase, Some(AgentPhase::Failed | AgentPhase::BackingOff));
@@ -227,7 +225,7 @@ impl Progress {
         }
 
         let reason = self.failed_exits.get(&(name.clone(), target.id))?;
-        Some(format!("{name} did not move to {node}: {reason}; the preference for {node} stays"))
+        Some(format!("{name} did not move to {node}: {reason}"))
     }
 
     /// Returns the agents on `node` whose hand-over has failed, with the reasons.

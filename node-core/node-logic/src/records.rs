@@ -33,7 +33,7 @@ pub use address::AddressRecord;
 pub use alert::{
     Alert, AlertState, Breach, Dismissal, ProblemReceipt, QuestionReceipt, ReceiverId,
 };
-pub use amendment::Amendment;
+pub use amendment::{Amendment, MoveOutcome};
 pub use backup::{
     AgentBackup, BackupConfig, BackupFailure, BackupHistory, BackupPlan, BackupReport, BackupWork,
     RunningBackup, SpareFiles, VerifiedBackup,

@@ -63,6 +63,8 @@
 //!   node on which it last ran well. Crashes never move it away from that node.
 //! - **S17 Lease first.** No node takes over a stack before the lease of its containers has ended,
 //!   even if their computer refuses connections. A node that returns in time keeps its stacks.
+//! - **S18 Move undone.** If a move that a user requested fails, the agent gets its former
+//!   preferred node back, and runs where it did.
 //!
 //! # Not here
 //!
@@ -82,6 +84,7 @@ mod hosted_agent;
 mod lineage;
 mod machine;
 mod majority;
+pub(crate) mod move_trial;
 mod moves;
 pub mod placement;
 mod proven_host;

@@ -109,4 +109,18 @@ pub struct Intent {
     /// folder.
     #[serde(default)]
     pub has_first_data: bool,
+    /// Placement before the move to `pin`; `None` once that move has passed its trial or failed.
+    #[serde(default)]
+    pub moved_from: Option<MoveOrigin>,
+}
+
+/// Placement of an agent before a user moved it. A failed move returns to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MoveOrigin {
+    /// Preferred node before the move.
+    pub pin: Option<NodeId>,
+    /// Node that hosted the agent; `None` during an outage.
+    pub host: Option<NodeId>,
+    /// `true` if the agent was failing already, so that crashes say nothing about the new node.
+    pub was_failing: bool,
 }

@@ -145,6 +145,7 @@ impl IncomingHandOffs {
         &self,
         name: &Name,
         serial: u64,
+        cause: MoveCause,
         is_evacuating: bool,
         context: MigrationContext<'_>,
     ) -> Option<String> {
@@ -179,8 +180,10 @@ impl IncomingHandOffs {
         }
 
         let candidates = context.candidates();
-        let own_candidate = candidates.iter().find(|candidate| candidate.node == self.me)?;
-        let exclusions = exclusions_of(view, &desired, own_candidate);
+        let mut own_candidate = *candidates.iter().find(|candidate| candidate.node == self.me)?;
+        // The offer may arrive before the user's request, which withdraws an earlier start failure.
+        own_candidate.is_retried = cause == MoveCause::Requested;
+        let exclusions = exclusions_of(view, &desired, &own_candidate);
         if exclusions.is_empty() {
             return None;
         }
@@ -208,7 +211,7 @@ impl IncomingHandOffs {
             self.on_ask(now, from, id, out);
             return;
         }
-        if let Some(reason) = self.refusal(&name, serial, is_evacuating, context) {
+        if let Some(reason) = self.refusal(&name, serial, cause, is_evacuating, context) {
             self.send_result(key, MigrationMessage::Failed { id, reason }, out);
             return;
         }

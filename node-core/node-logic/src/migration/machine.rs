@@ -39,7 +39,7 @@ use crate::{
         ForwardingRecord, MigrationStatus, NodeRecord, NodeRecordKey, Scheduling, SharedKey,
         SharedValue, Snapshot, SnapshotVersion,
     },
-    supervision::{LocalView, Update, desired_state, freeze_of, status_of},
+    supervision::{LocalView, Update, desired_state, freeze_of, move_trial, status_of},
 };
 
 /// All migrations of agents and transfers of snapshots that involve this node.
@@ -283,10 +283,13 @@ impl Migration {
 
         let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
         let is_current = intent.run && status.serial == intent.serial;
+        // A pin that a failed move has restored is no request. Supervision and `returns` follow it.
+        let is_restored = move_trial::failed_move(view.gossip, name).is_some();
         if let Some(to) = intent.pin
             && to != self.me
             && is_movable
             && is_current
+            && !is_restored
         {
             self.pinned_elsewhere.insert(name.clone(), to);
         } else {
@@ -615,7 +618,14 @@ impl Migration {
             {
                 self.on_intent(&ended.name, view, out);
             }
-            HandOffCause::Requested | HandOffCause::Joined | HandOffCause::Returned => {}
+            HandOffCause::Requested => {
+                if let Some(reason) = &ended.failure
+                    && let Some(status) = status_of(view.gossip, self.me, &ended.name)
+                {
+                    move_trial::fail(&ended.name, ended.to, status.serial, reason, view, out);
+                }
+            }
+            HandOffCause::Joined | HandOffCause::Returned => {}
         }
     }
 
@@ -648,6 +658,7 @@ impl Migration {
                 } else {
                     "the other computer is offline".to_owned()
                 };
+                move_trial::fail(&name, to, status.serial, &reason, view, out);
                 out.event(EventKind::HandOverFailed { name, to, reason });
             }
         }

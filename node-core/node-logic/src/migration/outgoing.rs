@@ -135,6 +135,7 @@ enum OutgoingStage {
 #[derive(Debug)]
 pub(super) struct EndedHandOff {
     pub(super) name: Name,
+    pub(super) to: NodeId,
     pub(super) cause: HandOffCause,
     /// Reason why the agent did not move, if it did not.
     pub(super) failure: Option<String>,
@@ -253,7 +254,7 @@ impl OutgoingHandOffs {
                 });
             }
             self.ended
-                .push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
+                .push(EndedHandOff { name: name.clone(), to, cause, failure: Some(reason) });
             return true;
         }
 
@@ -462,8 +463,12 @@ impl OutgoingHandOffs {
         };
         send(outgoing.to, MigrationMessage::Cancel { id: outgoing.id }, out);
         let failure = Some("the agent stopped before the hand-off".to_owned());
-        self.ended
-            .push(EndedHandOff { name: name.clone(), cause: outgoing.cause, failure });
+        self.ended.push(EndedHandOff {
+            name: name.clone(),
+            to: outgoing.to,
+            cause: outgoing.cause,
+            failure,
+        });
     }
 
     /// Handles the news that a later instance runs on another node, when that news arrives by
@@ -621,7 +626,7 @@ impl OutgoingHandOffs {
 
         out.event(EventKind::AgentHandedOver { name: name.clone(), to });
         self.ended
-            .push(EndedHandOff { name: name.clone(), cause, failure: None });
+            .push(EndedHandOff { name: name.clone(), to, cause, failure: None });
     }
 
     /// Ends a hand-off as failed, and resumes the agent here if it was suspended.
@@ -635,7 +640,7 @@ impl OutgoingHandOffs {
         if has_instance_ended {
             // The instance here has ended: there is no agent to resume.
             self.ended
-                .push(EndedHandOff { name: name.clone(), cause, failure: None });
+                .push(EndedHandOff { name: name.clone(), to, cause, failure: None });
             return;
         }
 
@@ -651,7 +656,7 @@ impl OutgoingHandOffs {
 
         out.event(EventKind::HandOverFailed { name: name.clone(), to, reason: reason.clone() });
         self.ended
-            .push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
+            .push(EndedHandOff { name: name.clone(), to, cause, failure: Some(reason) });
     }
 }
 

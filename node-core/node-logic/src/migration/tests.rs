@@ -108,6 +108,7 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
         owner: ME,
         data_set,
         has_first_data: false,
+        moved_from: None,
     };
     gossip.share(NOW, SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::new(spec)), &mut out);
     let intent = SharedValue::Intent(Arc::new(intent));

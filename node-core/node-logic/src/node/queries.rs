@@ -631,6 +631,7 @@ impl Node {
             owner: self.me,
             data_set: DataSetId::default(),
             has_first_data: false,
+            moved_from: None,
         };
         let name = spec.instances().next().unwrap_or_else(|| spec.name.clone());
         let sync_coverage = spec.data.is_some().then(|| spec.sync_coverage());

@@ -97,6 +97,7 @@ impl Node {
             owner,
             data_set: DataSetId::default(),
             has_first_data: false,
+            moved_from: None,
         };
 
         let mut candidates = Vec::new();

@@ -129,6 +129,7 @@ impl Supervision {
             owner: actor,
             data_set: data_set.unwrap_or_default(),
             has_first_data,
+            moved_from: None,
         };
         if let Some(previous) = &previous {
             intent.serial = previous.intent.serial + 1;
@@ -189,7 +190,7 @@ impl Supervision {
 
         out.event_by(actor, EventKind::AgentStopRequested { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
-        write_intent(name, Intent { run: false, ..target.intent }, out);
+        write_intent(name, Intent { run: false, moved_from: None, ..target.intent }, out);
         Ok(())
     }
 
@@ -295,7 +296,8 @@ impl Supervision {
             (None, Some(_)) => true,
             (_, None) => false,
         };
-        let mut intent = Intent { pin: to, ..target.intent };
+        let moved_from = to.and_then(|to| self.move_origin(&name, to, view));
+        let mut intent = Intent { pin: to, moved_from, ..target.intent };
         if needs_restart {
             intent.serial += 1;
             intent.moves += 1;

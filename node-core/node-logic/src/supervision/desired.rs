@@ -214,8 +214,11 @@ pub fn intent_of(gossip: &GossipState, name: &Name) -> Option<Intent> {
 /// Returns the stamp of the last change of [`intent_of`], by a user or a host.
 pub(super) fn intent_stamp(gossip: &GossipState, name: &Name) -> Option<Stamp> {
     let key = match amendment_of(gossip, name) {
-        Some(_) => SharedKey::Amendment(name.clone()),
-        None => SharedKey::Intent(name.clone()),
+        // The outcome of a move alone is no new request.
+        Some(amendment) if amendment.finished || amendment.moves > 0 => {
+            SharedKey::Amendment(name.clone())
+        }
+        _ => SharedKey::Intent(name.clone()),
     };
     gossip.shared().stamp(&key)
 }
@@ -223,7 +226,10 @@ pub(super) fn intent_stamp(gossip: &GossipState, name: &Name) -> Option<Stamp> {
 /// Returns the pin that a user chose for an agent or a replica.
 pub(super) fn chosen_pin(gossip: &GossipState, name: &Name) -> Option<NodeId> {
     let (_, intent) = requested_intent(gossip, name)?;
-    intent.pin
+    match amendment_of(gossip, name) {
+        Some(amendment) => amendment.chosen_pin(&intent),
+        None => intent.pin,
+    }
 }
 
 /// Amends the intent of an agent or a replica, as its host.
@@ -237,8 +243,9 @@ pub(super) fn amend(
         return;
     };
 
-    let empty_amendment = Amendment { of: stamp, finished: false, moves: 0, pin: None };
-    let mut amendment = amendment_of(gossip, name).unwrap_or(empty_amendment);
+    let empty_amendment =
+        Amendment { of: stamp, finished: false, moves: 0, pin: None, move_outcome: None };
+    let mut amendment = amendment_of(gossip, name).cloned().unwrap_or(empty_amendment);
     change(&mut amendment);
 
     let value = SharedValue::Amendment(Arc::new(amendment));
@@ -246,21 +253,21 @@ pub(super) fn amend(
 }
 
 /// Returns the amendment under `name`, unless a user has written a newer intent since.
-fn amendment_of(gossip: &GossipState, name: &Name) -> Option<Amendment> {
+pub(super) fn amendment_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Amendment> {
     let value = gossip.shared().get(&SharedKey::Amendment(name.clone()))?;
     let SharedValue::Amendment(amendment) = value else {
         return None;
     };
 
     let (stamp, _) = requested_intent(gossip, name)?;
-    if stamp == amendment.of { Some(**amendment) } else { None }
+    if stamp == amendment.of { Some(amendment) } else { None }
 }
 
 /// Returns the intent that a user wrote for `name`, with its stamp and without any amendment.
 ///
 /// A replica without an intent of its own gets a copy of the common one. The copy's serial number
 /// is zero, because `replica_state` adds the common serial number to it.
-fn requested_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
+pub(super) fn requested_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
     if let Some(own_intent) = stored_intent(gossip, name) {
         return Some(own_intent);
     }
@@ -308,6 +315,7 @@ mod tests {
             owner: me,
             data_set: DataSetId::default(),
             has_first_data: false,
+            moved_from: None,
         };
 
         let mut writes = Vec::new();

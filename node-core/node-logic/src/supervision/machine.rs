@@ -44,7 +44,7 @@ use crate::{
         Relations, ReportingNodes,
         decision::Decision,
         desired::amend,
-        is_leaving,
+        is_leaving, move_trial,
         moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
         proven_host,
@@ -319,6 +319,10 @@ impl Supervision {
                 | SharedKey::Amendment(name)
                 | SharedKey::UpdateDecision(name),
             ) => {
+                // A user who repeats a move has probably removed the cause of its failure.
+                if move_trial::on_trial(view.gossip, name, self.me).is_some() {
+                    self.clear_start_failures(|agent, _| agent == name, out);
+                }
                 self.schedule_evaluation(name, view.gossip);
             }
             InternalEvent::SharedChanged(
@@ -437,7 +441,9 @@ impl Supervision {
         self.forget_old_exits(now, out);
         for hosted in self.hosted.values() {
             proven_host::record(self.me, hosted, view, out);
+            move_trial::judge(self.me, hosted, view, out);
         }
+        self.undo_failed_moves(view, out);
         self.offer_retries(view, out);
         self.update_leases(view, out);
 

@@ -17,7 +17,7 @@ use crate::{
     records::{SharedKey, SharedValue},
     supervision::{
         DecisionInputs, DesiredState, HostedAgent, Lineage, LocalView, data_record,
-        decision::Decision, steward::is_eligible,
+        decision::Decision, move_trial::failed_move, steward::is_eligible,
     },
 };
 
@@ -96,7 +96,16 @@ impl DecisionInputs<'_> {
         let Some(fault) = lasting_fault(hosted) else {
             return Decision::Nothing;
         };
-        let Some(target) = fallback_host(gossip, desired).filter(|node| *node != self.me) else {
+
+        // Before a failed move, the agent may have run on a standby for its fallback host.
+        let former_host = failed_move(gossip, &desired.name)
+            .filter(|failed| failed.to == self.me && desired.intent.pin != Some(self.me))
+            .and_then(|failed| failed.from)
+            .filter(|node| self.view.membership.is_present(*node));
+        let Some(target) = former_host
+            .or_else(|| fallback_host(gossip, desired))
+            .filter(|node| *node != self.me)
+        else {
             return Decision::Nothing;
         };
 
@@ -114,7 +123,7 @@ impl DecisionInputs<'_> {
 }
 
 /// Describes why an agent does not work on this node; `None` if it works or may still recover.
-fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
+pub(super) fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
     let status = &hosted.status;
 
     // Recent exits on other nodes count too. The agent may have been on its way back to its proven

@@ -437,7 +437,13 @@ impl DecisionInputs<'_> {
     /// Selects the agent's preferred node or, after a failed start, the node on which it last ran
     /// well. Returns `None` unless that node is eligible or about to connect.
     fn target_by_preference(&self, desired: &DesiredState<'_>) -> Option<TargetChoice> {
-        let node = fallback_host(self.view.gossip, desired)?;
+        let mut node = fallback_host(self.view.gossip, desired)?;
+        // A move that is about to be undone must not take the agent to a third node.
+        if let Some(former_host) = desired.intent.moved_from.and_then(|origin| origin.host)
+            && excluding_failure(self.view.gossip, desired, self.candidate(node)?).is_some()
+        {
+            node = former_host;
+        }
         if desired.intent.pin.is_none() && !self.has_failed_start(desired) {
             return None;
         }

@@ -384,5 +384,6 @@ fn intent() -> Intent {
         owner: NodeId([1; 32]),
         data_set: covey_types::agent::DataSetId::default(),
         has_first_data: false,
+        moved_from: None,
     }
 }

@@ -120,7 +120,7 @@ impl Supervision {
             // Removing a pin leaves the agent where it is, so that needs no restart.
             let only_unpins = keeps_instances && pin.is_none();
             let intent = if only_unpins {
-                Intent { pin, ..previous.intent }
+                Intent { pin, moved_from: None, ..previous.intent }
             } else {
                 restart
             };

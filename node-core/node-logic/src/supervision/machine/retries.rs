@@ -16,8 +16,8 @@ use crate::{
     outbox::{Outbox, StopReason},
     records::{NodeRecord, NodeRecordKey, StartFailure},
     supervision::{
-        DesiredState, Lineage, LocalView, Supervision, desired_state, proven_host::fallback_host,
-        unmet_of,
+        DesiredState, Lineage, LocalView, Supervision, desired_state, move_trial,
+        proven_host::fallback_host, unmet_of,
     },
 };
 
@@ -165,6 +165,13 @@ impl Supervision {
             failure.has_crashed = true;
         }
         self.stop(now, name, StopReason::KeepsCrashing, out);
+    }
+
+    /// Undoes the moves of the agents that this node has failed to start.
+    pub(super) fn undo_failed_moves(&self, view: LocalView<'_>, out: &mut Outbox) {
+        for (name, FailedStart { record, .. }) in &self.start_failures {
+            move_trial::fail(name, self.me, record.serial, &record.error, view, out);
+        }
     }
 
     /// Withdraws the expired failures, and offers the attempts that are due.
