@@ -11,7 +11,7 @@ use covey_node_logic::{
 use covey_simulator::{World, workload};
 use covey_types::{
     Name,
-    agent::{AgentSpec, DataFolder, Program, Runtime},
+    agent::{AgentSpec, DataFolder, PlacementStrategy, Program, Runtime},
 };
 
 use crate::harness::{all_run, each_seed, machine_of, name, setup, start_agent, starts};
@@ -142,6 +142,71 @@ fn crashing_agent_returns_also_after_an_update() {
 }
 
 #[test]
+fn failed_move_is_undone_for_every_seed() {
+    each_seed("retries::failed_move_is_undone", 0..16, |seed| {
+        let (mut world, notes, first) = cluster_with_notes(seed, 3);
+        let (target, client) = ((first + 1) % 3, (first + 2) % 3);
+        if seed % 4 < 2 {
+            pin_strictly(&mut world, &notes, first);
+        }
+        let pin = world.agent(first, &notes).unwrap().pin;
+        let faults = if seed % 2 == 0 {
+            &mut world.lacking
+        } else {
+            &mut world.crashing
+        };
+        faults.insert((target, notes.clone()));
+
+        request_move(&mut world, client, &notes, target);
+        world.run_for(MINUTE);
+
+        assert_eq!((machine_of(&world, &notes), world.count(&notes)), (first, Some(1)));
+        assert_eq!(world.agent(client, &notes).unwrap().pin, pin);
+        assert!(reports_failed_move(&world));
+
+        world.lacking.clear();
+        world.crashing.clear();
+        request_move(&mut world, client, &notes, target);
+        world.run_for(SOON);
+
+        assert_eq!((machine_of(&world, &notes), world.count(&notes)), (target, Some(1)));
+        assert!(!reports_failed_move(&world));
+        Ok(())
+    });
+}
+
+#[test]
+fn failed_move_during_an_outage_lets_the_agent_start_at_home() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+    let other = 1 - first;
+    pin_strictly(&mut world, &notes, first);
+    world.lacking.insert((other, notes.clone()));
+    shut_down(&mut world, first);
+
+    request_move(&mut world, other, &notes, other);
+    world.run_for(MINUTE);
+    world.boot_all();
+
+    assert!(all_run(&mut world, slice::from_ref(&notes), MINUTE));
+    assert_eq!((machine_of(&world, &notes), world.count(&notes)), (first, Some(1)));
+}
+
+#[test]
+fn crashes_long_after_a_move_do_not_undo_it() {
+    let (mut world, notes, first) = cluster_with_notes(0, 2);
+    let other = 1 - first;
+    request_move(&mut world, first, &notes, other);
+    world.run_for(MINUTE * 2);
+
+    world.crashing.insert((other, notes.clone()));
+    world.crash_agent(other, &notes);
+    world.run_for(MINUTE);
+
+    let agent = world.agent(first, &notes).unwrap();
+    assert_eq!([agent.node, agent.pin], [Some(world.id(other)); 2]);
+}
+
+#[test]
 fn agent_that_crashes_where_it_ran_well_stays_there() {
     let (mut world, notes, first) = cluster_with_notes(0, 2);
 
@@ -218,6 +283,33 @@ fn cluster_with_notes(seed: u64, machines: usize) -> (World, Name, usize) {
 
     let machine = machine_of(&world, &notes);
     (world, notes, machine)
+}
+
+/// Lets an agent run only on `machine`, as an external network does for a stack.
+fn pin_strictly(world: &mut World, agent: &Name, machine: usize) {
+    let mut spec = Box::new(AgentSpec::clone(world.node(0).unwrap().spec(agent).unwrap()));
+    spec.placement.strategy = PlacementStrategy::Pinned;
+    let pin = Some(world.id(machine));
+    world
+        .ask(0, Command::StartAgent { spec, pin, replace: true })
+        .unwrap()
+        .unwrap();
+    world.run_for(MINUTE);
+}
+
+fn request_move(world: &mut World, client: usize, agent: &Name, target: usize) {
+    let to = Some(world.id(target));
+    world
+        .ask(client, Command::MoveAgent { name: agent.clone(), to })
+        .unwrap()
+        .unwrap();
+}
+
+fn reports_failed_move(world: &World) -> bool {
+    let problems = world.node(0).unwrap().problems();
+    problems
+        .iter()
+        .any(|problem| problem.text.contains("could not move to"))
 }
 
 /// Stops a node gracefully, and switches its machine off.

@@ -1,29 +1,27 @@
 //! Checks of the programs, folders and images that agents would need on this node.
 //!
 //! Each such need is a *requirement*. The node publishes the requirements that it does not meet, so
-//! that agents which need them are placed on other nodes. Before an agent moves, the target node is
-//! asked to check again.
+//! that agents which need them are placed on other nodes. Before a command stops an agent, `query`
+//! asks the node of its next start to check again, and in more depth.
+
+mod query;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use covey_node_logic::{Input, Node};
-use covey_runner::check_requirement;
-use covey_types::{
-    Name,
-    agent::{Requirement, UnmetRequirements},
-    certificate::Role,
-};
+use covey_runner::{Host, RequirementCheck, StartOccasion, check_requirement};
+use covey_types::agent::{Requirement, UnmetRequirements};
 use futures::{StreamExt as _, stream};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
 };
 
+pub(crate) use self::query::{PreflightQuery, StartRefusal};
 use crate::{
     base::{Base, requests::RequestQueue, ticks::Ticks},
-    rpc::{NodeRpc, PeerQuery},
+    rpc::NodeRpc,
 };
 
 /// Interval of the rounds of checks. A person who has installed a program sees the effect soon, and
@@ -37,24 +35,22 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_mins(30);
 /// Number of concurrent checks, so that all images of a large stack time out together.
 const CONCURRENCY: usize = 16;
+/// Validity of a check for clashes, which lists all containers and networks. It is shorter than the
+/// time after which a stack returns to a computer that is back.
+const CLASH_TTL: Duration = Duration::from_mins(1);
 
-/// Query that makes a node check an agent's requirements again. The response has a message for
-/// each reason why the agent could not run there, and is empty if all requirements are met.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct PreflightQuery {
-    pub(crate) agent: Name,
-}
-
-impl PeerQuery for PreflightQuery {
-    const NAME: &'static str = "preflight";
-    const ROLE: Role = Role::Operator;
-    const TIMEOUT: Duration = Duration::from_secs(4);
-    type Response = Vec<String>;
+/// Parts of this node that the check of a whole agent needs.
+#[derive(Clone, Debug)]
+struct LocalParts {
+    requests: RequestQueue,
+    host: Host,
 }
 
 /// Latest results of the checks; cheap to clone.
 #[derive(Clone, Debug, Default)]
 struct CheckResults {
+    /// `None` if [`Requirement::NoClash`] is not checked.
+    local: Option<LocalParts>,
     /// Time at which each requirement is due for its next check.
     valid_until: Arc<Mutex<BTreeMap<Requirement, Instant>>>,
     /// Requirements that failed their latest check, with the causes.
@@ -63,13 +59,13 @@ struct CheckResults {
 
 /// Starts the checks, and answers the queries of members.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
-    let results = CheckResults::default();
+    let local = LocalParts { requests: base.requests.clone(), host: base.host.clone() };
+    let results = CheckResults { local: Some(local.clone()), ..CheckResults::default() };
     base.supervise_with("checks of requirements", results.clone(), check_in_rounds);
     base.supervise_with("reports of requirements", results.clone(), report);
 
-    let requests = base.requests.clone();
-    rpc.register(move |_, query: PreflightQuery| {
-        answer(requests.clone(), results.clone(), query.agent)
+    rpc.register(move |from, query: PreflightQuery| {
+        query.answer(from, local.clone(), results.clone())
     });
 }
 
@@ -90,6 +86,7 @@ fn asks_engine(requirement: &Requirement) -> bool {
         Requirement::Image(_)
             | Requirement::Engine
             | Requirement::EngineSpace
+            | Requirement::NoClash(_)
             | Requirement::ShareVolume { .. }
     )
 }
@@ -131,11 +128,18 @@ async fn report(base: Base, results: CheckResults) {
     }
 }
 
-/// Answers a `PreflightQuery` by checking all requirements of `agent` now, even if their last
-/// results are still valid. Returns `None` if the checks time out or the node is stopping.
-async fn answer(requests: RequestQueue, results: CheckResults, agent: Name) -> Option<Vec<String>> {
-    let needed = requests.read(move |node| node.requirements_of(&agent)).await.ok()?;
-    timeout(PreflightQuery::TIMEOUT, results.check_all(needed)).await.ok()
+/// Checks a requirement. Only a clash needs `local`, for the specification of its stack.
+async fn check_one(local: Option<&LocalParts>, requirement: &Requirement) -> RequirementCheck {
+    let (Requirement::NoClash(name), Some(local)) = (requirement, local) else {
+        return check_requirement(requirement).await;
+    };
+
+    let name = name.clone();
+    let unmet = match local.requests.read(move |node| node.spec(&name).cloned()).await {
+        Ok(Some(spec)) => local.host.find_obstacle(&spec, StartOccasion::Move).await,
+        Ok(None) | Err(_) => None,
+    };
+    RequirementCheck { unmet, valid_for: CLASH_TTL }
 }
 
 impl CheckResults {
@@ -178,7 +182,8 @@ impl CheckResults {
 
     /// Checks a requirement, records the result, and returns the cause if it is unmet.
     async fn check(self, requirement: Requirement) -> Option<String> {
-        let result = timeout(CHECK_TIMEOUT, Box::pin(check_requirement(&requirement))).await;
+        let result =
+            timeout(CHECK_TIMEOUT, Box::pin(check_one(self.local.as_ref(), &requirement))).await;
         let (cause, valid_for) = match result {
             Ok(check) => (check.unmet, check.valid_for),
             Err(_) => {

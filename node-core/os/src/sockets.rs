@@ -152,6 +152,52 @@ fn localhost_listeners_in(table: &'static str, port: u16) -> io::Result<Vec<TcpS
         .collect())
 }
 
+/// Transport protocol of a socket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SocketProtocol {
+    /// Transmission Control Protocol.
+    Tcp,
+    /// User Datagram Protocol, whose tables have the same columns.
+    Udp,
+}
+
+/// Returns an address that `is_wanted`, and at which a program other than Covey listens. Returns
+/// `None` also on systems without the tables.
+pub fn foreign_listener(
+    protocol: SocketProtocol,
+    is_wanted: impl Fn(SocketAddr) -> bool,
+) -> Option<SocketAddr> {
+    let tables = match protocol {
+        SocketProtocol::Tcp => [IPV4_TABLE, IPV6_TABLE],
+        SocketProtocol::Udp => ["/proc/net/udp", "/proc/net/udp6"],
+    };
+    let listeners = || {
+        let sockets = tables.into_iter().filter_map(|table| read(table).ok()).flatten();
+        sockets.filter(|socket| socket.is_listener() && is_wanted(socket.local))
+    };
+
+    let mut suspects: Vec<_> = listeners().collect();
+    if suspects.is_empty() {
+        return None;
+    }
+
+    // Several nodes may share a computer, so all processes with the name of this one count.
+    let own_name = fs::read("/proc/self/comm").ok()?;
+    for entry in fs::read_dir("/proc").ok()?.flatten() {
+        if let Ok(process) = entry.file_name().to_string_lossy().parse::<i32>()
+            && fs::read(entry.path().join("comm")).is_ok_and(|name| name == own_name)
+            && let Ok(inodes) = inodes_of(process)
+        {
+            suspects.retain(|socket| !inodes.contains(&socket.inode));
+        }
+    }
+
+    // A listener that Covey has closed during the search would look like that of another program.
+    listeners()
+        .find(|socket| suspects.contains(socket))
+        .map(|socket| socket.local)
+}
+
 /// Returns the inodes of the sockets that a process has open.
 ///
 /// # Errors
@@ -228,6 +274,27 @@ mod tests {
         drop(client);
 
         assert!(!is_own_client(address, server.port()).unwrap());
+    }
+
+    #[test]
+    fn listener_is_foreign_only_in_another_program() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let find = || foreign_listener(SocketProtocol::Tcp, |local| local == address);
+        assert_eq!(find(), None);
+
+        let socket = std::os::fd::OwnedFd::from(listener);
+        let mut other = std::process::Command::new("sleep")
+            .arg("600")
+            .stdin(socket)
+            .spawn()
+            .unwrap();
+        // A child has the name of its parent for a moment.
+        let found = (0..1_000).find_map(|_| find());
+        other.kill().unwrap();
+        other.wait().unwrap();
+
+        assert_eq!(found, Some(address));
     }
 
     #[cfg(target_endian = "little")]

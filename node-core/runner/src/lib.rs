@@ -83,7 +83,7 @@ pub use node_api::{
 };
 pub use process_guard::{GuardProgram, guard_main};
 pub use recent::RecentSums;
-pub use requirement_check::RequirementCheck;
+pub use requirement_check::{RequirementCheck, StartOccasion};
 pub use runtime::commit::CommitError;
 pub use runtime::container::image::{ImageError, ImageStore, LoginCheck, RegistryLogin};
 pub use runtime::container::mount_survey::{

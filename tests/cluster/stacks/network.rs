@@ -3,10 +3,11 @@
 mod like_compose;
 mod traefik;
 
-use std::process::Command;
+use std::{net::TcpListener, process::Command};
 
 use covey_cluster::{
-    Computer, EngineKind, Household, Image, Lan, api::ProblemKind, await_eq, await_ok, await_state,
+    AgentViewExt as _, Computer, EngineKind, Household, Image, Lan, api::ProblemKind, await_eq,
+    await_ok, await_state,
 };
 
 /// Second address of the household's device, as a client on the internet has it (RFC 5737).
@@ -103,6 +104,65 @@ networks: { vpn_default: { external: true } }";
     let _attic = home.pair_second(&desk);
     let refusal = format!("{:?}", desk.node.cli(&["move", "vpn", "attic"]));
     assert!(refusal.contains("client uses the network vpn_default"), "{refusal}");
+    let refusal = format!("{:?}", desk.node.cli(&["move", "client", "attic"]));
+    assert!(refusal.contains("would not start on attic: there is no network"), "{refusal}");
+    reach_vpn();
+}
+
+#[test]
+fn stack_that_could_not_start_again_is_not_stopped() {
+    const COMPOSE_FILE: &str = "
+services:
+  web:
+    image: REGISTRY/web:1
+    ports: ['8080:80']
+    stop_grace_period: 1s
+    volumes: ['./data:/data']";
+
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    home.registry.publish("web:1", Image::Busybox);
+    let image = format!("{}/web:1", home.registry.address());
+    let file = home.write("wiki/compose.yaml", COMPOSE_FILE);
+    desk.node.cli_ok(&["apply", &file, "--yes"]);
+    let row = desk.site(8080).add_row();
+    let attic = home.pair_second(&desk);
+    desk.node
+        .await_agent("wiki", "has a copy", |agent| agent.copied_at().is_some());
+
+    let run = || desk.engine.run(&["inspect", "-f", "{{.State.Pid}}", "wiki-web-1"]);
+    let first_run = run();
+    let assert_refused = |command: &[&str], cause: &str| {
+        let output = desk.node.cli(command);
+        assert!(output.code != Some(0) && format!("{output:?}").contains(cause), "{output:?}");
+        assert_eq!(run(), first_run, "{command:?} has stopped the stack");
+    };
+
+    let _program = home
+        .lan
+        .inside(desk.node.host(), || TcpListener::bind("0.0.0.0:8081"))
+        .unwrap();
+    home.write("wiki/compose.yaml", &COMPOSE_FILE.replace("8080", "8081"));
+    assert_refused(&["apply", &file, "--yes"], "another program uses port 8081");
+
+    attic.engine.run(&["create", "--name", "wiki-web-1", &image]);
+    assert_refused(&["move", "wiki", "attic"], "has the name wiki-web-1");
+    assert_refused(&["node", "drain", "desk"], "has the name wiki-web-1");
+    desk.node.cli_ok(&["node", "uncordon", "desk"]);
+    attic.engine.run(&["rm", "wiki-web-1"]);
+
+    let mount = format!("{}:/other", home.path("wiki/data").display());
+    desk.engine
+        .run(&["run", "-d", "--name", "stray", "-v", &mount, &image, "sleep", "600"]);
+    assert_refused(&["restart", "wiki"], "stray");
+    assert_refused(&["data", "restore", "wiki", "newest"], "stray");
+    desk.engine.run(&["rm", "-f", "stray"]);
+
+    // Neither the stack's own port nor the port that attic forwards is in the way.
+    desk.node.cli_ok(&["restart", "wiki"]);
+    desk.node.cli_ok(&["move", "wiki", "attic"]);
+    assert!(attic.site(8080).rows().contains(&row));
 }
 
 /// Gives the device the address [`OUTSIDER`], as if the router forwarded ports to the computers.

@@ -253,8 +253,13 @@ async fn change_agent(
     } else {
         planned.is_pinned() && old.on.is_none()
     };
+    let to = if needs_pin {
+        chosen_computer(control, planned).await?
+    } else {
+        None
+    };
+    step::check_update(control, &spec, to, !new_secrets.is_empty()).await?;
     if needs_pin {
-        let to = chosen_computer(control, planned).await?;
         step::move_agent(control, name.clone(), to).await?;
     }
 

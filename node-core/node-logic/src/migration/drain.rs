@@ -30,7 +30,8 @@ use crate::{
     outbox::{InternalEvent, Outbox, StopReason},
     records::{DrainProgress, MigrationFailure},
     supervision::{
-        DesiredState, LocalView, desired_state, moves_by_hand_off, placement::PlacementCandidate,
+        DesiredState, LocalView, desired_state, exclusions_of, moves_by_hand_off,
+        placement::{Exclusion, PlacementCandidate},
     },
 };
 
@@ -335,7 +336,11 @@ impl Evacuation {
                 }
             }
             None if desired.intent.run => {
-                self.schedule_retry(now, name.clone(), "no computer can run it".to_owned());
+                self.schedule_retry(
+                    now,
+                    name.clone(),
+                    describe_no_target(&desired, candidates, view),
+                );
             }
             // The agent can restart elsewhere, or need not run at all.
             _ => self.release(name, out),
@@ -348,6 +353,23 @@ impl Evacuation {
         let reason = StopReason::Released(self.until.cause());
         out.internal_event(InternalEvent::AgentReleased(name.clone(), reason));
     }
+}
+
+/// Says that no candidate can run an agent, with the first cause that a check or a start has found.
+fn describe_no_target(
+    desired: &DesiredState<'_>,
+    candidates: &[PlacementCandidate<'_>],
+    view: LocalView<'_>,
+) -> String {
+    for candidate in candidates {
+        if let [Exclusion::Unmet(cause) | Exclusion::StartFailure(cause)] =
+            exclusions_of(view, desired, candidate).as_slice()
+        {
+            return format!("no computer can run it: {cause} (on {})", candidate.title());
+        }
+    }
+
+    "no computer can run it".to_owned()
 }
 
 /// Returns `true` if `me` is a portable computer, and the agent has data and is pinned to it. Such

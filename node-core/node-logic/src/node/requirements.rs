@@ -4,10 +4,10 @@
 //! checks the requirements that this module lists, and reports the unmet ones. The node publishes
 //! them, so that placement can avoid this node without trying a start here.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, Requirement, Runtime, RuntimeKind, UnmetRequirements},
+    agent::{AgentPhase, AgentSpec, Requirement, Runtime, RuntimeKind, UnmetRequirements},
     alert::Subject,
     certificate::Role,
     ids::{Name, NodeId},
@@ -15,18 +15,20 @@ use covey_types::{
 };
 
 use crate::{
-    node::Node,
+    node::{AgentHealth, Node},
     problems::{ProblemKind, ProblemView, Remedy},
     records::{NodeRecord, NodeRecordKey},
     supervision::{
-        DecisionInputs, DesiredState, HoldReason, desired_state, placement, specs, stored_agent,
-        summary_of, unmet_of,
+        DecisionInputs, DesiredState, HoldReason, Update, desired_state, move_trial::failed_move,
+        name_of, placement, specs, status_of, stored_agent, summary_of, unmet_of,
     },
 };
 
 /// Maximum size of the published unmet requirements, in bytes. This is enough for about 150, and
 /// fits into one gossip message. Any further ones show up only when a start fails.
 const MAX_UNMET_LEN: usize = 32 << 10;
+/// Time for which a failed move is a problem: long enough for a person who left it to run overnight.
+const FAILED_MOVE_TIME: Duration = Duration::from_hours(24);
 
 impl Node {
     /// Returns the requirements to check: the needs of each agent that should run and may run here,
@@ -38,6 +40,7 @@ impl Node {
             let needed = self.open_requirements(spec);
             if !needed.is_empty() && spec.instances().any(|name| self.should_check_agent(&name)) {
                 requirements.extend(needed);
+                requirements.extend(self.clash_requirement(spec));
             }
         }
 
@@ -49,7 +52,8 @@ impl Node {
     }
 
     /// Returns `true` if an agent should run, and this node would run it.
-    fn should_check_agent(&self, name: &Name) -> bool {
+    #[must_use]
+    pub fn should_check_agent(&self, name: &Name) -> bool {
         desired_state(&self.gossip, name)
             .is_some_and(|desired| desired.intent.run && self.may_check(&desired))
     }
@@ -72,8 +76,81 @@ impl Node {
         }
 
         let mut requirements = self.open_requirements(desired.spec);
+        requirements.extend(self.clash_requirement(desired.spec));
         requirements.retain(|requirement| requirement.applies_to(self.me));
         requirements
+    }
+
+    /// Returns the requirement of a stack that a drain or a return would stop on another node,
+    /// without a hand-off, before it starts here.
+    fn clash_requirement(&self, spec: &AgentSpec) -> Option<Requirement> {
+        spec.compose_project()?;
+        if spec.is_pinned() || spec.hands_over_state() || spec.may_overlap() {
+            return None;
+        }
+
+        let (host, _) = self.supervision.host_of(&spec.name, self.local_view())?;
+        (host != self.me).then(|| Requirement::NoClash(spec.name.clone()))
+    }
+
+    /// Returns the requirements that an agent would have here after an edit by `editor`; `None` if
+    /// this node would not run `draft`.
+    #[must_use]
+    pub fn requirements_of_draft(
+        &self,
+        draft: &AgentSpec,
+        editor: NodeId,
+    ) -> Option<Vec<Requirement>> {
+        let spec = Arc::new(draft.clone());
+        let mut desired = DesiredState { spec: &spec, ..self.desired_first_instance(&draft.name)? };
+        desired.intent.owner = editor;
+        if draft.check().is_err() || !self.may_check(&desired) {
+            return None;
+        }
+
+        let mut requirements = draft.requirements();
+        requirements.retain(|requirement| match requirement {
+            // The check knows neither the images of other members, nor the logins in secrets.
+            Requirement::Image(image) => image.id.is_none() && !self.has_registry_login(image),
+            _ => requirement.applies_to(self.me),
+        });
+        Some(requirements)
+    }
+
+    /// Returns the working instances of an agent or a replica, with their nodes. Only these have
+    /// something to lose by a stop, so no check stands in the way of repairing the others.
+    #[must_use]
+    pub fn working_instances(&self, name: &Name) -> Vec<(Name, NodeId)> {
+        let Some(spec) = self.spec(name) else { return Vec::new() };
+        let update = Update::of(&self.gossip, &spec.name);
+        let has_several_services = spec.runtime.images().len() > 1;
+
+        let mut instances = Vec::new();
+        for instance in spec.instances().filter(|it| it == name || spec.name == *name) {
+            let Some(agent) = self.agent(&instance) else { continue };
+            let Some(host) = agent.node else { continue };
+
+            let runs = agent.should_run && agent.phase == Some(AgentPhase::Running);
+            // A stack goes on serving beside a foreign writer, or with one failing service of many.
+            let fault =
+                status_of(&self.gossip, host, &instance).and_then(|it| it.service_fault.as_ref());
+            let is_partial =
+                fault.is_some_and(|text| has_several_services || !text.starts_with("the service "));
+            let works = agent.health != AgentHealth::Unhealthy
+                || (is_partial && !self.lacks_engine(spec, host));
+            let is_on_trial = update.as_ref().is_some_and(|update| update.is_on_trial(&instance));
+            if runs && works && !is_on_trial {
+                instances.push((instance, host));
+            }
+        }
+
+        instances
+    }
+
+    /// Returns the name of a member, or else its short id.
+    #[must_use]
+    pub fn computer_name(&self, node: NodeId) -> String {
+        name_of(&self.gossip, node).map_or_else(|| node.short(), str::to_owned)
     }
 
     /// Returns the node that an agent prefers, which has the folders that the agent mounts.
@@ -187,4 +264,21 @@ pub(super) fn no_failover_problem(
     let problem = ProblemView::new(ProblemKind::NoFailover, Subject::Agent(name.clone()), text)
         .detail(format!("No other computer could take over: {causes}."));
     Some(problem.remedy(Remedy::view_placement(&name)))
+}
+
+/// Returns the problem of a recent move that was undone.
+pub(super) fn failed_move_problem(name: &Name, inputs: DecisionInputs<'_>) -> Option<ProblemView> {
+    let failed = failed_move(inputs.view.gossip, name)?;
+    // The agent may not have left the target yet, or a failover may have brought it there.
+    let is_on_target = inputs.host_of(name).is_some_and(|(host, _)| host == failed.to);
+    if is_on_target || inputs.view.now.wall.since(failed.at) >= FAILED_MOVE_TIME {
+        return None;
+    }
+
+    let text = format!("{name} could not move to {}", inputs.candidate(failed.to)?.title());
+    let problem =
+        ProblemView::new(ProblemKind::OperationFailed, Subject::Agent(name.clone()), text)
+            .detail(format!("Covey has undone the move: {}.", failed.reason.trim_end_matches('.')))
+            .since(failed.at);
+    Some(problem.remedy(Remedy::view_logs(name)))
 }

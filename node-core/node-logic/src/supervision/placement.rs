@@ -87,6 +87,7 @@ impl PlacementCandidate<'_> {
             .iter()
             .find_map(|requirement| unmet.get(requirement))
             .or_else(|| unmet.get(&Requirement::Address(spec.name.clone())))
+            .or_else(|| unmet.get(&Requirement::NoClash(spec.name.clone())))
             .map(String::as_str)
     }
 

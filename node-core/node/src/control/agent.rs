@@ -12,6 +12,7 @@ use covey_node_logic::{
     problems::Operation,
 };
 use covey_raft::{AgentLeaseView, Freshness};
+use covey_runner::StartOccasion;
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass, Placement},
@@ -161,6 +162,8 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     check_unreserved(control, &spec.name, pin, &spec.placement).await?;
     if replace {
         check_mounts(control, &spec).await?;
+        let query = PreflightQuery::of_draft(&spec, StartOccasion::Update);
+        control.node.check_start(query, pin).await?;
     }
 
     // The files of a program must be on the disk before a specification refers to them.
@@ -208,6 +211,9 @@ pub(super) async fn stop(control: &Control, request: StopAgent) -> ApiResult<()>
 }
 
 pub(super) async fn restart(control: &Control, request: RestartAgent) -> ApiResult<()> {
+    let query = PreflightQuery::new(&request.name, StartOccasion::Restart);
+    control.node.check_start(query, None).await?;
+
     control.execute(Command::RestartAgent { name: request.name }).await
 }
 
@@ -274,23 +280,14 @@ pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult
         let no_constraints = Placement::default();
         check_unreserved(control, &name, Some(node), &no_constraints).await?;
         precondition::check(&control.node, Operation::Move(name.clone()), force).await?;
-        check_target(control, name.clone(), node).await?;
+        control
+            .node
+            .check_start(PreflightQuery::new(&name, StartOccasion::Move), to)
+            .await?;
         precondition::check(&control.node, Operation::Pin(name.clone(), node), force).await?;
     }
 
     control.execute(Command::MoveAgent { name, to }).await
-}
-
-/// Fails if `node` lacks a program, folder or image that the agent needs. If `node` doesn't answer,
-/// we let the move go ahead, which will reveal any such problem.
-async fn check_target(control: &Control, name: Name, node: NodeId) -> ApiResult<()> {
-    let query = PreflightQuery { agent: name.clone() };
-    let reasons = control.node.parts.rpc.query(node, &query).await.unwrap_or_default();
-    if reasons.is_empty() {
-        return Ok(());
-    }
-
-    Err(ErrorCode::CannotPlace { name, node, reasons }.into())
 }
 
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {

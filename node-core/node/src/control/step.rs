@@ -5,6 +5,7 @@
 use std::net::Ipv4Addr;
 
 use covey_import::ImportedSchedule;
+use covey_runner::StartOccasion;
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec};
 use futures::future::BoxFuture;
 
@@ -12,6 +13,7 @@ use super::{
     AddSchedule, ApiError, ApiResult, Control, MoveAgent, NewTaskRequest, RemoveAgent,
     RemoveSchedule, ScheduledWork, SetAddress, StartAgent, address, agent, schedule,
 };
+use crate::preflight::PreflightQuery;
 
 /// Command in progress. Its error is a sentence for a person.
 pub type StepFuture<'a> = BoxFuture<'a, Result<(), String>>;
@@ -29,6 +31,19 @@ pub fn start_agent(control: &Control, spec: AgentSpec, pin: Option<NodeId>) -> S
 /// Moves an agent, unless that endangers its data.
 pub fn move_agent(control: &Control, name: Name, to: Option<NodeId>) -> StepFuture<'_> {
     step(agent::relocate(control, MoveAgent { name, to, force: false }))
+}
+
+/// Fails if an update to `spec` would stop an agent that cannot start again. `pin` is the preferred
+/// computer that the update sets, if any.
+pub fn check_update<'a>(
+    control: &'a Control,
+    spec: &AgentSpec,
+    pin: Option<NodeId>,
+    sets_secrets: bool,
+) -> StepFuture<'a> {
+    let query =
+        PreflightQuery::of_draft(spec, StartOccasion::Update).with_own_secrets(sets_secrets);
+    step(async move { control.node.check_start(query, pin).await.map_err(ApiError::from) })
 }
 
 /// Removes an agent, unless that endangers its data.

@@ -10,6 +10,7 @@ use covey_node_logic::{
     Command,
     node::{SpecVersionState, SpecVersionView},
 };
+use covey_runner::StartOccasion;
 use covey_types::{
     Name,
     agent::{
@@ -26,6 +27,7 @@ use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
     images::{ImageAction, ask_host},
     operations::{data::replace, mounts::abandoned_folder, stack_text},
+    preflight::PreflightQuery,
 };
 
 requests_with! {
@@ -92,6 +94,9 @@ pub(super) async fn update(control: &Control, request: UpdateAgent) -> ApiResult
     let before = spec_in_effect(control, &name).await?;
 
     check_mounts(control, &spec).await?;
+    let query = PreflightQuery::of_draft(&spec, StartOccasion::Update);
+    control.node.check_start(query, None).await?;
+
     // Uploaded program files must be safely on disk before a specification refers to them.
     control.node.parts.content.sync_program(&spec).await?;
     control.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
@@ -146,6 +151,14 @@ pub(super) async fn roll_back(
     let current = spec_in_effect(control, &name).await?;
     let changes = difference::between(&current, &spec);
     check_mounts(control, &spec).await?;
+
+    let occasion = if with_data {
+        StartOccasion::Restore
+    } else {
+        StartOccasion::Update
+    };
+    let query = PreflightQuery::of_draft(&spec, occasion).with_own_secrets(!secrets.is_empty());
+    control.node.check_start(query, None).await?;
 
     if with_data {
         replace::roll_back(&control.node, spec, number, secrets).await?;

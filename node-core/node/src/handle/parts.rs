@@ -6,15 +6,22 @@ use covey_net::Net;
 use covey_os::{clock, task::TaskSet};
 use covey_raft::ConsensusHandle;
 use covey_runner::Host;
-use covey_types::agent::Port;
+use covey_types::{NodeId, agent::Port};
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 
 use super::NodeHandle;
 use crate::{
-    base::requests::RequestQueue, blob_transfer::Content, data_folders::offers::Offers,
-    domain::DomainMonitor, driver::ProblemSource, gateway::Gateway, https::panel_host,
-    power::Workload, rpc::NodeRpc,
+    base::requests::RequestQueue,
+    blob_transfer::Content,
+    data_folders::offers::Offers,
+    domain::DomainMonitor,
+    driver::ProblemSource,
+    gateway::Gateway,
+    https::panel_host,
+    power::Workload,
+    preflight::{PreflightQuery, StartRefusal},
+    rpc::NodeRpc,
 };
 
 impl NodeHandle {
@@ -34,6 +41,15 @@ impl NodeHandle {
     #[must_use]
     pub fn rpc(&self) -> &NodeRpc {
         &self.parts.rpc
+    }
+
+    /// Fails if a command would stop an agent that cannot start again; see [`PreflightQuery::ask`].
+    pub(crate) fn check_start(
+        &self,
+        query: PreflightQuery,
+        pin: Option<NodeId>,
+    ) -> BoxFuture<'_, Result<(), StartRefusal>> {
+        query.ask(self.request_queue(), self.rpc(), pin)
     }
 
     /// Returns the stored files.

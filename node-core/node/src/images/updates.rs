@@ -10,6 +10,7 @@ use chrono::{DateTime, Timelike as _};
 use chrono_tz::Tz;
 use covey_node_logic::{Command, Node, node::SpecVersionState};
 use covey_os::clock;
+use covey_runner::StartOccasion;
 use covey_types::{
     Name, NodeId, Wall,
     agent::{AgentSpec, image::ServiceImages},
@@ -18,6 +19,7 @@ use covey_types::{
 use super::{ImageAction, RETRY_INTERVAL, ROUND_INTERVAL, ask_host, upkeep::has_passed};
 use crate::{
     base::{Base, ticks::Ticks},
+    preflight::PreflightQuery,
     rpc::NodeRpc,
 };
 
@@ -115,6 +117,16 @@ async fn update(
     let pins = ask_host(&base.requests, rpc, &name, ImageAction::Pull(services)).await?;
     let spec = base.requests.read(move |node| updated_spec(node, &name, pins)).await;
     let Ok(Some(spec)) = spec else { return Ok(()) };
+
+    // A stack makes the same checks before it replaces a container, and then reports a failed
+    // update, which reaches a person. A single container would be stopped first.
+    if !spec.outlives_node() {
+        let query = PreflightQuery::of_draft(&spec, StartOccasion::Update);
+        query
+            .ask(&base.requests, rpc, None)
+            .await
+            .map_err(|refusal| refusal.to_string())?;
+    }
 
     let command = Command::UpdateAgent { spec: Box::new(spec) };
     base.requests

@@ -2,11 +2,23 @@
 
 use covey_types::agent::{AgentSpec, Project, Requirement, Runtime};
 
-use crate::{requirement_check::RequirementCheck, runtime::container::bind_mounts};
+use super::Host;
+use crate::{
+    requirement_check::{RequirementCheck, StartOccasion},
+    runtime::{container::bind_mounts, preflight},
+};
+
+impl Host {
+    /// Returns why the containers of `spec` could not start on this computer, with the remedy;
+    /// `None` if no cause is known. Changes nothing, and may be called while the agent runs.
+    pub async fn find_obstacle(&self, spec: &AgentSpec, occasion: StartOccasion) -> Option<String> {
+        preflight::find_obstacle(&self.inner.programs, spec, occasion).await
+    }
+}
 
 /// Checks a requirement on this computer. Starts no program, and pulls no image.
 pub async fn check_requirement(requirement: &Requirement) -> RequirementCheck {
-    crate::runtime::preflight::check(requirement).await
+    preflight::check(requirement).await
 }
 
 /// Returns the folder of the engine's images, containers and volumes; `None` without an engine.

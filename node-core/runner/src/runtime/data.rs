@@ -31,6 +31,7 @@ use covey_types::{
         Runtime, SnapshotCause,
     },
 };
+use futures::future::BoxFuture;
 use tokio::sync::{Mutex, Notify, mpsc};
 
 use self::{
@@ -123,11 +124,15 @@ impl InstanceFolder {
     }
 
     /// Makes the folder ready for the program. The error is the exit reason of the instance.
+    ///
+    /// In a move, `arrival_check` is awaited while the agent still runs on its old node. It yields
+    /// the cause if the agent could not start here.
     pub(crate) async fn prepare(
         &self,
         host: &HostInner,
         context: RunContext<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
+        arrival_check: BoxFuture<'_, Option<String>>,
     ) -> Result<(), ExitReason> {
         let name = &context.instance.name;
         self.log.get_or_init(|| context.log.clone());
@@ -138,19 +143,22 @@ impl InstanceFolder {
         }
 
         let start = tokio::select! {
-            start = receive_data(host, context.instance) => start,
+            start = receive_data(host, context.instance, arrival_check) => start,
             order = orders.recv() => return Err(ended_by(order)),
         };
 
         let open_result = match start {
-            Ok(start) => self.open(host, name, start).await,
-            Err(error) => Err(error),
+            Ok(start) => self
+                .open(host, name, start)
+                .await
+                .map_err(|error| exit_reason_for(&error)),
+            Err(reason) => Err(reason),
         };
         match open_result {
             Ok(outcome) => host.report_data(name, outcome).await,
-            Err(error) => {
+            Err(reason) => {
                 host.report_data(name, DataOutcome::Done).await;
-                return Err(exit_reason_for(&error));
+                return Err(reason);
             }
         }
 
@@ -364,11 +372,17 @@ fn exit_reason_for(cause: &FetchError) -> ExitReason {
 }
 
 /// Waits until the node has chosen the snapshot to start from, and fetches that snapshot's files.
-async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
+async fn receive_data(
+    host: &HostInner,
+    instance: &Instance,
+    arrival_check: BoxFuture<'_, Option<String>>,
+) -> Result<DataStart, ExitReason> {
     let name = &instance.name;
     let epoch = instance.epoch;
-    let no_state =
-        || FetchError::Unavailable("the computer provided no data for the start".to_owned());
+    let failed = |error: FetchError| exit_reason_for(&error);
+    let no_state = || {
+        failed(FetchError::Unavailable("the computer provided no data for the start".to_owned()))
+    };
     let handoff = instance.handoff.as_ref().ok_or_else(no_state)?;
 
     // A moving agent keeps running on its old node until we emit `Warm`. Fetching the newest
@@ -377,10 +391,18 @@ async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart
     tokio::select! {
         biased;
         _state = handoff.wait_for_state() => {}
-        result = prefetch(host, name) => result?,
+        result = prefetch(host, name) => result.map_err(failed)?,
     }
 
-    originals::check_return(host, name, handoff).await?;
+    originals::check_return(host, name, handoff).await.map_err(failed)?;
+    let obstacle = tokio::select! {
+        biased;
+        _state = handoff.wait_for_state() => None,
+        obstacle = arrival_check => obstacle,
+    };
+    if let Some(error) = obstacle {
+        return Err(ExitReason::CannotRun { error });
+    }
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
 
     let state = handoff.wait_for_state().await;
@@ -388,7 +410,9 @@ async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart
     if let Some(snapshot) = &start.snapshot
         && !host.programs.folders.has_folder_for(name, &start)
     {
-        host.store_snapshot(name, snapshot, &start.sources).await?;
+        host.store_snapshot(name, snapshot, &start.sources)
+            .await
+            .map_err(failed)?;
     }
 
     Ok(start)

@@ -19,6 +19,7 @@ use super::{
     folders::ProxySource,
     host_state::HostInner,
     lifecycle::TerminateOrder,
+    preflight,
     process::tree,
     program::{files, run},
     resources::{RunContext, RuntimeResources},
@@ -170,7 +171,8 @@ async fn prepare(
         return Ok(Some(start));
     }
 
-    folder.prepare(host, context, orders).await?;
+    let arrival_check = Box::pin(preflight::check_arrival(&host.programs, context));
+    folder.prepare(host, context, orders, arrival_check).await?;
     Ok(None)
 }
 

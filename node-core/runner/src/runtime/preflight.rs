@@ -7,15 +7,20 @@
 use std::{ffi::OsString, io::ErrorKind, net::Ipv4Addr, path::Path, time::Duration};
 
 use covey_os::{task::spawn_blocking, volume};
-use covey_types::agent::{Requirement, image::PinnedImage};
+use covey_types::agent::{AgentSpec, Requirement, Runtime, image::PinnedImage};
+use futures::future::BoxFuture;
 use tokio::{fs, net::TcpSocket};
 
 use super::{
-    container::{self, ImageSource},
+    container::{self, ImageSource, project::obstacles},
     lifecycle::ProgramStartError,
     program::{files, run::search_path},
+    resources::{RunContext, RuntimeResources},
 };
-use crate::{cpu_limit, requirement_check::RequirementCheck};
+use crate::{
+    cpu_limit,
+    requirement_check::{RequirementCheck, StartOccasion},
+};
 
 /// How long we trust that the engine has an image. With a longer time we would be slow to notice a
 /// pruned image. With a shorter one, an engine that systemd starts on demand would never go idle.
@@ -83,8 +88,8 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             return RequirementCheck { unmet, valid_for: ENGINE_TTL };
         }
         Requirement::PrivilegedPort(number) => check_port_right(*number),
-        // The node checks this itself.
-        Requirement::Address(_) => None,
+        // The node checks these itself.
+        Requirement::Address(_) | Requirement::NoClash(_) => None,
         Requirement::CpuLimit => match spawn_blocking(cpu_limit::check_support).await {
             Ok(Err(_)) => Some("the CPU time of programs cannot be limited".to_owned()),
             _ => None,
@@ -93,6 +98,50 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
 
     // The remaining results are not cached.
     RequirementCheck { unmet, valid_for: Duration::ZERO }
+}
+
+/// Returns why the containers of `spec` could not start here; `None` if no cause is known.
+pub(crate) fn find_obstacle<'a>(
+    programs: &'a RuntimeResources,
+    spec: &'a AgentSpec,
+    occasion: StartOccasion,
+) -> BoxFuture<'a, Option<String>> {
+    Box::pin(async move {
+        let Runtime::Project(project) = &spec.runtime else {
+            return None;
+        };
+        certain_cause(obstacles::check(programs, spec, project, occasion).await)
+    })
+}
+
+/// Returns why an agent that still runs on another node could not start here. Pulls its images.
+pub(crate) async fn check_arrival(
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
+) -> Option<String> {
+    let spec = context.spec;
+    if let Some(cause) = certain_cause(programs.secrets(&spec.secrets).await) {
+        return Some(cause);
+    }
+    if let Some(cause) = find_obstacle(programs, spec, StartOccasion::Move).await {
+        return Some(cause);
+    }
+
+    let Runtime::Project(project) = &spec.runtime else {
+        return None;
+    };
+    certain_cause(obstacles::fetch_images(programs, project, context.log).await)
+}
+
+/// Returns the cause of a failed check, unless the failure may be temporary.
+fn certain_cause<T>(result: Result<T, ProgramStartError>) -> Option<String> {
+    match result.err()? {
+        ProgramStartError::CannotRun(cause) => Some(cause),
+        error => {
+            tracing::debug!(?error, "check before a start has no result");
+            None
+        }
+    }
 }
 
 /// Returns the cause if the node lacks the right to listen at the port `number`.

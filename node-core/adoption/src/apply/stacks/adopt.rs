@@ -13,7 +13,7 @@ use covey_node::{
     control::{Control, step},
     data_folders::offers::with_sources,
 };
-use covey_runner::{ComposeEngine, OldContainer};
+use covey_runner::{ComposeEngine, OldContainer, StartOccasion};
 use covey_types::agent::{AgentSpec, Project};
 
 use crate::stacks::{StackOperation, StackStep, Stacks, journal::JournalEntry};
@@ -82,8 +82,12 @@ async fn switch(
         .map_err(io::Error::other)
 }
 
-/// Checks that this node would run the stack, before any container stops.
+/// Checks that this node would run the stack and could start it, before any container stops.
 async fn check_placement(node: &NodeHandle, spec: &AgentSpec) -> io::Result<()> {
+    if let Some(cause) = node.host().find_obstacle(spec, StartOccasion::Adoption).await {
+        return Err(io::Error::other(cause));
+    }
+
     let me = node.id();
     let spec = spec.clone();
     let placement = node.read(move |node| node.preview_agent(spec, Some(me))).await;

@@ -182,7 +182,7 @@ impl Node {
     }
 
     /// Returns `true` if `image` comes from a registry whose login this node has as a secret.
-    fn has_registry_login(&self, image: &PinnedImage) -> bool {
+    pub(in crate::node) fn has_registry_login(&self, image: &PinnedImage) -> bool {
         let registry = ImageName::parse(&image.name).registry;
         let Some(secret) = login_secret(registry) else {
             return false;

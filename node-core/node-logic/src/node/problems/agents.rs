@@ -15,7 +15,7 @@ use crate::{
     node::{
         Node,
         health::{crash_state, has_failed_check, service_fault},
-        requirements::no_failover_problem,
+        requirements::{failed_move_problem, no_failover_problem},
     },
     problems::{ProblemKind, ProblemView, Remedy},
     supervision::{DecisionInputs, DesiredState, HoldReason, desired_state},
@@ -43,6 +43,7 @@ impl Node {
                 None => self.unplaced_problem(&desired, inputs),
             };
             problems.extend(problem);
+            problems.extend(failed_move_problem(&name, inputs));
         }
 
         problems

@@ -3,16 +3,35 @@
 //! Operations are the procedures of several steps in `crate::operations`: restoring data, and
 //! retiring a member.
 
+use covey_runner::StartOccasion;
+
 use super::{ApiError, ErrorCode};
-use crate::operations::{
-    contents::ContentsError,
-    data::{DataOperationError, SnapshotError},
-    retire::RetireError,
+use crate::{
+    operations::{
+        contents::ContentsError,
+        data::{DataOperationError, SnapshotError},
+        retire::RetireError,
+    },
+    preflight::StartRefusal,
 };
 
 impl From<SnapshotError> for ApiError {
     fn from(reason: SnapshotError) -> Self {
         ErrorCode::DataRejected { reason: Box::new(reason) }.into()
+    }
+}
+
+impl From<StartRefusal> for ApiError {
+    fn from(refusal: StartRefusal) -> Self {
+        let why = format!("{refusal}.").into();
+        let StartRefusal { name, node, computer, occasion, reasons } = refusal;
+        let next = if occasion == StartOccasion::Move {
+            format!("Fix that on {computer} and try again, or choose another computer.")
+        } else {
+            format!("{name} keeps running. Fix that, and try again.")
+        };
+
+        Self { why, next: next.into(), ..ErrorCode::CannotPlace { name, node, reasons }.into() }
     }
 }
 

@@ -17,6 +17,7 @@ use std::{
 use covey_blobs::StoredFolder;
 use covey_node_logic::{Command, CommandError, data_folders::ReplacementProgress};
 use covey_os::entropy;
+use covey_runner::StartOccasion;
 use covey_types::{
     ContentId, Name, NodeId,
     agent::{AgentSpec, DataSetId, Project, Replacement, Runtime, SnapshotCause},
@@ -31,7 +32,7 @@ use super::{
     paths::{local_folder, snapshot_path, unusable_folder},
     view::SnapshotView,
 };
-use crate::{NodeHandle, base::requests::AskError};
+use crate::{NodeHandle, base::requests::AskError, preflight::PreflightQuery};
 
 /// Interval between two checks of a replacement; too short for a person to notice.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -236,6 +237,11 @@ pub async fn replace(
     name: Name,
     replacement: Replacement,
 ) -> Result<ReplacementResult, DataOperationError> {
+    let query = PreflightQuery::new(&name, StartOccasion::Restore);
+    if let Err(refusal) = node.check_start(query, None).await {
+        return Err(SnapshotError::NotReplaced { name, reason: refusal.to_string() }.into());
+    }
+
     let id = replacement.id;
     let command = Command::ReplaceData { name: name.clone(), replacement: Box::new(replacement) };
     match node.execute(command).await {

@@ -18,6 +18,7 @@ pub(super) mod image_volumes;
 mod inline_files;
 mod mount_sources;
 mod network;
+pub(crate) mod obstacles;
 mod outage;
 mod proxies;
 mod relays;

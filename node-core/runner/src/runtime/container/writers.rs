@@ -444,7 +444,7 @@ impl ListedContainer {
 }
 
 /// Returns the name of the agent of which `name` is a replica, or else `name` itself.
-fn base_name(name: &Name) -> Name {
+pub(super) fn base_name(name: &Name) -> Name {
     base_of(name).unwrap_or_else(|| name.clone())
 }
 

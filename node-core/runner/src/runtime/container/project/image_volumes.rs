@@ -38,27 +38,54 @@ pub(super) async fn add(
             .get(&format!("/images/{}/json", service.image_reference()))
             .await?;
 
-        for path in unmounted_paths(&image, service) {
-            if !has_folder {
-                return Err(await_data_folder(context, &service.image, &path).await);
-            }
-
-            // A standalone container already has its data folder mounted at this path.
-            let is_data_folder = project.standalone && path == DataFolder::CONTAINER_PATH;
-            if !is_data_folder {
-                service
-                    .volumes
-                    .push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
-            }
+        if !has_folder && let Some(path) = unmounted_paths(&image, service).first() {
+            return Err(await_data_folder(context, &service.image, path).await);
         }
-
-        record.0.insert(name.clone(), declared_sources(&image, service));
+        record
+            .0
+            .insert(name.clone(), mount_declared(project, name, service, &image));
     }
 
     complete
         .check(context.spec)
         .map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
     Ok((complete, record))
+}
+
+/// Like [`add`], before the images are pulled; `None` if the engine lacks one of them.
+pub(super) async fn preview(engine: &Engine, project: &Project) -> Option<(Project, VolumeRecord)> {
+    let mut complete = project.clone();
+    let mut record = VolumeRecord::default();
+
+    for (name, service) in &mut complete.services {
+        let local = engine.find_image(&service.pinned_image()).await.ok()??;
+        let image: Value = engine.get(&format!("/images/{}/json", local.id)).await.ok()?;
+        record
+            .0
+            .insert(name.clone(), mount_declared(project, name, service, &image));
+    }
+
+    Some((complete, record))
+}
+
+/// Adds the volumes of its `image` to the service `name`, and returns its entry for the record.
+fn mount_declared(
+    project: &Project,
+    name: &str,
+    service: &mut ProjectService,
+    image: &Value,
+) -> BTreeMap<String, String> {
+    for path in unmounted_paths(image, service) {
+        // A standalone container already has its data folder mounted at this path.
+        let is_data_folder = project.standalone && path == DataFolder::CONTAINER_PATH;
+        if !is_data_folder {
+            service
+                .volumes
+                .push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
+        }
+    }
+
+    declared_sources(image, service)
 }
 
 /// Asks the node to give the agent a data folder. The node then restarts the agent, which cancels

@@ -144,10 +144,7 @@ impl Engine {
             self.remove_outdated_network(name, key).await?;
             tracing::info!(network = name, setting = key, "removed an outdated network");
         } else if network.external {
-            return Err(EngineError::Missing(format!(
-                "there is no network {name} on this computer: start the stack that creates it, or \
-                 run `docker network create {name}`"
-            )));
+            return Err(EngineError::Missing(describe_missing(name)));
         }
 
         let is_podman = self.podman_version().await?.is_some();
@@ -167,12 +164,7 @@ impl Engine {
         let members: Vec<&Value> = containers.iter().filter(|it| is_member(it, name)).collect();
 
         if let Some(member) = members.iter().find(|member| !is_discarded(member)) {
-            let container = member.pointer("/Names/0").and_then(Value::as_str).unwrap_or_default();
-            return Err(EngineError::Reported(format!(
-                "the network {name} exists with another `{key}`, and the container {} uses it: \
-                 remove that container, or give the network another name",
-                container.trim_start_matches('/')
-            )));
+            return Err(EngineError::Reported(describe_outdated(name, key, member)));
         }
 
         // Podman does not remove a network while ended containers are still connected to it.
@@ -219,9 +211,75 @@ impl Engine {
     }
 }
 
+/// Describes why [`ensure`] would fail, given the engine's lists of its `networks`, and of the
+/// containers that do not belong to the project.
+pub(super) fn find_obstacle(
+    project: &Project,
+    node: NodeId,
+    networks: &[Value],
+    others: &[Value],
+) -> Option<String> {
+    for (key, network) in project.used_networks() {
+        // A name with a prefix is new at each start, so any prefix will do.
+        let name = project.network_name("covey", key);
+        let network = definition::with_labels(network, key, project, node);
+
+        if let Some(existing) = networks.iter().find(|it| network_name(it) == name) {
+            let Some(key) = definition::difference(&network, existing) else {
+                continue;
+            };
+            if let Some(member) = others.iter().find(|it| is_member(it, &name)) {
+                return Some(describe_outdated(&name, key, member));
+            }
+        } else if network.external {
+            return Some(describe_missing(&name));
+        }
+
+        for existing in networks {
+            let other = network_name(existing);
+            let is_managed = existing.get("Labels").and_then(|it| it.get(NODE_LABEL)).is_some();
+            let will_be_removed =
+                other == name || (is_managed && !others.iter().any(|it| is_member(it, other)));
+            if !will_be_removed && let Some(subnet) = definition::overlap(&network, existing) {
+                return Some(format!(
+                    "the subnet {subnet} overlaps with the network {other}: remove that network, \
+                     or choose another subnet"
+                ));
+            }
+        }
+    }
+
+    None
+}
+
+fn describe_missing(name: &str) -> String {
+    format!(
+        "there is no network {name} on this computer: start the stack that creates it, or run \
+         `docker network create {name}`"
+    )
+}
+
+fn describe_outdated(name: &str, key: &str, member: &Value) -> String {
+    format!(
+        "the network {name} exists with another `{key}`, and the container {} uses it: remove that \
+         container, or give the network another name",
+        container_name(member)
+    )
+}
+
+fn network_name(network: &Value) -> &str {
+    network.get("Name").and_then(Value::as_str).unwrap_or_default()
+}
+
+/// Returns the name in an entry of the engine's list of containers.
+pub(super) fn container_name(container: &Value) -> &str {
+    let name = container.pointer("/Names/0").and_then(Value::as_str);
+    name.unwrap_or_default().trim_start_matches('/')
+}
+
 /// Returns `true` for an ended container that Covey no longer needs in its network: one of its own,
 /// or the backup copy of a container that it has taken over from Compose.
-fn is_discarded(container: &Value) -> bool {
+pub(super) fn is_discarded(container: &Value) -> bool {
     let Some(labels) = container.get("Labels") else {
         return false;
     };

@@ -165,7 +165,7 @@ async fn default_address(
 
 /// Reads the default address from the description of a network. Docker also reports the settings
 /// `ip` and `default-network-opts` of `daemon.json` there.
-fn binding_address(network: &Value) -> Option<IpAddr> {
+pub(super) fn binding_address(network: &Value) -> Option<IpAddr> {
     let option = network.pointer("/Options/com.docker.network.bridge.host_binding_ipv4")?;
     let address: IpAddr = option.as_str()?.parse().ok()?;
     (address.is_ipv6() || !address.is_unspecified()).then_some(address)

@@ -16,8 +16,8 @@ use covey_types::agent::{LogStream, Mount, Project, ProjectService};
 use futures::future::BoxFuture;
 
 use super::{
-    ProjectContainers, changes, image_volumes, inline_files, network, relays, request::ProjectPlan,
-    service, volume_record::VolumeRecord, volumes,
+    ProjectContainers, changes, image_volumes, inline_files, network, obstacles, relays,
+    request::ProjectPlan, service, volume_record::VolumeRecord, volumes,
 };
 use crate::{
     node_api::AgentSecrets,
@@ -75,6 +75,12 @@ pub(super) async fn prepare(
         .await?;
     let (project, volumes) = image_volumes::add(engine, context, project).await?;
     volumes::check_writers(engine, spec, programs.node).await?;
+
+    // `create` would find these obstacles only after the old containers have stopped.
+    if !record.services.is_empty() {
+        obstacles::check_clashes(programs, engine, spec, &project).await?;
+        obstacles::check_volumes(programs, engine, spec, &project).await?;
+    }
 
     // The engine can publish a port only at an address that the computer has. Most stacks publish
     // at all addresses, so a missing one does not prevent the start.

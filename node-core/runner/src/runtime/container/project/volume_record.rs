@@ -53,11 +53,26 @@ impl VolumeRecord {
             return Ok(());
         }
 
-        self.check_new_volumes(&former, project)?;
-        former.check_dropped_volumes(folder, granted, project)?;
+        self.check(folder, granted, project)?;
 
         let bytes = serde_json::to_vec(self).map_err(io::Error::other)?;
         Ok(volume::replace_private(&file, &bytes)?)
+    }
+
+    /// Fails like [`Self::update`], but stores nothing. Blocks.
+    pub(super) fn check(
+        &self,
+        folder: &Path,
+        granted: &[String],
+        project: &Project,
+    ) -> Result<(), ProgramStartError> {
+        let former = Self::read(&folder.join(Project::VOLUME_RECORD))?;
+        if former == *self {
+            return Ok(());
+        }
+
+        self.check_new_volumes(&former, project)?;
+        former.check_dropped_volumes(folder, granted, project)
     }
 
     /// Checks that no service of `project` loses the files of an anonymous volume in this record.

@@ -13,7 +13,7 @@ use std::{
 use covey_os::{folder, task::spawn_blocking};
 use covey_types::{
     Name, NodeId,
-    agent::{AgentSpec, Mount, Project, ProjectService},
+    agent::{AgentSpec, Mount, MountRecord, Project, ProjectService},
 };
 use hyper::Method;
 use serde_json::json;
@@ -54,6 +54,16 @@ pub(super) async fn check_computer(
     project: &Project,
     node: NodeId,
 ) -> Result<(), ProgramStartError> {
+    check_mounts(engine, project, node).await?;
+    Ok(engine.create_share_volumes(project).await?)
+}
+
+/// Like [`check_computer`], but creates no volume for a share.
+pub(super) async fn check_mounts(
+    engine: &Engine,
+    project: &Project,
+    node: NodeId,
+) -> Result<(), ProgramStartError> {
     for requirement in project.mount_requirements() {
         if requirement.applies_to(node)
             && let Some(cause) = mount_survey::check(&requirement).await
@@ -61,7 +71,6 @@ pub(super) async fn check_computer(
             return Err(ProgramStartError::CannotRun(cause));
         }
     }
-    engine.create_share_volumes(project).await?;
 
     let paths: Vec<&str> = project.node_paths().collect();
     for path in paths {
@@ -72,7 +81,12 @@ pub(super) async fn check_computer(
     }
 
     for source in project.mount_sources() {
-        if source.starts_with('/') || project.is_data_volume(source) {
+        let options = project
+            .mounts
+            .get(source)
+            .and_then(|record| record.driver_options.as_ref());
+        let is_created = options.and_then(MountRecord::share_in).is_some();
+        if source.starts_with('/') || project.is_data_volume(source) || is_created {
             continue;
         }
 
@@ -200,7 +214,7 @@ pub(super) async fn find_sources(
 /// Looks for a new volume that would be mounted over files in an existing volume, such as a new one
 /// at `/data/db` within an old one at `/data`. Returns the message for the user if there is one.
 /// `parent` is the folder that holds the existing volumes.
-fn hidden_files(parent: &Path, project: &Project) -> Option<String> {
+pub(super) fn hidden_files(parent: &Path, project: &Project) -> Option<String> {
     for (name, service) in &project.services {
         let (old, new): (Vec<_>, Vec<_>) = service
             .volumes

@@ -125,6 +125,39 @@ pub(super) fn difference(network: &ProjectNetwork, existing: &Value) -> Option<&
     None
 }
 
+/// Returns a subnet of the bridge `network` that shares addresses with an existing bridge.
+pub(super) fn overlap<'a>(network: &'a ProjectNetwork, existing: &Value) -> Option<&'a str> {
+    if driver(network) != DEFAULT_DRIVER || existing.get("Driver")? != DEFAULT_DRIVER {
+        return None;
+    }
+
+    let ranges = existing.pointer("/IPAM/Config")?.as_array()?;
+    let taken: Vec<&str> = ranges
+        .iter()
+        .filter_map(|range| range.get("Subnet")?.as_str())
+        .collect();
+    network
+        .subnets
+        .iter()
+        .map(|subnet| subnet.subnet.as_str())
+        .find(|own| taken.iter().any(|other| contains(own, other) || contains(other, own)))
+}
+
+/// Returns `true` if all addresses of the subnet `inner` are in the subnet `outer`.
+fn contains(outer: &str, inner: &str) -> bool {
+    let (Some((outer_prefix, outer_len)), Some((inner_prefix, inner_len))) =
+        (address_range(outer), address_range(inner))
+    else {
+        return false;
+    };
+
+    let is_same_family = outer.contains(':') == inner.contains(':');
+    let shortened = inner_len
+        .checked_sub(outer_len)
+        .and_then(|bits| inner_prefix.checked_shr(bits));
+    is_same_family && shortened == Some(outer_prefix)
+}
+
 /// Returns `true` if the computer has an address in a network, at which it may serve agents.
 pub(super) fn reaches_computer(existing: &Value) -> bool {
     !is_on(existing, "Internal") && existing.get("Driver").is_some_and(|it| it == DEFAULT_DRIVER)
