@@ -44,7 +44,7 @@ pub use load::DEFAULT_FILES;
 pub(crate) use load::load;
 pub(crate) use merge::normalize;
 pub(crate) use options::plain_options;
-pub use ports::{is_http_port, parse_binding};
+pub use ports::parse_binding;
 use service::{ProjectParts, ServiceReader};
 
 /// Returns the plan for a compose file.

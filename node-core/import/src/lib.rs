@@ -40,7 +40,7 @@ pub use adoption::ComposeOrigin;
 pub use compare::{
     ClusterContents, ExistingAgent, ImportAction, ImportComparison, ImportStep, ImportSubject,
 };
-pub use compose::{DEFAULT_FILES, is_http_port, parse_binding};
+pub use compose::{DEFAULT_FILES, parse_binding};
 pub use export::ClusterFile;
 pub use files::{DiskAccess, FileRole, SourceFile};
 pub use format::{FileFormat, plan_file, plan_text};

@@ -19,7 +19,7 @@ const IPV6_TABLE: &str = "/proc/net/tcp6";
 /// TCP socket of any process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TcpSocketEntry {
-    local: SocketAddr,
+    pub local: SocketAddr,
     remote: SocketAddr,
     /// Id of the user who owns the socket.
     pub user: u32,
@@ -198,6 +198,20 @@ pub fn foreign_listener(
         .map(|socket| socket.local)
 }
 
+/// Returns all listening sockets in the network namespace of a process.
+///
+/// # Errors
+///
+/// The tables cannot be read.
+pub fn listeners_seen_by(process: u64) -> io::Result<Vec<TcpSocketEntry>> {
+    let ipv4_sockets = read(&format!("/proc/{process}/net/tcp"))?;
+    let mut listeners: Vec<_> = ipv4_sockets.take_while(TcpSocketEntry::is_listener).collect();
+    if let Ok(ipv6_sockets) = read(&format!("/proc/{process}/net/tcp6")) {
+        listeners.extend(ipv6_sockets.take_while(TcpSocketEntry::is_listener));
+    }
+    Ok(listeners)
+}
+
 /// Returns the inodes of the sockets that a process has open.
 ///
 /// # Errors
@@ -226,7 +240,7 @@ fn parse_socket_inode(target: &str) -> Option<u64> {
 }
 
 /// Opens a table, and reads its sockets as the iterator advances.
-fn read(table: &'static str) -> io::Result<impl Iterator<Item = TcpSocketEntry>> {
+fn read(table: &str) -> io::Result<impl Iterator<Item = TcpSocketEntry> + use<>> {
     // On Windows, any user could create a file at this path.
     if cfg!(windows) {
         return Err(io::ErrorKind::NotFound.into());

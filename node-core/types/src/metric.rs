@@ -161,7 +161,7 @@ metrics! {
     AgentRedirects "agent_redirects" Agent PerSecond MetricKind::Value,
         "Responses of the service with a status 3xx.";
     AgentClientErrors "agent_client_errors" Agent PerSecond MetricKind::Value,
-        "Responses of the service with a status 4xx, and clients that left before the response.";
+        "Responses of the service with a status 4xx.";
     AgentServerErrors "agent_server_errors" Agent PerSecond MetricKind::Value,
         "Responses with a status 5xx, of the service or of a gateway that did not reach it.";
     AgentConnections "agent_connections" Agent Count MetricKind::Value,

@@ -17,23 +17,6 @@ use crate::{
     yaml::Yaml,
 };
 
-/// Container ports that we assume to speak HTTP, unless the file says otherwise. They belong to
-/// common web servers, and to Immich, Ghost, n8n, Jellyfin, Home Assistant and Ollama. A single
-/// port is written as a range of one.
-const HTTP_PORTS: [RangeInclusive<u16>; 12] = [
-    80..=80,
-    2283..=2283,
-    2368..=2368,
-    3000..=3001,
-    4000..=4000,
-    5000..=5001,
-    5678..=5678,
-    8000..=8099,
-    8123..=8123,
-    8888..=8888,
-    9090..=9093,
-    11434..=11434,
-];
 /// Maximum number of ports of an agent.
 const MAX_PORTS: usize = 16;
 
@@ -115,7 +98,7 @@ impl ServiceReader<'_> {
             .iter()
             .flat_map(|(_, service)| service.items_of("ports"))
             .any(|port| port.text_of("app_protocol") == Some("http"));
-        !has_marked_port && is_http_port(target)
+        !has_marked_port && Port::is_common_for_http(target)
     }
 
     /// Returns the agent's port for a binding, with any overrides from the entry's `x-covey`.
@@ -154,12 +137,6 @@ impl ServiceReader<'_> {
             None => Ok(port),
         }
     }
-}
-
-/// Returns `true` if containers commonly serve HTTP at the port `number`.
-#[must_use]
-pub fn is_http_port(number: u16) -> bool {
-    HTTP_PORTS.iter().any(|range| range.contains(&number))
 }
 
 /// Parses a port in the notation of `docker run -p`, such as `127.0.0.1:5353:53/udp`.

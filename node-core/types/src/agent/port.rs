@@ -8,6 +8,24 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+/// Container ports that we assume to speak HTTP, unless a compose file says otherwise. They belong
+/// to common web servers, and to Immich, Ghost, n8n, Jellyfin, Home Assistant and Ollama. A single
+/// port is written as a range of one.
+const HTTP_PORTS: [RangeInclusive<u16>; 12] = [
+    80..=80,
+    2283..=2283,
+    2368..=2368,
+    3000..=3001,
+    4000..=4000,
+    5000..=5001,
+    5678..=5678,
+    8000..=8099,
+    8123..=8123,
+    8888..=8888,
+    9090..=9093,
+    11434..=11434,
+];
+
 /// Port at which the program of an agent listens on loopback. Every member of the cluster reaches
 /// an HTTP port under the name of the agent, and a TCP port under its number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -73,6 +91,12 @@ impl Port {
     pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_799;
     /// Maximum length of a name, in bytes.
     const MAX_NAME_LEN: usize = 32;
+
+    /// Returns `true` if containers commonly serve HTTP at the port `number`.
+    #[must_use]
+    pub fn is_common_for_http(number: u16) -> bool {
+        HTTP_PORTS.iter().any(|range| range.contains(&number))
+    }
 
     /// Returns the environment variable with the number of the port.
     #[must_use]

@@ -4,10 +4,13 @@
 //! idea of a good answer either: it compares each answer with the [`AnswerKind`] that the service
 //! gave when it worked. The host of an agent publishes one [`ProbeStatus`] for each port.
 
+mod plan;
+
 use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
+pub use self::plan::{PortUse, ProbePlan, is_web_port};
 use crate::{
     agent::{AgentSpec, Port, Runtime},
     time::Wall,
@@ -17,7 +20,7 @@ use crate::{
 pub const USER_AGENT: &str = "covey-probe";
 /// Interval between the probes of a service that works.
 pub const INTERVAL: Duration = Duration::from_secs(50);
-/// Pause after a failed probe, until the service counts as down.
+/// Interval after a failed probe, until the service counts as down.
 pub const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Time that a service has for the head of its response.
 pub const TIMEOUT: Duration = Duration::from_secs(10);
@@ -130,6 +133,15 @@ impl fmt::Display for ProbeAnswer {
             Self::NotHttp => f.write_str("does not answer in HTTP"),
         }
     }
+}
+
+/// Answer of a port when it last worked, which outlasts the instance.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LearnedAnswer {
+    pub target: ProbeTarget,
+    /// Path of the request; `None` if the port got no requests.
+    pub path: Option<String>,
+    pub kind: AnswerKind,
 }
 
 /// Verdict of the probes of one target.

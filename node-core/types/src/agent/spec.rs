@@ -68,6 +68,11 @@ pub struct AgentSpec {
     #[serde(default)]
     #[ts(optional = nullable)]
     pub mcp: Option<McpOptions>,
+    /// Exceptions from the default probes, each as `[SERVICE=]off` or `[SERVICE=][PORT]/PATH`. A
+    /// change needs no restart.
+    #[serde(default)]
+    #[ts(as = "Option<Vec<String>>", optional)]
+    pub probes: Vec<String>,
 }
 
 fn default_replicas() -> u32 {
@@ -272,6 +277,7 @@ impl AgentSpec {
             secrets: Vec::new(),
             data: None,
             mcp: None,
+            probes: Vec::new(),
         }
     }
 
@@ -297,7 +303,8 @@ impl AgentSpec {
         self.check_mcp()?;
         self.check_cpu_limit()?;
         self.check_applicable_options()?;
-        self.check_bounds()
+        self.check_bounds()?;
+        self.check_probes()
     }
 
     /// Rejects options that would have no effect on this agent.
@@ -342,6 +349,7 @@ impl AgentSpec {
         check_range("handoff.checkpoint_ms", self.handoff.checkpoint_ms, 100..=3_600_000)?;
 
         check_len("depends_on", &self.depends_on, Self::MAX_RELATIONS)?;
+        check_len("probes", &self.probes, Self::MAX_RELATIONS)?;
         check_len("ports", &self.ports, Self::MAX_PORTS)?;
         check_len("secrets", &self.secrets, Self::MAX_SECRETS)?;
         check_len("placement.near", &placement.near, Self::MAX_RELATIONS)?;

@@ -62,6 +62,18 @@ pub struct AgentStatus {
 }
 
 impl AgentStatus {
+    /// Returns a probe that has passed in an earlier instance, and has only failed in this one,
+    /// which is running and still has time.
+    #[must_use]
+    pub fn awaited_probe(&self) -> Option<&ProbeStatus> {
+        self.probes.iter().find(|probe| {
+            self.phase == AgentPhase::Running
+                && probe.state == ProbeState::Pending
+                && probe.expected.is_some()
+                && probe.answer.is_some()
+        })
+    }
+
     /// Returns the oldest probe in the given state; `None` unless the instance is running.
     #[must_use]
     pub fn probe_in(&self, state: ProbeState) -> Option<&ProbeStatus> {
