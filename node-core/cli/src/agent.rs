@@ -323,10 +323,13 @@ fn needs_attention(agent: &AgentView, problems: &[ProblemView]) -> bool {
     })
 }
 
-/// Shows an agent. The exit code reports whether the agent, or every replica, runs.
+/// Shows an agent. The exit code reports whether the agent, or every replica, works.
 pub(super) async fn status(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = show::run(client, out, name).await?;
-    if agents.iter().all(is_running) {
+    if agents
+        .iter()
+        .all(|agent| is_running(agent) && agent.health != AgentHealth::Unhealthy)
+    {
         Ok(())
     } else {
         Err(CliError::UNHEALTHY)

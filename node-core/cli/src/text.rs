@@ -97,6 +97,7 @@ pub(super) fn agent_state(agent: &AgentView) -> &'static str {
         // An agent that is never restarted also has this phase after an error.
         Some(AgentPhase::Finished) if !is_clean => "failed",
         Some(AgentPhase::Running) if agent.health == AgentHealth::Unhealthy => "unhealthy",
+        Some(AgentPhase::Running) if agent.health == AgentHealth::Starting => "starting",
         Some(phase) => phase_label(phase),
         None if agent.should_run => "waiting",
         None => "stopped",

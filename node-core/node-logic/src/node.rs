@@ -69,6 +69,7 @@ pub use command::Command;
 pub use devices::{DeviceCommand, DeviceFault, DomainDevice};
 pub use domain::DomainCommand;
 pub use exposure::{Exposure, HeldCopy};
+pub use health::ProbeOrders;
 pub use images::{ImageState, ImagesView, ServiceImageView, UndoView, WatchedImages};
 pub use input::Input;
 pub use machine::Node;

@@ -51,6 +51,7 @@ mod containers;
 mod domain;
 mod entrance;
 mod exchange;
+mod first_client;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 mod grpc;

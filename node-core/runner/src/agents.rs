@@ -759,6 +759,8 @@ impl<'a> StartNotifier<'a> {
     /// Emits the event. For an agent with hand-offs, only marks the instance as ready; the hand-off
     /// task emits the event once the state is restored.
     fn report_ready(&mut self, instance: &Instance) {
+        instance.is_ready.store(true, Ordering::Release);
+
         match &instance.handoff {
             Some(handoff) => handoff.mark_ready(),
             None => self.emit(),

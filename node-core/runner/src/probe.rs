@@ -2,7 +2,10 @@
 //!
 //! The caller makes the connection, because it chooses the address apart from the host name.
 
-use std::{io, time::Duration};
+use std::{
+    io,
+    time::{Duration, Instant},
+};
 
 use covey_types::agent::probe::{ProbeAnswer, TIMEOUT, USER_AGENT};
 use tokio::{
@@ -16,6 +19,15 @@ const MAX_RESPONSE_LEN: u64 = 1 << 20;
 const MAX_STATUS_LINE_LEN: usize = 64;
 /// Time for the rest of a response. Servers log an error if their client leaves before the end.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Times at which real clients last got a response from an agent.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LatestResponses {
+    /// Status from 200 to 299, which makes a probe unnecessary.
+    pub success: Option<Instant>,
+    /// Server error or timeout, which brings the next probe forward.
+    pub failure: Option<Instant>,
+}
 
 /// Connects, and requests `path` from the server `host`. Both together may take [`TIMEOUT`].
 pub async fn get<S: AsyncRead + AsyncWrite + Unpin>(
@@ -50,7 +62,7 @@ pub(crate) async fn get_within<S: AsyncRead + AsyncWrite + Unpin>(
     let mut rest = stream.take(MAX_RESPONSE_LEN);
     let _incomplete = timeout(DRAIN_TIMEOUT, rest.read_to_end(&mut response)).await;
 
-    // Every browser opens a start page without credentials, so servers do not count that as a failed
+    // Every browser opens a start page without credentials, so few servers count that as a failed
     // login. Transmission does, and locks everybody out after 100. Other paths are not safe either:
     // Home Assistant bans the clients that get status 401 from its API.
     let is_counted = status == 401

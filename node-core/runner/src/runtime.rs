@@ -42,6 +42,7 @@ pub(crate) mod mcp;
 pub(crate) mod output;
 pub(crate) mod ports;
 pub(crate) mod preflight;
+pub(crate) mod prober;
 pub(crate) mod process;
 pub(crate) mod program;
 pub(crate) mod resources;

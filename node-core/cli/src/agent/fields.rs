@@ -12,6 +12,10 @@ use crate::args::SetAgentArgs;
 pub(super) fn apply_changes(mut spec: AgentSpec, args: &SetAgentArgs) -> Result<AgentSpec, String> {
     spec.replicas = args.replicas.unwrap_or(spec.replicas);
 
+    if !args.probe.is_empty() {
+        spec.probes = args.probe.iter().filter(|rule| *rule != "default").cloned().collect();
+    }
+
     if let Some(image) = &args.image {
         let Some(service) = spec.runtime.standalone_service_mut() else {
             return Err(wrong_kind_message(&spec, "a single container"));

@@ -88,6 +88,10 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
             if !replica.services.is_empty() {
                 parts.push(service_table(&replica.services));
             }
+            if !replica.agent.probes.is_empty() {
+                let lines = replica.agent.probes.join("\n  ");
+                parts.push(format!("Probes of {}:\n  {lines}", replica.agent.id));
+            }
         }
         parts.extend(super::networks::network_table(&first.runtime));
         parts.extend(agents.iter().filter_map(traffic::line));

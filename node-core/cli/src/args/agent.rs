@@ -270,6 +270,10 @@ pub(crate) struct StartArgs {
     /// its slowest request. Default: 5s
     #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "health")]
     pub(crate) health_timeout: Option<Duration>,
+    /// URL path that Covey requests about once a minute to see whether the service is up, or
+    /// `off`. A probe never restarts anything. Default: /
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) probe: Vec<String>,
     #[command(flatten)]
     pub(crate) reach: ReachArgs,
     /// Let the program receive calls, as JSON-RPC 2.0 lines on its standard input and output

@@ -45,6 +45,7 @@ pub(super) fn add(spec: &mut AgentSpec, args: &StartArgs) -> CliResult<()> {
         add_docker_ports(spec, bindings, args)?;
     }
 
+    spec.probes.clone_from(&args.probe);
     apply_client_options(spec, args)
 }
 
@@ -100,7 +101,7 @@ fn add_agent_port(spec: &mut AgentSpec, binding: PortBinding, args: &StartArgs) 
 
     // `-p` doesn't say whether the port speaks HTTP, so guess from its number and the other
     // options.
-    if covey_import::is_http_port(binding.target) || http_option(args).is_some() {
+    if Port::is_common_for_http(binding.target) || http_option(args).is_some() {
         spec.add_port(Port { published: binding.number, reach, ..http_port(binding.target, args) });
         return Ok(());
     }

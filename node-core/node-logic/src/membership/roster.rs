@@ -357,6 +357,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::UpdateFailure(_)
         | SharedKey::UnusedTrials(_)
         | SharedKey::ProvenHost(_)
+        | SharedKey::LearnedAnswers(_)
         | SharedKey::StoppedServices(_) => Role::Worker,
 
         // These keys name the only node that may write them.

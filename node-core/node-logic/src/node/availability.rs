@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use covey_types::{
-    agent::{AgentPhase, AgentSpec, AgentStatus, ExitReason, StackLease},
+    agent::{AgentPhase, AgentSpec, AgentStatus, ExitReason, StackLease, probe::ProbeState},
     ids::{Epoch, Name, NodeId},
     limits::{MAX_SETTLE_TIME, OVERDUE_AFTER},
 };
@@ -77,7 +77,7 @@ pub enum OutageCause {
     ShutDown(NodeId),
     /// The program has exited or cannot start, as this text describes.
     Exit(String),
-    /// A part of a running project fails, as this text describes.
+    /// A probe or a part of a running agent fails, as this text describes.
     Fault(String),
 }
 
@@ -93,7 +93,7 @@ pub struct Observation {
 pub enum Sighting {
     /// The state is known.
     Known(Observation),
-    /// The agent was ended after health checks that had failed for at least `failed_for`.
+    /// Health checks or probes of the agent have been failing for at least `failed_for`.
     Unhealthy { observation: Observation, failed_for: Duration },
     /// The next seconds will tell: the host is silent, or an agent in a crash loop is seconds old.
     Doubtful {
@@ -144,10 +144,7 @@ impl Node {
     #[must_use]
     pub fn sightings(&self, last_host: impl Fn(&Name) -> Option<NodeId>) -> Vec<(Name, Sighting)> {
         // A node that has lost its own network would wrongly see all other hosts as offline.
-        let is_cut_off = self.membership.has_lost_witness(self.now)
-            && self.members().count() > 1
-            && self.alive_member_count() == 1
-            && !self.is_away();
+        let is_cut_off = self.has_lost_network();
         let is_awake = self.membership.state(self.me) == PeerState::Alive && !self.is_resuming();
         if !self.is_settled() || !is_awake || is_cut_off || is_leaving(self.local_view(), self.me) {
             return Vec::new();
@@ -168,12 +165,6 @@ impl Node {
             }
         }
         sightings
-    }
-
-    fn alive_member_count(&self) -> usize {
-        self.members()
-            .filter(|(_, _, state)| *state == PeerState::Alive)
-            .count()
     }
 
     /// Returns the sighting of a single agent or replica.
@@ -240,6 +231,15 @@ impl Node {
                 let failed_for = failed_check_time(desired.spec, status).unwrap_or_default();
                 return Sighting::Unhealthy { observation, failed_for };
             }
+            if let Some(probe) = status.probe_in(ProbeState::Down)
+                && is_single
+                && host == self.me
+            {
+                return Sighting::Unhealthy {
+                    observation,
+                    failed_for: self.now.wall.since(probe.since),
+                };
+            }
             return Sighting::Known(observation);
         }
 
@@ -269,9 +269,14 @@ impl Node {
     ) -> Option<OutageCause> {
         let phase = status.phase;
         let serves_while_moving = phase == AgentPhase::Migrating && desired.spec.may_overlap();
-        if phase == AgentPhase::Running || serves_while_moving {
+
+        // An instance that has yet to pass its probe still belongs to the outage before its start.
+        let is_awaited = status.awaited_probe().is_some() && service_fault(status).is_none();
+        if (phase == AgentPhase::Running && !is_awaited) || serves_while_moving {
             let fault = if self.lacks_engine(desired.spec, host) {
                 "the container engine did not answer"
+            } else if let Some(probe) = status.probe_in(ProbeState::Down) {
+                return Some(OutageCause::Fault(probe.to_string()));
             } else if desired.spec.handoff.state {
                 // An agent that cannot export its state still answers.
                 return None;

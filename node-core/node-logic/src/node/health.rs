@@ -6,8 +6,11 @@
 use std::time::Duration;
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, AgentStatus, ExitReason},
-    ids::Epoch,
+    agent::{
+        AgentExit, AgentPhase, AgentStatus, ExitReason,
+        probe::{LearnedAnswer, ProbeAnswer, ProbeState, ProbeStatus},
+    },
+    ids::{Epoch, Name},
     secret::SecretName,
     time::Wall,
 };
@@ -15,7 +18,9 @@ use covey_types::{
 use crate::{
     node::{AgentHealth, Node},
     records::{PeerState, SharedKey, SharedValue},
-    supervision::{DecisionInputs, DesiredState, HoldReason, HostedAgent},
+    supervision::{
+        DecisionInputs, DesiredState, HoldReason, HostedAgent, desired_state, learned_answers,
+    },
 };
 
 /// An agent is in a crash loop if it has restarted this often, and has exited at least twice within
@@ -24,6 +29,16 @@ const CRASH_LOOP_RESTARTS: u32 = 3;
 /// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
 /// every backoff.
 const RECENT_EXIT_WINDOW: Duration = Duration::from_mins(15);
+
+/// Knowledge of the cluster that the host needs to probe an agent.
+#[derive(Debug)]
+pub struct ProbeOrders<'a> {
+    /// Current [`probes`](covey_types::agent::AgentSpec::probes) of the specification.
+    pub rules: &'a [String],
+    pub learned: &'a [LearnedAnswer],
+    /// `true` if the agent must get no probes for now.
+    pub is_suspended: bool,
+}
 
 /// State of an agent that has not recovered from its exits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +98,55 @@ pub(super) fn has_failed_check(status: &AgentStatus) -> bool {
     matches!(exit.reason, ExitReason::Unhealthy { .. })
 }
 
+/// Describes the fault of a port that is down, as a predicate for the name of its agent.
+fn probe_note(probe: &ProbeStatus) -> &'static str {
+    match probe.answer {
+        Some(ProbeAnswer::Status(_)) => "answers with errors",
+        Some(ProbeAnswer::Closed) => "has a closed port",
+        _ => "does not answer",
+    }
+}
+
+/// Describes a probe with its verdict, as in "Up: the port web answers with status 200".
+pub(super) fn probe_line(probe: &ProbeStatus) -> String {
+    let verdict = match probe.state {
+        ProbeState::Pending if probe.expected.is_some() => "Starting",
+        ProbeState::Pending | ProbeState::NotChecked => "Not checked",
+        ProbeState::Up => "Up",
+        ProbeState::Failing => "Trying again",
+        ProbeState::Down => "Down",
+    };
+    format!("{verdict}: {probe}")
+}
+
 impl Node {
+    /// Returns the orders for the probes of an agent or a replica; `None` if it does not exist.
+    #[must_use]
+    pub fn probe_orders(&self, name: &Name) -> Option<ProbeOrders<'_>> {
+        let spec = desired_state(&self.gossip, name)?.spec;
+
+        // Another node may be taking the data over. The lines that probes add to an access log
+        // would turn this unused copy into a conflict.
+        let is_suspended = spec.data.is_some() && self.has_lost_network();
+        Some(ProbeOrders {
+            rules: &spec.probes,
+            learned: learned_answers(&self.gossip, name),
+            is_suspended,
+        })
+    }
+
+    /// Returns `true` if this node is at home, and reaches neither its witness nor another member.
+    pub(super) fn has_lost_network(&self) -> bool {
+        self.membership.has_lost_witness(self.now)
+            && self.members().count() > 1
+            && self
+                .members()
+                .filter(|(_, _, state)| *state == PeerState::Alive)
+                .count()
+                == 1
+            && !self.is_away()
+    }
+
     /// Returns the health of an agent, and a short note that explains it.
     ///
     /// `hold_reasons` tells why the agent has not started yet. `failure` is set if no node is able
@@ -133,6 +196,12 @@ impl Node {
                 "has a failing service"
             };
             return with_note(AgentHealth::Unhealthy, note);
+        }
+        if let Some(probe) = status.probe_in(ProbeState::Down) {
+            return with_note(AgentHealth::Unhealthy, probe_note(probe));
+        }
+        if status.awaited_probe().is_some() {
+            return with_note(AgentHealth::Starting, "is not serving yet");
         }
 
         if status.phase == AgentPhase::Running && self.path_outage(&desired.spec.name).is_some() {

@@ -473,6 +473,11 @@ impl Node {
             should_run: intent.run,
             health,
             health_note,
+            probes: status
+                .iter()
+                .flat_map(|status| &status.probes)
+                .map(super::health::probe_line)
+                .collect(),
             takeover: None,
             phase,
             since: status.map(|status| status.since).or(failed_at),

@@ -6,6 +6,7 @@ mod jobs;
 mod model_keys;
 mod paths;
 mod people;
+mod probes;
 mod problems;
 mod projects;
 mod repeated_events;

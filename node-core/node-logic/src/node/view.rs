@@ -306,6 +306,10 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub health_note: Option<String>,
+    /// Verdict and latest answer of each probed port, as sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub probes: Vec<String>,
     /// Node that would take over after the loss of the hosting node; `None` without a definite
     /// one. `covey-node` fills this in from [`Node::takeovers`](super::Node::takeovers).
     #[serde(default, skip_serializing_if = "Option::is_none")]

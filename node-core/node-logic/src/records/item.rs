@@ -9,7 +9,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use covey_types::{
     address::{AddressUse, VirtualAddress},
-    agent::{AgentSpec, AgentStatus, DataSetId, Intent, UnmetRequirements},
+    agent::{AgentSpec, AgentStatus, DataSetId, Intent, UnmetRequirements, probe::LearnedAnswer},
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::{Certificate, Departure, Revocation},
@@ -308,6 +308,8 @@ pub enum SharedKey {
     UpdateDecision(Name),
     /// Trials of an agent or a replica that ended before a client could reach it.
     UnusedTrials(Name),
+    /// Answers of an agent or a replica to its probes, when it last worked.
+    LearnedAnswers(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -465,6 +467,8 @@ pub enum SharedValue {
     UpdateDecision(Arc<DecisionRecord>),
     /// Update and host of each trial that no client could reach, oldest first.
     UnusedTrials(Arc<Vec<(Stamp, NodeId)>>),
+    /// Answers of an agent or a replica to its probes, when it last worked.
+    LearnedAnswers(Arc<Vec<LearnedAnswer>>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

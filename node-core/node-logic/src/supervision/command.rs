@@ -355,6 +355,7 @@ impl Supervision {
         out.event_by(actor, EventKind::AgentRemoved { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
         remove_assignments(&target.spec, view.gossip, out);
+        delete_existing(target.spec.instances().map(SharedKey::LearnedAnswers), view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::ProvenHost), view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::StoppedServices), view.gossip, out);
         versions::delete_versions(&name, view.gossip, out);

@@ -44,7 +44,7 @@ use crate::{
         Relations, ReportingNodes,
         decision::Decision,
         desired::amend,
-        is_leaving, move_trial,
+        is_leaving, learned_answers, move_trial,
         moves::MoveTracker,
         placement::{MemberReachability, PlacementCandidate, SecretRights},
         proven_host,
@@ -442,6 +442,7 @@ impl Supervision {
         for hosted in self.hosted.values() {
             proven_host::record(self.me, hosted, view, out);
             move_trial::judge(self.me, hosted, view, out);
+            learned_answers::record(hosted, view.gossip, out);
         }
         self.undo_failed_moves(view, out);
         self.offer_retries(view, out);

@@ -7,7 +7,7 @@
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, RuntimeKind, ServiceStatus},
+    agent::{AgentExit, AgentPhase, RuntimeKind, ServiceStatus, probe::ProbeState},
     ids::{Name, NodeId},
 };
 
@@ -40,7 +40,9 @@ pub(super) fn record(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out:
         Some(_) => HostedAgent::RECOVERY_TIME,
         None => FIRST_PROOF_TIME,
     };
-    if hosted.has_run_for(proof_time, view.now.at) {
+    let is_serving = hosted.status.probe_in(ProbeState::Down).is_none()
+        && hosted.status.awaited_probe().is_none();
+    if hosted.has_run_for(proof_time, view.now.at) && is_serving {
         out.write_shared(
             SharedKey::ProvenHost(name.clone()),
             SharedValue::ProvenHost(Arc::new(me)),

@@ -311,6 +311,7 @@ pub fn needs_restart(running: &AgentSpec, desired: &AgentSpec) -> bool {
         replicas: desired.replicas,
         placement: desired.placement.clone(),
         restart: desired.restart,
+        probes: desired.probes.clone(),
         ..running.clone()
     };
     adjusted.runtime.mask_image_bookkeeping(&desired.runtime);

@@ -558,6 +558,15 @@ impl Driver {
         self.save_addresses().await;
         self.report_problems().await;
 
+        let reports = self.parts.host.poll_probes(|name| {
+            Some((
+                self.node.probe_orders(name)?,
+                self.parts.monitor.traffic().latest_responses(name),
+            ))
+        });
+        for (name, epoch, probes) in reports {
+            self.handle(Input::Probes { name, epoch, probes }).await;
+        }
         for HealthReport { name, epoch, health } in self.parts.host.project_health() {
             self.handle(Input::ProjectHealth { name, epoch, health }).await;
         }

@@ -9,10 +9,10 @@ use std::{io, mem, time::Duration};
 use axum::{
     body::Body,
     extract::Request,
-    http::{HeaderMap, StatusCode, Version},
+    http::{HeaderMap, StatusCode, Version, header::USER_AGENT},
     response::{IntoResponse as _, Response},
 };
-use covey_types::Name;
+use covey_types::{Name, agent::probe::is_probe};
 use futures::FutureExt as _;
 use hyper::{client::conn::http1, upgrade::OnUpgrade};
 use hyper_util::rt::TokioIo;
@@ -90,9 +90,13 @@ impl Gateway {
         mut request: Request,
         client: &Downstream,
     ) -> Response {
+        let user_agent = request.headers().get(USER_AGENT);
+        let is_client =
+            user_agent.is_none_or(|value| !is_probe(request.method().as_str(), value.as_bytes()));
+
         // `count` records the request in the traffic metrics once its status is known.
-        let mut count = self.meters.begin(Some(agent));
-        let span = self.begin_span(&mut request);
+        let mut count = self.meters.begin(is_client.then_some(agent));
+        let span = if is_client { self.begin_span(&mut request) } else { None };
         let wants_upgrade = is_upgrade(request.headers());
         let upgrade = if wants_upgrade {
             Some(hyper::upgrade::on(&mut request))

@@ -22,8 +22,8 @@ use tokio::{
 };
 
 use super::{
-    AgentPort, CommitFilters, ConnectFailure, Gateway, keep_alive::STOP_DELAY,
-    model_filter::filtered, upload::LingeringStream,
+    AgentPort, CommitFilters, ConnectFailure, Gateway, first_client::FirstClient,
+    keep_alive::STOP_DELAY, model_filter::filtered, upload::LingeringStream,
 };
 use crate::base::tunnel::{TunnelRequest, open, read, write};
 
@@ -161,7 +161,6 @@ async fn connect_local(
         AgentPort::Http | AgentPort::Mcp | AgentPort::Models => None,
     };
     let ports = host.ports(agent, epoch).ok_or(TunnelAnswer::NotHere)?;
-    host.mark_served(agent, epoch);
 
     let matching_port = match port {
         AgentPort::Http | AgentPort::Models => {
@@ -171,6 +170,7 @@ async fn connect_local(
             *number == private_port.unwrap_or(tcp_port) && !protocol.is_http()
         }),
         AgentPort::Mcp => {
+            host.mark_served(agent, epoch);
             let stream = host.connect_mcp(agent, epoch).ok_or(TunnelAnswer::NoPort)?;
             return Ok(Box::new(stream));
         }
@@ -189,6 +189,15 @@ async fn connect_local(
         Box::new(LingeringStream::with_quick_ack(stream))
     } else {
         Box::new(stream)
+    };
+
+    let (host, agent) = (host.clone(), agent.clone());
+    let mark_served = move || host.mark_served(&agent, epoch);
+    let stream: Tunnel = if protocol.is_http() {
+        Box::new(FirstClient::new(stream, mark_served))
+    } else {
+        mark_served();
+        stream
     };
 
     // Every connection to a model server goes through the filter, so that no client can manage the

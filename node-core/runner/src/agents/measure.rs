@@ -6,16 +6,20 @@
 
 use std::{collections::BTreeMap, sync::atomic::Ordering};
 
-use covey_node_logic::metrics::Histogram;
+use covey_node_logic::{metrics::Histogram, node::ProbeOrders};
 use covey_types::{
     Epoch, Name,
-    agent::{AgentKind, ProjectHealth, ServiceStatus, wait::StartProgress},
+    agent::{
+        AgentKind, ProjectHealth, ServicePhase, ServiceStatus,
+        probe::{ProbeState, ProbeStatus},
+        wait::StartProgress,
+    },
 };
 
 use super::{Host, InstanceRuntime};
 use crate::{
-    job::JobMeasure, method_counters::MethodMeasure, runtime::instance::Instance,
-    wait_meter::MeasuredWait,
+    job::JobMeasure, method_counters::MethodMeasure, probe::LatestResponses,
+    runtime::instance::Instance, wait_meter::MeasuredWait,
 };
 
 /// Health of one instance of a stack.
@@ -172,6 +176,28 @@ impl Host {
         }
     }
 
+    /// Starts the probes that are due, and returns the results so far for each instance. Call this
+    /// about once a second. `orders_of` returns `None` for an agent that was removed.
+    pub fn poll_probes<'a>(
+        &self,
+        orders_of: impl Fn(&Name) -> Option<(ProbeOrders<'a>, LatestResponses)>,
+    ) -> Vec<(Name, Epoch, Vec<ProbeStatus>)> {
+        let mut reports = Vec::new();
+        for agent in self.table.all() {
+            let instance = &agent.instance;
+            if let Some(prober) = &agent.prober
+                && !instance.is_stopping()
+                && let Some((orders, clients)) = orders_of(&instance.name)
+            {
+                let mut prober = prober.lock();
+                prober.poll(instance, &orders, clients);
+                reports.push((instance.name.clone(), instance.epoch, prober.statuses()));
+            }
+        }
+
+        reports
+    }
+
     /// Returns the status of each service of a stack on this node; empty until its containers
     /// exist, and for other agents.
     #[must_use]
@@ -179,10 +205,22 @@ impl Host {
         let Some(agent) = self.table.latest(name) else {
             return BTreeMap::new();
         };
-        agent
+        let mut services = agent
             .instance
             .project()
             .map(|project| project.statuses())
-            .unwrap_or_default()
+            .unwrap_or_default();
+
+        // The supervisor must not see this verdict, because a failing service can move its stack.
+        for probe in agent.prober.iter().flat_map(|prober| prober.lock().statuses()) {
+            if let Some(service) = services.get_mut(&probe.target.name)
+                && probe.state == ProbeState::Down
+                && service.phase == ServicePhase::Running
+            {
+                service.phase = ServicePhase::Unhealthy;
+                service.fault = Some(probe.to_string());
+            }
+        }
+        services
     }
 }

@@ -7,10 +7,11 @@
 use std::sync::Arc;
 
 use covey_types::agent::{AgentSpec, Runtime, Stdio};
+use parking_lot::Mutex;
 
 use super::{
     builtin::Builtins, data::InstanceFolder, hosted_api::HostedApi, instance::Instance,
-    local_port::LocalPort, mailbox::Mailbox, mcp::McpServer,
+    local_port::LocalPort, mailbox::Mailbox, mcp::McpServer, prober::Prober,
 };
 use crate::node_api::NodeApi;
 
@@ -23,6 +24,8 @@ pub(crate) struct RunningAgent {
     pub(crate) mcp: Option<Arc<McpServer>>,
     /// Data folder; `None` if the specification has none.
     pub(crate) folder: Option<InstanceFolder>,
+    /// `None` if the agent has nothing to probe.
+    pub(crate) prober: Option<Box<Mutex<Prober>>>,
 }
 
 /// Runtime that handles the calls of an instance.
@@ -49,7 +52,8 @@ impl RunningAgent {
     pub(crate) fn new(instance: Arc<Instance>, spec: &AgentSpec, node: &Arc<dyn NodeApi>) -> Self {
         let runtime = InstanceRuntime::new(spec, node);
         let mcp = runtime.mcp_server(spec).map(Arc::new);
-        Self { instance, runtime, mcp, folder: InstanceFolder::new(spec) }
+        let prober = Prober::new(spec).map(|prober| Box::new(Mutex::new(prober)));
+        Self { instance, runtime, mcp, folder: InstanceFolder::new(spec), prober }
     }
 
     /// Returns the API at a URL that the instance stands for; `None` for other agents.

@@ -64,6 +64,10 @@ pub(crate) struct Instance {
     /// `true` while the node lets the start go on beyond its timeout.
     pub(crate) is_start_held: AtomicBool,
     workload: Mutex<Option<Workload>>,
+    /// Set once the program or the containers have started.
+    pub(crate) is_ready: AtomicBool,
+    /// Length of the finished pauses for snapshots, and the start of the current pause.
+    pauses: Mutex<(Duration, Option<Instant>)>,
     /// Set once the instance rejects calls.
     stopping: AtomicBool,
     /// Time until which other nodes may send requests without asking whether the instance stops.
@@ -108,6 +112,8 @@ impl Instance {
             start_progress: Mutex::default(),
             is_start_held: AtomicBool::new(false),
             workload: Mutex::default(),
+            is_ready: AtomicBool::new(false),
+            pauses: Mutex::default(),
             stopping: AtomicBool::new(false),
             requests_until: Mutex::default(),
             detaching: AtomicBool::new(false),
@@ -179,6 +185,18 @@ impl Instance {
         if let Some(Workload::Program(group)) = &*self.workload.lock() {
             tree::signal_group(*group, signal);
         }
+    }
+
+    /// Counts the time as paused for a snapshot, until the result is dropped.
+    pub(crate) fn time_pause(&self) -> PauseTimer<'_> {
+        self.pauses.lock().1 = Some(Instant::now());
+        PauseTimer(self)
+    }
+
+    /// Returns the total time for which snapshots have paused the instance.
+    pub(crate) fn paused_time(&self) -> Duration {
+        let (finished, since) = *self.pauses.lock();
+        finished + since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
     /// Requests a graceful stop, and rejects calls from then on.
@@ -260,6 +278,17 @@ impl Instance {
         }
 
         Some(slot)
+    }
+}
+
+/// Measures a pause of an instance until it is dropped.
+#[derive(Debug)]
+pub(crate) struct PauseTimer<'a>(&'a Instance);
+
+impl Drop for PauseTimer<'_> {
+    fn drop(&mut self) {
+        let total = self.0.paused_time();
+        *self.0.pauses.lock() = (total, None);
     }
 }
 

@@ -5,6 +5,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Debug,
+    net::{IpAddr, SocketAddr},
     sync::Arc,
     time::Duration,
 };
@@ -54,6 +55,13 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
     /// Returns the services that a person has stopped through Covey.
     fn stopped_services(&self) -> BTreeSet<String>;
 
+    /// Returns the sockets of a running service, with its web ports if `searches` is set.
+    fn sockets<'a>(
+        &'a self,
+        name: &'a str,
+        searches: bool,
+    ) -> BoxFuture<'a, Option<ServiceSockets>>;
+
     /// Returns the health of all services together.
     fn health(&self) -> ProjectHealth;
 
@@ -62,6 +70,32 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
 
     /// Returns the status of each service.
     fn statuses(&self) -> BTreeMap<String, ServiceStatus>;
+}
+
+/// TCP ports of a service, by their numbers in its container.
+#[derive(Debug, Default)]
+pub(crate) struct ServiceSockets {
+    /// Ports with a listener; `None` if this computer cannot look into the container.
+    pub(crate) listeners: Option<BTreeSet<u16>>,
+    /// Ports of the service's own listeners that probably speak HTTP.
+    pub(crate) web_ports: BTreeSet<u16>,
+    /// Addresses at which the node reaches single ports.
+    pub(crate) addresses: BTreeMap<u16, SocketAddr>,
+    /// Address at which the node reaches all other ports.
+    pub(crate) ip: Option<IpAddr>,
+}
+
+impl ServiceSockets {
+    pub(crate) fn is_listening(&self, port: u16) -> Option<bool> {
+        Some(self.listeners.as_ref()?.contains(&port))
+    }
+
+    pub(crate) fn address(&self, port: u16) -> Option<SocketAddr> {
+        self.addresses
+            .get(&port)
+            .copied()
+            .or_else(|| Some((self.ip?, port).into()))
+    }
 }
 
 /// Command that starts when it is awaited, and yields its last output.

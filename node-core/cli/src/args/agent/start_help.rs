@@ -58,7 +58,17 @@ const HEADINGS: &[(&str, &[&str])] = &[
     ),
     (
         "Network and health checks",
-        &["tcp", "lan", "host", "publish", "affinity", "origin", "health", "health-timeout"],
+        &[
+            "tcp",
+            "lan",
+            "host",
+            "publish",
+            "affinity",
+            "origin",
+            "health",
+            "health-timeout",
+            "probe",
+        ],
     ),
     ("Limits", &["memory", "cpus", "confine", "allow-read", "allow-write"]),
     (

@@ -121,6 +121,10 @@ pub(crate) struct SetAgentArgs {
     /// New image for the container
     #[arg(long, group = "change")]
     pub(crate) image: Option<String>,
+    /// How Covey checks that the agent is up: a URL path, `off` or `default`. For one service of a
+    /// stack, write `web=8080/health` or `web=off`. Replaces all earlier rules, without a restart
+    #[arg(long, value_name = "RULE", group = "change")]
+    pub(crate) probe: Vec<String>,
     /// Number of replicas
     #[arg(long, value_name = "COUNT", group = "change")]
     pub(crate) replicas: Option<u32>,

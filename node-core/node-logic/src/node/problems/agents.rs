@@ -5,7 +5,7 @@
 //! will not help.
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, AgentStatus},
+    agent::{AgentExit, AgentPhase, AgentStatus, probe::ProbeState},
     alert::Subject,
     ids::{Name, NodeId},
     time::Wall,
@@ -62,9 +62,11 @@ impl Node {
         }
 
         if desired.spec.handoff.state {
-            return state_problem(&desired.name, status);
+            return state_problem(&desired.name, status)
+                .or_else(|| probe_problem(&desired.name, status));
         }
         service_problem(&desired.name, status)
+            .or_else(|| probe_problem(&desired.name, status))
             .or_else(|| no_failover_problem(desired, host, inputs))
     }
 
@@ -244,6 +246,22 @@ fn state_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
 fn service_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
     let detail = service_fault(status)?.to_owned();
     let text = format!("{name} has a failing service");
+    let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text);
+    Some(
+        problem
+            .detail(detail)
+            .remedy(Remedy::view_logs(name))
+            .remedy(Remedy::restart_agent(name)),
+    )
+}
+
+/// Returns the problem of a running agent with a port that is down.
+fn probe_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
+    let probe = status.probe_in(ProbeState::Down)?;
+
+    // The answer may change during an outage, and a new text would cause a new notification.
+    let text = format!("{name} is not working");
+    let detail = format!("It is running, but {probe}. Covey keeps checking, and won't restart it.");
     let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text);
     Some(
         problem

@@ -106,7 +106,9 @@ impl Supervision {
         if changes_intent || !is_unchanged {
             // The nodes were assigned for the old specification or pin, so have them chosen anew.
             remove_assignments(&previous.spec, gossip, out);
-            for key in [SharedKey::ProvenHost, SharedKey::StoppedServices] {
+            for key in
+                [SharedKey::ProvenHost, SharedKey::LearnedAnswers, SharedKey::StoppedServices]
+            {
                 delete_existing(previous.spec.instances().filter(is_dropped).map(key), gossip, out);
             }
         }

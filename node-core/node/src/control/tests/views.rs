@@ -61,6 +61,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         should_run: true,
         health: covey_node_logic::node::AgentHealth::Healthy,
         health_note: None,
+        probes: Vec::new(),
         takeover: None,
         phase: Some(AgentPhase::Running),
         since: Some(Wall(5)),

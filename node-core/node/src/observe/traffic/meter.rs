@@ -22,8 +22,10 @@ use super::TrafficEntry;
 /// Maximum number of meters. Each takes 9.5 kB, and a client could create any number of them by
 /// requesting made-up agent names.
 const MAX_METERS: usize = 4_096;
-/// Status of a request whose client left before the response, as in the logs of nginx.
-const CLIENT_LEFT: u16 = 499;
+/// Status of a request whose client gave up waiting: Gateway Timeout.
+const TIMED_OUT: u16 = 504;
+/// Shortest wait that counts as a timeout. A client that leaves sooner has changed its mind.
+const MIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Counters of one agent since the last report.
 ///
@@ -43,7 +45,7 @@ pub(crate) struct TrafficMeter {
 pub struct TrafficMeters(Arc<Mutex<BTreeMap<Name, Arc<TrafficMeter>>>>);
 
 /// A request in progress. If it is dropped before it is finished, the client has disconnected, and
-/// the request is counted with the status `CLIENT_LEFT`.
+/// the request counts as failed if the client had to wait.
 #[derive(Debug)]
 pub struct PendingCount<'a> {
     meters: &'a TrafficMeters,
@@ -164,6 +166,24 @@ impl PendingCount<'_> {
 
 impl Drop for PendingCount<'_> {
     fn drop(&mut self) {
-        self.finish(CLIENT_LEFT);
+        if self.agent.is_some() && self.started_at.elapsed() >= MIN_TIMEOUT {
+            self.finish(TIMED_OUT);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn client_that_gives_up_counts_as_a_failure_of_the_agent() {
+        let (meters, name) = (TrafficMeters::default(), Name::new("web").unwrap());
+        let mut count = meters.begin(Some(&name));
+        count.started_at -= MIN_TIMEOUT;
+
+        drop(count);
+
+        assert_eq!(meters.take()[&name].counts.responses, [0, 0, 0, 1]);
     }
 }

@@ -13,6 +13,7 @@ use std::{
 };
 
 use covey_node_logic::{metrics::Histogram, node::AgentTraffic};
+use covey_runner::probe::LatestResponses;
 use covey_types::{Name, NodeId, agent::AgentKind};
 use parking_lot::Mutex;
 
@@ -158,6 +159,27 @@ impl TrafficTable {
             .iter()
             .map(|(agent, traffic)| (agent.clone(), traffic.load()))
             .collect()
+    }
+
+    /// Returns the times of an agent's latest responses within the last minute.
+    pub(crate) fn latest_responses(&self, agent: &Name) -> LatestResponses {
+        let state = self.state.lock();
+        let mut latest = LatestResponses::default();
+        for (at, counts) in state
+            .agents
+            .get(agent)
+            .into_iter()
+            .flat_map(|traffic| &traffic.reports)
+        {
+            let [successes, _, _, failures] = counts.responses;
+            if successes > 0 {
+                latest.success = Some(*at);
+            }
+            if failures > 0 {
+                latest.failure = Some(*at);
+            }
+        }
+        latest
     }
 
     /// Removes and returns the traffic that is waiting to be added to this node's history.

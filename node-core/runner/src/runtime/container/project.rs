@@ -24,6 +24,7 @@ mod proxies;
 mod relays;
 mod request;
 mod service;
+mod sockets;
 mod start;
 mod volume_record;
 mod volumes;

@@ -131,6 +131,7 @@ async fn while_paused<T>(
 
     // Commands started with `covey exec` can write to the folder too.
     let _paused_commands = instance.execs.pause().await?;
+    let _timer = instance.time_pause();
     let result = match workload {
         Workload::Containers(containers) => {
             containers.pause(idle).await.map_err(io::Error::other)?;

@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 use super::ProjectContainers;
 use crate::runtime::{
     stack_table::Halt,
-    workload::{ContainerGroup, PreparedExec},
+    workload::{ContainerGroup, PreparedExec, ServiceSockets},
 };
 
 impl ContainerGroup for ProjectContainers {
@@ -73,6 +73,14 @@ impl ContainerGroup for ProjectContainers {
             .filter(|(_, service)| service.halt == Some(Halt::Stopped))
             .map(|(name, _)| name.clone())
             .collect()
+    }
+
+    fn sockets<'a>(
+        &'a self,
+        name: &'a str,
+        searches: bool,
+    ) -> BoxFuture<'a, Option<ServiceSockets>> {
+        Box::pin(self.find_sockets(name, searches))
     }
 
     fn health(&self) -> ProjectHealth {

@@ -140,7 +140,11 @@ fn merged_time(configured_ms: Option<u64>, image: &Value, field: &str) -> Option
 
 impl Engine {
     /// Runs a command in a container, and returns its exit code and its output.
-    async fn execute(&self, name: &str, command: &[String]) -> Result<(i64, String), EngineError> {
+    pub(super) async fn execute(
+        &self,
+        name: &str,
+        command: &[String],
+    ) -> Result<(i64, String), EngineError> {
         let request = json!({ "Cmd": command, "AttachStdout": true, "AttachStderr": true });
         let path = format!("/containers/{name}/exec");
         let created = self.call(Method::POST, &path, Some(&request)).await?;
