@@ -2,6 +2,7 @@
 
 The answer to `/endless` ends when the client leaves; `/left` is the number of those clients.
 `/status/404` is answered with that status.
+After `/break/500`, so is `/`; after `/break/0`, it hangs.
 A request to `/drop` gets no answer; `/dropped` is the number of those requests.
 `/headers` lists the headers of the request, and `/odd` has headers that only lenient clients read.
 A POST request to `/small` is refused before its body.
@@ -25,6 +26,7 @@ class Site(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     left = 0
     dropped = 0
+    status = 200
     upload = ""
 
     def do_GET(self):
@@ -34,6 +36,9 @@ class Site(BaseHTTPRequestHandler):
             return self.endless()
         if self.path.startswith("/status/"):
             return self.answer(b"", int(self.path.removeprefix("/status/")))
+        if self.path.startswith("/break/"):
+            Site.status = int(self.path.removeprefix("/break/"))
+            return self.answer(b"")
         if self.path == "/left":
             return self.answer(str(Site.left).encode())
         if self.path == "/drop":
@@ -47,7 +52,9 @@ class Site(BaseHTTPRequestHandler):
             return self.wfile.write(b"HTTP/1.1 200 OK\r\n" + head + b"Content-Length: 0\r\n\r\n")
         if self.path == "/upload":
             return self.answer(Site.upload.encode())
-        self.answer(os.environ["COVEY_NODE"].encode())
+        while Site.status == 0:
+            time.sleep(0.1)
+        self.answer(os.environ["COVEY_NODE"].encode(), Site.status)
 
     def handle_expect_100(self):
         return self.path == "/small" or super().handle_expect_100()

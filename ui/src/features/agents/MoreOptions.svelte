@@ -68,6 +68,14 @@
       placeholder="5000"
     />
   {/if}
+  {#if draft.protocol === "http" || draft.probes !== ""}
+    <TextField
+      label="Probe path"
+      hint="Covey requests this page about once a minute, and tells you if it stops working. Enter “off” for no probes."
+      bind:value={draft.probes}
+      placeholder="/"
+    />
+  {/if}
   <SelectField
     label="Restart policy"
     hint={draft.policy === "permanent" && draft.group.trim() === ""

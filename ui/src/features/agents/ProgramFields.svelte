@@ -129,7 +129,7 @@
     {#if speaksHttp && !isBrief}
       <TextField
         label="Health check path"
-        hint="Covey restarts the agent if this page fails. If you leave it empty, Covey only checks that the port is open."
+        hint="Covey restarts the agent if this page fails. If you leave it empty, Covey only restarts it when the port is closed."
         fault={faults.healthPath}
         bind:value={draft.healthPath}
         placeholder="e.g. /health"

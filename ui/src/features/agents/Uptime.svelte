@@ -36,6 +36,7 @@
   const name = $derived(group.id);
   const report = $derived(result?.ok ? result.value : undefined);
   const agent = $derived(report?.agents[0]);
+  const probes = $derived([...new Set(group.agents.flatMap((copy) => copy.probes ?? []))]);
   const shownStates = $derived(
     STATES.filter((state) => agent?.strip.some((cell) => cell[`${state}_ms`] > 0)),
   );
@@ -77,6 +78,11 @@
       onchange={(value) => choose(AGENT_RANGES.find((option) => option.value === value))}
     />
   {/snippet}
+  {#if probes.length > 0}
+    <ul class="probes" aria-label="Probes">
+      {#each probes as line (line)}<li>{line}</li>{/each}
+    </ul>
+  {/if}
   {#if report && agent}
     <dl>
       {#each PERIODS as { key, label } (key)}
@@ -121,6 +127,13 @@
 </Section>
 
 <style>
+  .probes {
+    margin: 0 0 var(--space-3);
+    padding: 0;
+    list-style: none;
+    overflow-wrap: anywhere;
+  }
+
   dl {
     display: grid;
     grid-template-columns: repeat(3, minmax(0, 1fr));

@@ -46,6 +46,7 @@ export function draftOf(spec: AgentSpec): Draft {
     morePorts,
     healthPath: port?.health.path ?? "",
     healthMs: port?.health.timeout_ms ?? null,
+    probes: (spec.probes ?? []).join(" "),
     data: spec.data !== null,
     synchronous: spec.data?.synchronous ?? false,
     secrets: spec.secrets.map((key) => ({ key, value: "" })),

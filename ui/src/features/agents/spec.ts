@@ -72,6 +72,8 @@ export type Draft = {
   healthPath: string;
   /** Timeout of the health check; null: the interval of the checks. */
   healthMs: number | null;
+  /** Rules for probes, separated by spaces. */
+  probes: string;
   /** True if the program has a data folder that follows it from node to node. */
   data: boolean;
   /** True for synchronous replication of that folder. */
@@ -154,6 +156,7 @@ export function emptyDraft(template: Template): Draft {
     morePorts: [],
     healthPath: "",
     healthMs: null,
+    probes: "",
     data: false,
     synchronous: false,
     secrets: [],
@@ -268,6 +271,7 @@ export function toUnlinkedSpec(draft: Draft): SpecDraft {
         }
       : null,
     ...mcpField(draft),
+    ...(draft.probes.trim() === "" ? {} : { probes: draft.probes.trim().split(/\s+/) }),
   };
 }
 

@@ -30,6 +30,7 @@ export function statusOf(agent: StatusFields): AgentStatus {
   if (hasEndedWithError(agent)) return "failed";
   if (agent.health === "unhealthy") return agent.phase === "failed" ? "failed" : "unhealthy";
   if (agent.health === "waiting") return "unplaced";
+  if (agent.health === "starting" && agent.phase === "running") return "starting";
   if (agent.phase !== null && (agent.should_run || agent.phase === "stopping")) return agent.phase;
   return agent.should_run ? "unplaced" : "stopped";
 }

@@ -549,7 +549,12 @@ data: DataFolder | null,
 /**
  * Options of an MCP server.
  */
-mcp?: McpOptions | null, };
+mcp?: McpOptions | null, 
+/**
+ * Exceptions from the default probes, each as `[SERVICE=]off` or `[SERVICE=][PORT]/PATH`. A
+ * change needs no restart.
+ */
+probes?: Array<string>, };
 
 /**
  * Exported state of an agent, as text for people.
@@ -637,6 +642,10 @@ health: AgentHealth,
  * Reason for the health in a few words, such as `crashed 14 times`.
  */
 health_note?: string, 
+/**
+ * Verdict and latest answer of each probed port, as sentences.
+ */
+probes?: Array<string>, 
 /**
  * Node that would take over after the loss of the hosting node; `None` without a definite
  * one. `covey-node` fills this in from [`Node::takeovers`](super::Node::takeovers).
