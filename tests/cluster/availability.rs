@@ -7,10 +7,11 @@ use std::{
 };
 
 use covey_cluster::{
-    Address, Cluster, Node, StopOnDrop, TestAgent,
+    Address, Cluster, EngineKind, Household, Image, Node, StopOnDrop, TestAgent,
     api::{AgentAvailability, GetAvailability, Outage, OutageData, Witness},
-    await_ok, hold, named, site,
+    await_ok, hold, named, read_to_end, site,
 };
+use covey_types::agent::probe::INTERVAL;
 
 const AGENT: &str = "photos";
 /// Promised precision of the duration of an outage.
@@ -32,8 +33,93 @@ fn power_loss_lasts_as_long_as_a_client_sees_and_all_computers_agree() {
     await_agreement(&cluster, &outage);
 }
 
+#[test]
+fn service_that_answers_only_errors_is_down_as_long_as_a_client_sees() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = cluster.first();
+    cluster.serve(site(AGENT));
+    await_probes(node, &["Up: the port web answers with status 200"]);
+    let address = Address::of(node, AGENT);
+    let answer_with = |status: u16| {
+        let head = format!("GET /break/{status} HTTP/1.1\r\nConnection: close\r\n");
+        address.exchange(&head, read_to_end).unwrap();
+        assert_eq!(address.get().unwrap().0, status);
+        Instant::now()
+    };
+
+    let start = answer_with(500);
+    await_probes(node, &["Down: the port web answers with status 500"]);
+    let seen = answer_with(200) - start;
+
+    await_ok("the report has the outage that the client saw", || {
+        let outages = availability(node).outages;
+        let agrees = outages.iter().any(|it| {
+            it.cause.contains("status 500")
+                && !it.is_ongoing
+                && duration(it).abs_diff(seen) <= INTERVAL
+        });
+        if agrees {
+            Ok(())
+        } else {
+            Err(format!("{seen:?}: {outages:?}"))
+        }
+    });
+    assert_eq!(node.agent(AGENT).restarts, 0);
+}
+
 mod variants {
     use super::*;
+
+    /// Servers whose containers outlive them. A real server at port 1883 would not speak HTTP.
+    const COMPOSE_FILE: &str = r#"
+x-server: &server
+  image: REGISTRY/web:1
+  entrypoint: [sh, -c, "mkdir /page; echo >/page/index.html; httpd -h /page -p $$AT; sleep 9999"]
+services:
+  broker: { <<: *server, environment: [AT=1883], ports: ["1883:1883"] }
+  host: { <<: *server, environment: [AT=8123], network_mode: host }
+  proxied: { <<: *server, environment: [AT=3000] }
+  published: { <<: *server, environment: [AT=80], ports: ["8080:80"] }
+"#;
+
+    #[test]
+    fn hang_missing_page_and_closed_ports_of_a_stack_are_found() {
+        let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+            return;
+        };
+        home.registry.publish("web:1", Image::Busybox);
+        desk.node
+            .cli_ok(&["apply", "--yes", &home.write("photos/compose.yaml", COMPOSE_FILE)]);
+        await_probes(
+            &desk.node,
+            &[
+                "Up: port 1883 of the service broker is open",
+                "Up: port 8123 of the service host answers with status 200",
+                "Up: port 3000 of the service proxied answers with status 200",
+                "Up: port 80 of the service published answers with status 200",
+            ],
+        );
+
+        for (service, fault) in [
+            ("broker", "kill $(pidof httpd)"),
+            ("host", "kill $(pidof httpd)"),
+            ("proxied", "rm /page/index.html"),
+            ("published", "kill -STOP $(pidof httpd)"),
+        ] {
+            desk.engine
+                .run(&["exec", &format!("{AGENT}-{service}-1"), "sh", "-c", fault]);
+        }
+
+        await_probes(
+            &desk.node,
+            &[
+                "Down: port 1883 of the service broker is closed",
+                "Down: port 8123 of the service host is closed",
+                "Down: port 3000 of the service proxied answers with status 404",
+                "Down: port 80 of the service published does not answer",
+            ],
+        );
+    }
 
     #[test]
     fn power_loss_with_data_names_the_time_of_the_snapshot() {
@@ -79,6 +165,10 @@ mod variants {
         cluster.nodes[0].thaw();
         await_agreement(&cluster, &outage);
     }
+}
+
+fn await_probes(node: &Node, lines: &[&str]) {
+    node.await_agent(AGENT, &format!("has the probes {lines:?}"), |agent| agent.probes == lines);
 }
 
 fn cut_power(host: &mut Node) {

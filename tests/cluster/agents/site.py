@@ -2,7 +2,7 @@
 
 The answer to `/endless` ends when the client leaves; `/left` is the number of those clients.
 `/status/404` is answered with that status.
-After `/break/500`, so is `/`; after `/break/0`, it hangs.
+After `/break/500`, so is `/`.
 A request to `/drop` gets no answer; `/dropped` is the number of those requests.
 `/headers` lists the headers of the request, and `/odd` has headers that only lenient clients read.
 A POST request to `/small` is refused before its body.
@@ -52,8 +52,6 @@ class Site(BaseHTTPRequestHandler):
             return self.wfile.write(b"HTTP/1.1 200 OK\r\n" + head + b"Content-Length: 0\r\n\r\n")
         if self.path == "/upload":
             return self.answer(Site.upload.encode())
-        while Site.status == 0:
-            time.sleep(0.1)
         self.answer(os.environ["COVEY_NODE"].encode(), Site.status)
 
     def handle_expect_100(self):

@@ -78,7 +78,7 @@ fn switching_off_forgets_the_answer_without_a_restart() {
 
 fn probed_stack() -> TestNode {
     let mut node = TestNode::start();
-    node.command(Command::StartAgent { spec: Box::new(spec()), pin: None });
+    node.command(Command::StartAgent { spec: Box::new(spec()), pin: None, replace: false });
     node.report_started("shop");
     report(&mut node, ProbeState::Up, 200);
     node.run_for_ms(2_000);

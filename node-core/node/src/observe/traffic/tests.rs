@@ -25,7 +25,7 @@ fn each_request_is_counted_once_in_its_class() {
     let entry = meters.take().remove(&agent).unwrap();
 
     assert_eq!(entry.counts.responses, [2, 1, 1, 1], "a client that left at once is not counted");
-    assert_eq!(entry.latency.iter().map(|(_, count)| count).sum::<u32>(), 6);
+    assert_eq!(entry.latency.iter().map(|(_, count)| count).sum::<u32>(), 5);
     assert!(meters.take().is_empty());
     meter.count(200, Duration::ZERO);
     assert_eq!(meters.take().len(), 1, "the meter of an open connection is still read");

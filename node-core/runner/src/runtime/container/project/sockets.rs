@@ -114,15 +114,24 @@ impl ProjectContainers {
 
 /// Returns the listeners in the network of the container `id`, whose first process is `process`.
 fn listeners_of(process: u64, id: &str) -> Option<Vec<TcpSocketEntry>> {
-    // If the engine runs in a virtual machine, the number belongs to an unrelated process here.
-    let is_container = ["cgroup", "mountinfo"].iter().any(|file| {
-        fs::read_to_string(format!("/proc/{process}/{file}")).is_ok_and(|text| text.contains(id))
-    });
-    if is_container {
-        sockets::listeners_seen_by(process).ok()
-    } else {
-        None
+    let read = |process: u64, file: &str| {
+        fs::read_to_string(format!("/proc/{process}/{file}")).unwrap_or_default()
+    };
+    let is_container = |process: u64| {
+        read(process, "cgroup").contains(id) || read(process, "mountinfo").contains(id)
+    };
+    if is_container(process) {
+        return sockets::listeners_seen_by(process).ok();
     }
+
+    // The engine numbers its processes differently. If it runs in a namespace rather than a virtual
+    // machine, the line `NSpid` has the numbers here, for the engine, and in the container.
+    let numbers = format!("\t{process}\t1\n");
+    let outer = fs::read_dir("/proc")
+        .ok()?
+        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<u64>().ok())
+        .find(|other| read(*other, "status").contains(&numbers) && is_container(*other))?;
+    sockets::listeners_seen_by(outer).ok()
 }
 
 /// Returns `true` if Traefik sends plain HTTP to the lowest port that the image exposes.
