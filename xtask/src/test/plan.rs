@@ -202,6 +202,7 @@ const CLUSTER_STAGES: &[(&str, &[&str])] = &[
         "docker",
         &[
             "::address::stack::",
+            "::availability::variants::hang_",
             "::backup_restic::",
             "::backup_sources::admin_without_room",
             "::backup_sources::two_thousand",
