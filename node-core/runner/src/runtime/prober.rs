@@ -112,13 +112,13 @@ impl Prober {
                 continue;
             }
 
-            let (is_ready, restarts) = match statuses.get(name) {
-                Some(status) if !plan.ports.contains_key(&None) => (
-                    matches!(status.phase, ServicePhase::Running | ServicePhase::Unhealthy),
-                    status.restarts,
-                ),
-                _ => (instance.is_ready.load(Ordering::Acquire), 0),
-            };
+            // A service that an update has kept must be judged together with the new ones.
+            let status = statuses.get(name);
+            let is_ready = instance.is_ready.load(Ordering::Acquire)
+                && status.is_none_or(|status| {
+                    matches!(status.phase, ServicePhase::Running | ServicePhase::Unhealthy)
+                });
+            let restarts = status.map_or(0, |status| status.restarts);
 
             // Each run of a service gets the time for a start.
             let fresh =
