@@ -139,8 +139,7 @@ impl Node {
         let text = format!("A firewall on {computer} blocks {} at {addresses}", agents_of(faults));
 
         let advice = self.firewall_advice(node).unwrap_or_default();
-        let is_outage = faults.iter().any(|fault| fault.is_outage);
-        let detail = if is_outage {
+        let detail = if faults.iter().any(|fault| fault.is_outage) {
             format!("Your devices can't connect. To fix it, {advice}.")
         } else {
             format!(
@@ -148,15 +147,7 @@ impl Node {
                  {advice}. If you closed it on purpose, dismiss this problem."
             )
         };
-
-        // The severities differ, so that dismissing the warning does not hide a later outage.
-        let severity = if is_outage {
-            ProblemSeverity::Critical
-        } else {
-            ProblemSeverity::Warning
-        };
         ProblemView::new(ProblemKind::Unreachable, subject, text)
-            .severity(severity)
             .detail(detail)
             .remedy(Remedy::view_node(node, &computer))
     }
