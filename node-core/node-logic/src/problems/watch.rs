@@ -9,7 +9,10 @@ use std::{
     time::Duration,
 };
 
-use covey_types::time::{Instant, Now};
+use covey_types::{
+    ids::{Name, NodeId},
+    time::{Instant, Now},
+};
 
 use super::ProblemKey;
 
@@ -26,6 +29,8 @@ pub(crate) struct ProblemWatch {
     ended_since: BTreeMap<ProblemKey, Instant>,
     /// Problems that were open during this observation. Bounded by the rules and subjects.
     seen: BTreeSet<ProblemKey>,
+    /// Lost members, each with an agent that has settled on another computer since.
+    pub(crate) resettled: BTreeSet<(NodeId, Name)>,
 }
 
 impl ProblemWatch {

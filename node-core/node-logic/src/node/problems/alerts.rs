@@ -85,6 +85,7 @@ impl Node {
             .collect();
         self.problem_watch
             .observe(now, is_steward, causes.into_iter(), endings.keys().copied());
+        self.note_resettled_agents(&problems);
 
         for (key, problem) in &open {
             self.on_open_problem(key, problem, &problems);

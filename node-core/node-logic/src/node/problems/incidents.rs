@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use covey_types::{
+    agent::AgentPhase,
     alert::{AlertRule, Subject},
     ids::{Name, NodeId},
 };
@@ -75,6 +76,27 @@ impl Node {
         }
     }
 
+    /// Remembers the agents that have outlived the loss of their computer. If one of them stops a
+    /// week later, that is a new incident, although the computer is still missing.
+    pub(super) fn note_resettled_agents(&mut self, problems: &[ProblemView]) {
+        let mut resettled = std::mem::take(&mut self.problem_watch.resettled);
+        resettled.retain(|(node, _)| self.membership.state(*node) == PeerState::Down);
+
+        for outage in problems.iter().filter(|it| {
+            it.kind == ProblemKind::NodeDown && !it.is_notice() && !self.is_settling(it)
+        }) {
+            for agent in &outage.affects {
+                if let Subject::Node(lost) = outage.subject
+                    && let Some((_, status)) = self.supervision.host_of(agent, self.local_view())
+                    && status.phase == AgentPhase::Running
+                {
+                    resettled.insert((lost, agent.clone()));
+                }
+            }
+        }
+        self.problem_watch.resettled = resettled;
+    }
+
     /// Adds `cause` to the list if it explains at least `minimum` problems that have no cause yet.
     fn add_cause(&self, cause: ProblemView, minimum: usize, problems: &mut Vec<ProblemView>) {
         let consequences: Vec<&mut ProblemView> = problems
@@ -117,7 +139,10 @@ impl Node {
                 let base = |name: &Name| self.spec(name).map(|spec| spec.name.clone());
                 cause.next.is_some()
                     && is_failure_to_serve(problem)
-                    && problem.subject.agent().and_then(base) == base(agent)
+                    && problem
+                        .subject
+                        .agent()
+                        .is_some_and(|other| base(other) == base(agent))
             }
             (Kind::AgentUnhealthy | Kind::AgentUnplaced | Kind::DataWaiting, subject) => {
                 problem.kind == Kind::Unreachable && problem.subject == *subject
@@ -133,10 +158,15 @@ impl Node {
         }
 
         let is_affected = is_affected(cause, problem);
+        let has_resettled = || {
+            problem.subject.agent().is_some_and(|agent| {
+                self.problem_watch.resettled.contains(&(absent, agent.clone()))
+            })
+        };
         match problem.kind {
             ProblemKind::NoQuorum => self.supervision.voters().is_lost(),
             ProblemKind::AgentUnplaced | ProblemKind::DataWaiting => {
-                is_affected || cause.kind == ProblemKind::CutOff
+                (is_affected && !has_resettled()) || cause.kind == ProblemKind::CutOff
             }
             ProblemKind::AddressDown | ProblemKind::NoFailover => is_affected,
             ProblemKind::DataUnconfirmed => problem.subject.agent().is_some(),

@@ -220,7 +220,7 @@ impl Node {
                 if stranded.contains(name) {
                     fates.failing.push(name.as_str());
                 }
-                if desired.intent.pin == Some(lost) {
+                if desired.intent.pin == Some(lost) && freeze_of(&self.gossip).is_none() {
                     fates.displaced.push(name.as_str());
                 }
                 fates.targets.insert(node);
