@@ -119,7 +119,7 @@ impl Node {
                 "Clients may have saved data since the update, so Covey goes back only if you say so"
             }
             (WaitPlan::AskAboutProbe, None) => {
-                "Covey doesn't know whether it answered before, and goes back only if you say so"
+                "Covey can't tell whether the update is the cause, and goes back only if you say so"
             }
         };
 

@@ -23,7 +23,8 @@ use crate::{
     outbox::Outbox,
     records::{SharedKey, SharedValue},
     supervision::{
-        DecisionInputs, DesiredState, HostedAgent, Lineage, SuccessorStage, Update, needs_restart,
+        DecisionInputs, DesiredState, HostedAgent, Lineage, SuccessorStage, Update, is_data_final,
+        needs_restart,
     },
 };
 
@@ -83,10 +84,18 @@ impl Trial {
         out.write_shared(SharedKey::UnusedTrials(name.clone()), value);
     }
 
+    /// Returns `true` if the previous version was not seen to pass `probe` just before the update.
+    fn is_unproven(&self, probe: &ProbeStatus) -> bool {
+        self.baseline
+            .iter()
+            .any(|old| old.target == probe.target && old.state != ProbeState::Up)
+    }
+
     /// Returns `true` if `probe` has to pass. `probes` are all probes of the new version.
     fn requires(&self, probe: &ProbeStatus, probes: &[ProbeStatus]) -> bool {
         if let Some(old) = self.baseline.iter().find(|old| old.target == probe.target) {
-            return old.state == ProbeState::Up;
+            return old.expected.is_some()
+                && !matches!(old.state, ProbeState::Down | ProbeState::NotChecked);
         }
 
         // A new port that takes the place of a working one may be a typo.
@@ -103,7 +112,17 @@ struct Obstacle {
     reason: String,
     /// Time until it fails the trial.
     left: Duration,
-    is_probe: bool,
+    kind: ObstacleKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ObstacleKind {
+    /// The instance is not ready, or fails its health check.
+    Unready,
+    /// A probe fails that passed just before the update.
+    Probe,
+    /// A probe lacks a result from just before the update, or from after it.
+    UnprovenProbe,
 }
 
 /// Changes to the data during a trial.
@@ -165,7 +184,8 @@ impl DecisionInputs<'_> {
         }
 
         let now = self.view.now.wall;
-        let Obstacle { reason, left, is_probe } = self.obstacle(hosted, update)?;
+        let Obstacle { reason, left, kind } = self.obstacle(hosted, update)?;
+        let is_probe = kind != ObstacleKind::Unready;
         let extension = match update.decision() {
             Some((UpdateDecision::Keep, _)) if is_probe => return None,
             Some((UpdateDecision::Wait, at)) => (at + EXTENSION).since(now),
@@ -177,7 +197,7 @@ impl DecisionInputs<'_> {
         let left = left.max(extension);
         let plan = match writes {
             TrialWrites::OfClients => WaitPlan::AskAboutData,
-            _ if is_probe && hosted.trial.is_none() => WaitPlan::AskAboutProbe,
+            _ if kind == ObstacleKind::UnprovenProbe => WaitPlan::AskAboutProbe,
             TrialWrites::Ongoing if left.is_zero() => WaitPlan::AwaitWrites,
             TrialWrites::Ongoing | TrialWrites::Settled => WaitPlan::GoBack,
         };
@@ -199,7 +219,7 @@ impl DecisionInputs<'_> {
             return Some(Obstacle {
                 reason: fault.to_owned(),
                 left: Duration::ZERO,
-                is_probe: false,
+                kind: ObstacleKind::Unready,
             });
         }
 
@@ -225,11 +245,19 @@ impl DecisionInputs<'_> {
 
         let limit = Duration::from_millis(update.spec.limits.start_ms);
         let mut left = limit.saturating_sub(self.view.now.at.since(running_since));
-        if probe.state == ProbeState::Failing || probe.answer.is_none() {
-            // A single failure, or none at all, must not end an update.
+        if probe.state == ProbeState::Failing {
+            // A single failure must not end an update.
             left = left.max(probe::TIMEOUT);
         }
-        Some(Obstacle { reason: probe.to_string(), left, is_probe: true })
+
+        let is_unproven = probe.answer.is_none()
+            || hosted.trial.as_ref().is_none_or(|trial| trial.is_unproven(probe));
+        let kind = if is_unproven {
+            ObstacleKind::UnprovenProbe
+        } else {
+            ObstacleKind::Probe
+        };
+        Some(Obstacle { reason: probe.to_string(), left, kind })
     }
 
     /// Classifies the changes to the data in a trial that began at `since`, by its snapshots.
@@ -241,7 +269,10 @@ impl DecisionInputs<'_> {
         let Some(head) = lineage.head() else {
             return TrialWrites::Settled;
         };
-        let Some(mark) = head.trial.filter(|mark| mark.update == update.id) else {
+
+        // The mark is that of an earlier update if this one has replaced it without a restart.
+        let is_open = |update| !is_data_final(self.view.gossip, &hosted.spec.name, update);
+        let Some(mark) = head.trial.filter(|mark| is_open(mark.update)) else {
             return TrialWrites::Settled;
         };
 
@@ -285,7 +316,7 @@ pub(super) fn failed_check(hosted: &HostedAgent) -> Option<&str> {
 fn start_obstacle(hosted: &HostedAgent) -> Option<Obstacle> {
     let start = hosted.start.as_ref()?;
     let left = start.left.min(start.check_left.unwrap_or(Duration::MAX));
-    Some(Obstacle { reason: start.reason.clone(), left, is_probe: false })
+    Some(Obstacle { reason: start.reason.clone(), left, kind: ObstacleKind::Unready })
 }
 
 /// Returns the update and the host of each trial of an instance that no client could reach.

@@ -157,6 +157,16 @@ fn probe_that_failed_before_does_not_hold_up_an_update() {
 }
 
 #[test]
+fn probe_without_a_recent_pass_leaves_the_update_to_a_person() {
+    let mut node = update_that_answers_502(ProbeState::Pending);
+
+    node.run_for_ms(400_000);
+
+    assert!(matches!(latest_state(&node), SpecVersionState::Updating { .. }));
+    assert_eq!(node.node.agents().remove(0).wait.unwrap().next.at, None);
+}
+
+#[test]
 fn slow_update_passes_if_a_person_keeps_waiting() {
     let mut node = update_that_answers_502(ProbeState::Up);
 
