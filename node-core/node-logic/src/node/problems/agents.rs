@@ -261,7 +261,10 @@ fn probe_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
 
     // The answer may change during an outage, and a new text would cause a new notification.
     let text = format!("{name} is not working");
-    let detail = format!("It is running, but {probe}. Covey keeps checking, and won't restart it.");
+    let detail = format!(
+        "It is running, but {probe}. Covey keeps checking, and won't restart it. If you changed \
+         that on purpose, set another probe path, or turn the probe off."
+    );
     let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text);
     Some(
         problem
