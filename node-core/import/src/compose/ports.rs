@@ -126,10 +126,9 @@ impl ServiceReader<'_> {
 
         if service.network == ServiceNetwork::Host {
             // The service already listens at this number on all of its computer's addresses, so
-            // the gateway must not publish it as well.
+            // only the other computers forward it.
             port.number = Some(target);
             port.published = None;
-            port.reach = PortReach::Cluster;
         }
 
         match entry.get(Extension::KEY) {

@@ -231,10 +231,11 @@ impl TcpPorts {
 }
 
 /// Returns the number at which nodes forward the bytes of a port's clients: that of a TCP port, or
-/// of an HTTP port that the engine publishes for a stack.
+/// of an HTTP port that a stack opens on its own computer.
 fn forwarded_number(spec: &AgentSpec, port: &Port) -> Option<u16> {
     if port.protocol == PortProtocol::Http && spec.compose_project().is_some() {
-        return port.published_number().filter(|number| spec.binds(*number));
+        let bound = port.published_number().filter(|number| spec.binds(*number));
+        return bound.or_else(|| spec.host_network_number(port));
     }
     port.tcp_number()
 }
@@ -287,6 +288,9 @@ fn ports_for_containers(
         if binding.address.is_none_or(|ip| !ip.is_loopback()) {
             ports.retain(|number, _| !binding.takes(*number));
         }
+    }
+    for number in hosted.values().flat_map(|agent| agent.spec.host_network_numbers()) {
+        ports.remove(&number);
     }
 
     ports

@@ -110,8 +110,11 @@ impl Gateway {
 /// Whether `spec` is a stack that publishes the port `number` in such a way that a local container
 /// doing the same would collide with the listener for `clients`.
 fn may_collide(spec: &AgentSpec, clients: PortClients, number: u16) -> bool {
-    let is_for_containers = matches!(clients, PortClients::Containers);
+    if spec.host_network_numbers().any(|own| own == number) {
+        return true;
+    }
 
+    let is_for_containers = matches!(clients, PortClients::Containers);
     spec.bindings()
         .filter(|binding| binding.takes(number))
         .any(|binding| {

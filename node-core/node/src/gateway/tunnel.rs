@@ -4,7 +4,7 @@
 //! both nodes relay the bytes of the connection.
 
 use std::{
-    net::{Ipv4Addr, Ipv6Addr, SocketAddr},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     time::Duration,
 };
 
@@ -177,7 +177,13 @@ async fn connect_local(
     };
     let (number, protocol) = *matching_port.ok_or(TunnelAnswer::NoPort)?;
 
-    let stream = connect(number).await.ok_or(TunnelAnswer::NotHere)?;
+    let stream = match host.is_host_network_port(agent, epoch, number) {
+        // On other systems, containers run in a virtual machine that only loopback leads to.
+        Some(true) if cfg!(target_os = "linux") => connect_as_device(number).await,
+        Some(_) => connect(number).await,
+        None => None,
+    };
+    let stream = stream.ok_or(TunnelAnswer::NotHere)?;
     // Without `TCP_NODELAY`, small messages wait for an acknowledgement.
     stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
 
@@ -208,17 +214,37 @@ async fn connect_local(
     Ok(stream)
 }
 
+/// Connects to a port at this computer's address in the LAN.
+///
+/// Through loopback, devices would reach a server that listens only there, and would get the rights
+/// that many servers give to `localhost`.
+async fn connect_as_device(number: u16) -> Option<TcpStream> {
+    let networks = covey_net::local_networks();
+    let is_in_lan = |ip: &IpAddr| match ip {
+        IpAddr::V4(ip) => networks.iter().any(|network| network.contains(*ip)),
+        IpAddr::V6(_) => false,
+    };
+
+    let ip = covey_net::ipv4_addresses()
+        .into_iter()
+        .min_by_key(|ip| !is_in_lan(ip))?;
+    connect_to_any(&[SocketAddr::new(ip, number)]).await
+}
+
 /// Connects to a port of this node, at 127.0.0.1 or else at `::1`.
+pub(super) async fn connect(number: u16) -> Option<TcpStream> {
+    connect_to_any(&[(Ipv4Addr::LOCALHOST, number).into(), (Ipv6Addr::LOCALHOST, number).into()])
+        .await
+}
+
+/// Connects to the first of this computer's `addresses` that accepts.
 ///
 /// A program that has just started gets all waiting requests at once. Linux drops the connections
 /// that exceed its listen backlog, and TCP retries only after a second. Many attempts with a short
 /// timeout get through sooner than one long attempt.
-pub(super) async fn connect(number: u16) -> Option<TcpStream> {
-    let addresses: [SocketAddr; 2] =
-        [(Ipv4Addr::LOCALHOST, number).into(), (Ipv6Addr::LOCALHOST, number).into()];
-
+async fn connect_to_any(addresses: &[SocketAddr]) -> Option<TcpStream> {
     for _ in 0..CONNECT_ATTEMPTS {
-        let attempt = TcpStream::connect(addresses.as_slice());
+        let attempt = TcpStream::connect(addresses);
         if let Ok(result) = timeout(LOCAL_CONNECT_TIMEOUT, attempt).await {
             return result.ok();
         }

@@ -41,6 +41,13 @@ impl Host {
         Some(port.local.number)
     }
 
+    /// Returns `true` if a service in the computer's own network opens the port `number` to the
+    /// LAN; `None` if this node does not run the instance.
+    #[must_use]
+    pub fn is_host_network_port(&self, name: &Name, epoch: Epoch, number: u16) -> Option<bool> {
+        Some(self.active_agent(name, epoch)?.host_network_ports.contains(&number))
+    }
+
     /// Waits until an instance has ended, even if its containers keep running. Cancel safe.
     pub async fn until_ended(&self, name: &Name, epoch: Epoch) {
         if let InstanceLookup::Found(agent) = self.table.find(name, epoch) {

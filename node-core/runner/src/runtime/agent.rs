@@ -26,6 +26,8 @@ pub(crate) struct RunningAgent {
     pub(crate) folder: Option<InstanceFolder>,
     /// `None` if the agent has nothing to probe.
     pub(crate) prober: Option<Box<Mutex<Prober>>>,
+    /// See [`AgentSpec::host_network_numbers`].
+    pub(crate) host_network_ports: Box<[u16]>,
 }
 
 /// Runtime that handles the calls of an instance.
@@ -53,7 +55,15 @@ impl RunningAgent {
         let runtime = InstanceRuntime::new(spec, node);
         let mcp = runtime.mcp_server(spec).map(Arc::new);
         let prober = Prober::new(spec).map(|prober| Box::new(Mutex::new(prober)));
-        Self { instance, runtime, mcp, folder: InstanceFolder::new(spec), prober }
+        let host_network_ports = spec.host_network_numbers().collect();
+        Self {
+            instance,
+            runtime,
+            mcp,
+            folder: InstanceFolder::new(spec),
+            prober,
+            host_network_ports,
+        }
     }
 
     /// Returns the API at a URL that the instance stands for; `None` for other agents.

@@ -191,6 +191,31 @@ fn web_port_of_a_remote_stack_is_forwarded_as_tcp_unless_it_serves_models() {
 }
 
 #[test]
+fn port_in_the_network_of_the_computer_is_forwarded_only_by_other_computers() {
+    for is_remote in [false, true] {
+        let mut node = TestNode::start();
+        let service = ProjectService {
+            image: "home".to_owned(),
+            ports: vec![PublishedPort { name: "web".to_owned(), target: Some(8_123) }],
+            network: ServiceNetwork::Host,
+            ..ProjectService::default()
+        };
+        let project = Project {
+            services: [("web".to_owned(), service)].into(),
+            compose_name: Some("home".to_owned()),
+            ..Project::default()
+        };
+        let port = Port { number: Some(8_123), reach: PortReach::Lan, ..Port::default() };
+        let mut spec = project.into_spec(Name::new("home").unwrap(), vec![port]);
+        spec.placement.os.extend(is_remote.then(|| "macos".to_owned()));
+
+        node.command(start(spec, false));
+
+        assert_eq!(node.entrance.lan_tcp.contains_key(&8_123), is_remote);
+    }
+}
+
+#[test]
 fn host_name_and_published_number_belong_to_one_agent() {
     let mut node = TestNode::start();
     let host = "shop.example.org".to_owned();

@@ -206,7 +206,7 @@ impl TcpPorts {
             // bind to the container engine.
             let may_be_on_computer = is_on_computer || (nodes.is_empty() && !neighbours.is_empty());
             if let Some(number) = port.published_number()
-                && forwarded_number(spec, port).is_none()
+                && forwarded_number(spec, port) != Some(number)
                 && is_first_on_computer
                 && !local_ports.contains(&number)
                 && !(may_be_on_computer && spec.binds(number))

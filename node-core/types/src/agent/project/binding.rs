@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::Project;
-use crate::agent::{AgentSpec, Port, Requirement, Runtime};
+use crate::agent::{AgentSpec, Port, PortReach, Requirement, Runtime, ServiceNetwork};
 
 /// Port, or range of ports, that the engine publishes: an entry of `ports` in a compose file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -147,6 +147,23 @@ impl AgentSpec {
     #[must_use]
     pub fn binds(&self, number: u16) -> bool {
         self.bindings().any(|binding| binding.takes(number))
+    }
+
+    /// Returns the number of `port` if a stack's service in the computer's own network opens it to
+    /// the LAN. The service then listens where the engine would for a binding.
+    #[must_use]
+    pub fn host_network_number(&self, port: &Port) -> Option<u16> {
+        let project = self.compose_project()?;
+        let (service_name, _) = project.target_of(&port.name)?;
+        let is_on_host = project.services.get(service_name)?.network == ServiceNetwork::Host;
+
+        port.number
+            .filter(|_| is_on_host && port.reach == PortReach::Lan && !port.belongs_to_nodes())
+    }
+
+    /// Iterates over the results of [`Self::host_network_number`] for all ports.
+    pub fn host_network_numbers(&self) -> impl Iterator<Item = u16> {
+        self.ports.iter().filter_map(|port| self.host_network_number(port))
     }
 
     /// Returns the agent's ports below 1024 that the engine opens. Other nodes would need root to
