@@ -227,7 +227,10 @@ impl Node {
         // An IP address names no agent, so only a fixed port leads to one.
         let ip = self.held_ip(&AddressUse::Cluster)?;
         let fixed_number = |port: &Port| {
-            let number = port.published_number().or(port.tcp_number())?;
+            let number = port
+                .published_number()
+                .or(port.tcp_number())
+                .or_else(|| spec.host_network_number(port))?;
             (port.reach == PortReach::Lan && number >= FIRST_UNPRIVILEGED_PORT).then_some(number)
         };
         match web_port {
