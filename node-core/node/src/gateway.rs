@@ -32,7 +32,7 @@
 //!   response. A slow reader slows down its own connection, and no other.
 //! - **G3 Apart.** A web page reaches only the agent that served it, and agents that list its
 //!   origin. No agent's page reaches the control interface, which has another origin. A stack that
-//!   is open to the network, or has a name under the domain, decides about web pages by itself.
+//!   is open to the network decides about web pages by itself, at all its addresses.
 //! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
 //!   agents that a person opened to it, and with a key the models.
 //! - **G5 Use alone.** A model server gets only requests that use its models, and none that manage

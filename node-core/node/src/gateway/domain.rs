@@ -123,14 +123,9 @@ impl DomainServer {
                 let is_hidden =
                     is_outside && visitor.hides_outsider(is_from_proxy(request.headers(), client));
                 let hidden = is_hidden.then(|| hidden_client(client));
-                let client = hidden.as_ref().unwrap_or(client);
-
-                // A stack is written for ordinary reverse proxies, which pass every request.
-                if table.stack_port(&agent, port).is_some() {
-                    gateway.forward_request(&agent, port, request, client).await
-                } else {
-                    gateway.serve_port(&agent, port, request, client).await
-                }
+                gateway
+                    .serve_port(&agent, port, request, hidden.as_ref().unwrap_or(client))
+                    .await
             }
         }
     }

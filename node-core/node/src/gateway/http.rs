@@ -66,7 +66,7 @@ impl Gateway {
         &self,
         agent: &Name,
         port: AgentPort,
-        request: Request,
+        mut request: Request,
         client: &Downstream,
     ) -> Response {
         if is_from_another_site(request.method(), request.headers())
@@ -79,17 +79,6 @@ impl Gateway {
             }
         }
 
-        self.forward_request(agent, port, request, client).await
-    }
-
-    /// Like [`Self::serve_port`], whichever web page has caused the request.
-    pub(super) async fn forward_request(
-        &self,
-        agent: &Name,
-        port: AgentPort,
-        mut request: Request,
-        client: &Downstream,
-    ) -> Response {
         let user_agent = request.headers().get(USER_AGENT);
         let is_client =
             user_agent.is_none_or(|value| !is_probe(request.method().as_str(), value.as_bytes()));
