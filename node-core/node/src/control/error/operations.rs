@@ -28,7 +28,7 @@ impl From<StartRefusal> for ApiError {
         let next = if occasion == StartOccasion::Move {
             format!("Fix that on {computer} and try again, or choose another computer.")
         } else {
-            format!("{name} keeps running. Fix that, and try again.")
+            format!("{name} keeps running. Fix that and try again, or stop it to skip this check.")
         };
 
         Self { why, next: next.into(), ..ErrorCode::CannotPlace { name, node, reasons }.into() }
