@@ -13,6 +13,9 @@ use crate::{
     supervision::Lineage,
 };
 
+/// Number of names that still fit into a notification.
+const MAX_NAMED_CONFLICTS: usize = 10;
+
 impl Node {
     /// Returns what an agent lacks because it continued without `lost`: an estimate while that
     /// member is away, and a verdict for ten minutes after its return.
@@ -29,7 +32,7 @@ impl Node {
         self.data_losses(lost).any(|(_, loss)| !loss.is_final())
     }
 
-    /// Describes what the agents of `lost` lack, with one sentence for each outcome.
+    /// Describes what the agents of `lost` lack, with one sentence for each outcome, the worst first.
     #[must_use]
     pub fn loss_sentences(&self, lost: NodeId) -> Vec<String> {
         let losses: Vec<_> = self.data_losses(lost).collect();
@@ -45,12 +48,24 @@ impl Node {
         }
 
         let computer = name_of(lost, &self.nodes());
-        groups
-            .iter()
-            .map(|(loss, names)| {
-                format!("{} {}.", list_or_count(names, "agents"), loss.predicate(&computer))
-            })
-            .collect()
+        let mut sentences = Vec::new();
+        for (loss, names) in groups {
+            // A person has to look at each conflict, so these agents are named rather than counted.
+            let has_conflict = matches!(
+                loss,
+                DataLoss::Conflict | DataLoss::SuccessorConflict | DataLoss::LastSeconds
+            );
+            let agents = match names.split_last() {
+                Some((last, first))
+                    if has_conflict && (2..=MAX_NAMED_CONFLICTS).contains(&names.len()) =>
+                {
+                    format!("{} and {last}", first.join(", "))
+                }
+                _ => list_or_count(&names, "agents"),
+            };
+            sentences.push(format!("{agents} {}.", loss.predicate(&computer)));
+        }
+        sentences
     }
 
     fn data_losses(&self, lost: NodeId) -> impl Iterator<Item = (&Name, DataLoss)> {
