@@ -1,6 +1,6 @@
 //! Checks of the paths by which clients reach agents through this computer.
 //!
-//! [`Node::path_plan`](covey_node_logic::Node::path_plan) chooses the paths. A port gets an empty
+//! [`Node::path_plan`] chooses the paths. A port gets an empty
 //! connection from another member, because a firewall lets this computer's own connections pass. A
 //! route of a reverse proxy gets a `GET` from here.
 
@@ -10,7 +10,10 @@ mod tracker;
 
 use std::time::Duration;
 
-use covey_node_logic::{Input, node::PathPlan};
+use covey_node_logic::{
+    Input, Node,
+    node::{PathListener, PathPlan, PathUse},
+};
 use covey_os::{clock::Clock, task::spawn_blocking};
 use covey_types::time::Now;
 use futures::future::join_all;
@@ -18,7 +21,12 @@ pub(crate) use ports::ConnectQuery;
 use tokio::time::sleep;
 
 use self::tracker::PathTracker;
-use crate::{base::Base, gateway::Gateway, observe::doctor, rpc::NodeRpc};
+use crate::{
+    base::Base,
+    gateway::{Gateway, PortClaim},
+    observe::doctor,
+    rpc::NodeRpc,
+};
 
 /// Pause between two rounds. A round checks only the paths that are new, changed or due.
 const ROUND_INTERVAL: Duration = Duration::from_secs(5);
@@ -40,20 +48,18 @@ async fn run(base: Base, rpc: NodeRpc, gateway: Gateway) {
     loop {
         sleep(ROUND_INTERVAL).await;
         let own_ips = covey_net::ipv4_addresses();
+        let gateway = gateway.clone();
         let lookup = base.requests.read(move |node| {
-            (node.path_plan(&own_ips), node.path_report(node.id()).cloned().unwrap_or_default())
+            let plan = node
+                .path_plan(&own_ips)
+                .map(|plan| mark_taken_ports(plan, node, &gateway));
+            (plan, node.path_report(node.id()).cloned().unwrap_or_default())
         });
         let Ok((plan, published)) = lookup.await else { return };
 
         let is_alone = plan.as_ref().is_some_and(|plan| plan.probers == [base.id]);
         match plan {
-            Some(mut plan) => {
-                // Such a port has its own problem, and may belong to a program that expects no check.
-                let taken = gateway.blocked_ports();
-                plan.checks
-                    .retain(|check| taken.iter().all(|it| it.number != check.path.address.port()));
-                check_due_paths(&mut tracker, plan, &rpc, clock.now()).await;
-            }
+            Some(plan) => check_due_paths(&mut tracker, plan, &rpc, clock.now()).await,
             None => tracker.interrupt(),
         }
 
@@ -72,6 +78,27 @@ async fn run(base: Base, rpc: NodeRpc, gateway: Gateway) {
             let _ = base.inputs.send(Input::Paths(Box::new(report))).await;
         }
     }
+}
+
+/// Marks the ports that the gateway should have, but has not. They matter only at a virtual
+/// address, because two computers may well use the same port for different things.
+fn mark_taken_ports(mut plan: PathPlan, node: &Node, gateway: &Gateway) -> PathPlan {
+    let blocked = gateway.blocked_ports();
+    plan.checks.retain_mut(|check| {
+        let number = check.path.address.port();
+        let is_left_to_container = gateway.claim_on(number) == PortClaim::Container
+            && node.spec(&check.path.agent).is_some_and(|spec| spec.binds(number));
+        let is_taken =
+            is_left_to_container || blocked.iter().any(|it| it.is_on_lan && it.number == number);
+        if !is_taken || check.listener != PathListener::Gateway {
+            return true;
+        }
+
+        // A port that cannot be bound has a problem of its own, and may concern another address.
+        check.listener = PathListener::Foreign;
+        is_left_to_container && check.usage == PathUse::Floating
+    });
+    plan
 }
 
 async fn check_due_paths(tracker: &mut PathTracker, plan: PathPlan, rpc: &NodeRpc, now: Now) {

@@ -20,7 +20,10 @@ impl PathReport {
     /// Returns the numbers of the ports that a firewall blocks, in ascending order.
     #[must_use]
     pub fn blocked_ports(&self) -> Vec<String> {
-        let blocked = self.faults.iter().filter(|fault| fault.path.route.is_none());
+        let blocked = self
+            .faults
+            .iter()
+            .filter(|fault| fault.path.route.is_none() && !fault.is_taken);
         let numbers: BTreeSet<u16> = blocked.map(|fault| fault.path.address.port()).collect();
         numbers.iter().map(u16::to_string).collect()
     }
@@ -66,4 +69,6 @@ pub struct PathFault {
     pub is_outage: bool,
     /// `true` while the check cannot be repeated, so the fault may be over.
     pub is_stale: bool,
+    /// `true` if another program or container has the port, so no firewall is to blame.
+    pub is_taken: bool,
 }

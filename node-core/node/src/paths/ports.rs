@@ -112,8 +112,11 @@ pub(super) async fn check(
     probers: &[NodeId],
     checks: &[PathCheck],
 ) -> Vec<PathOutcome> {
-    let mut remote: BTreeMap<ConnectTarget, Option<ProbeAnswer>> =
-        checks.iter().map(|check| (ConnectTarget::of(check), None)).collect();
+    let mut remote: BTreeMap<ConnectTarget, Option<ProbeAnswer>> = checks
+        .iter()
+        .filter(|check| check.listener != PathListener::Foreign)
+        .map(|check| (ConnectTarget::of(check), None))
+        .collect();
     for prober in probers {
         let query = ConnectQuery { targets: unreached(&remote) };
         if query.targets.is_empty() {
@@ -152,6 +155,10 @@ fn compare(
     local: Option<ProbeAnswer>,
 ) -> PathOutcome {
     use ProbeAnswer::{Closed, Listening, Silence};
+
+    if listener == PathListener::Foreign {
+        return PathOutcome::Answer(Closed);
+    }
 
     let Some(remote) = remote else {
         return PathOutcome::Unknown;

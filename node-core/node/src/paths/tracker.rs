@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_node_logic::{
-    node::{PathCheck, PathUse},
+    node::{PathCheck, PathListener, PathUse},
     records::{ClientPath, PathFault, PathReport},
 };
 use covey_types::{
@@ -17,6 +17,10 @@ const ROUTE_INTERVAL: Duration = Duration::from_mins(2);
 /// Interval between the requests for a route that begins to fail, so that a proxy has half a minute
 /// to restart. A blocked port is checked as often, so that its repair shows soon.
 const RETRY_INTERVAL: Duration = Duration::from_secs(15);
+/// Answer of an app that distrusts its proxy or the host name, as Home Assistant and Nextcloud do.
+const BAD_REQUEST: ProbeAnswer = ProbeAnswer::Status(400);
+/// Interval for a route that has only ever given that answer. The app logs an error each time.
+const BAD_REQUEST_INTERVAL: Duration = Duration::from_hours(1);
 /// Time in which the direct probe notices a hanging agent: its interval and timeout, and a reserve.
 const HANG_DETECTION_TIME: Duration = Duration::from_secs(75);
 /// Time for which the history of a path is kept while the path is not checked.
@@ -141,7 +145,7 @@ impl PathHistory {
         self.was_refused |=
             matches!(answer, ProbeAnswer::Status(401 | 403) | ProbeAnswer::CountedLogin);
 
-        if answer.passes(self.expected) {
+        if answer.passes(self.expected) && answer != BAD_REQUEST {
             // A proxy answers 404 for names that it does not know, which proves no route.
             self.expected = answer.kind().filter(|it| *it != AnswerKind::NoPage).or(self.expected);
             self.streak = None;
@@ -173,6 +177,9 @@ impl PathHistory {
         match path.route {
             Some(_) if is_suspect => RETRY_INTERVAL,
             Some(_) if has_fault => INTERVAL,
+            Some(_) if self.streak.is_some_and(|it| it.answer == BAD_REQUEST) => {
+                BAD_REQUEST_INTERVAL
+            }
             Some(_) => ROUTE_INTERVAL,
             None if is_suspect => Duration::ZERO,
             None if has_fault || !self.is_current => RETRY_INTERVAL,
@@ -181,7 +188,7 @@ impl PathHistory {
     }
 
     fn fault(&self) -> Option<PathFault> {
-        let PathCheck { path, usage, .. } = self.check.as_ref()?;
+        let PathCheck { path, usage, listener } = self.check.as_ref()?;
         let streak = self.streak.filter(|streak| streak.is_confirmed)?;
 
         // A route that has never worked may be misread, and such a port may be closed on purpose.
@@ -196,16 +203,14 @@ impl PathHistory {
             since: streak.start.wall,
             is_outage: *usage == PathUse::Floating || (*usage == PathUse::Main && has_worked),
             is_stale: !self.is_current,
+            is_taken: *listener == PathListener::Foreign,
         })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use covey_node_logic::{
-        node::PathListener,
-        records::{ProxyRoute, ReverseProxy},
-    };
+    use covey_node_logic::records::{ProxyRoute, ReverseProxy};
     use covey_types::{Name, Wall};
 
     use super::*;
@@ -255,6 +260,7 @@ mod tests {
         };
 
         assert!(fails([200, 404, 404, 404]));
+        assert!(fails([200, 400, 400, 400]));
         assert!(!fails([200, 200, 502, 502]));
         assert!(!fails([404, 502, 502, 502]));
     }

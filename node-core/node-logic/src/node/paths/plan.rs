@@ -64,6 +64,8 @@ pub enum PathListener {
     Agent,
     /// None before a failover. A refusal thus shows that no firewall drops the connection.
     Unopened,
+    /// Another program or container, in place of the gateway. It gets no connection.
+    Foreign,
 }
 
 /// Agent that runs on `host`, with those of its direct probes that find no fault.
@@ -377,7 +379,10 @@ impl ServingAgent<'_> {
         for port in self.spec.ports.iter().filter(|port| port.reach == PortReach::Lan) {
             let Some(probe) = self.probe_of(port) else { continue };
 
-            let fixed = port.published_number().or(port.tcp_number());
+            let fixed = port
+                .published_number()
+                .or(port.tcp_number())
+                .or_else(|| self.spec.host_network_number(port));
             ports.push(OpenPort {
                 number: fixed.unwrap_or(Port::LAN),
                 is_web: probe.expected > Some(AnswerKind::Listener)

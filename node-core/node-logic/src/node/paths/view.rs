@@ -40,12 +40,13 @@ impl Node {
             let mut by_proxy: BTreeMap<_, Vec<&PathFault>> = BTreeMap::new();
             for fault in &report.faults {
                 let proxy = fault.path.route.as_ref().map(|route| &route.proxy);
-                by_proxy.entry(proxy).or_default().push(fault);
+                by_proxy.entry((proxy, fault.is_taken)).or_default().push(fault);
             }
 
-            for (proxy, faults) in by_proxy {
+            for ((proxy, is_taken), faults) in by_proxy {
                 let mut problem = match proxy {
                     Some(proxy) => self.proxy_problem(node, proxy, &faults),
+                    None if is_taken => self.taken_port_problem(node, &faults),
                     None => self.firewall_problem(node, &faults),
                 };
                 problem.since = faults.iter().map(|fault| fault.since).min();
@@ -94,10 +95,15 @@ impl Node {
         let (node, fault) = self.path_outage(name)?;
         let cause = self.describe_path_fault(node, fault);
 
-        Some(match self.firewall_advice(node).filter(|_| fault.path.route.is_none()) {
-            Some(advice) => format!("Unreachable: {cause}. To fix it, {advice}."),
-            None => format!("Unreachable: {cause}."),
-        })
+        Some(
+            match self
+                .firewall_advice(node)
+                .filter(|_| fault.path.route.is_none() && !fault.is_taken)
+            {
+                Some(advice) => format!("Unreachable: {cause}. To fix it, {advice}."),
+                None => format!("Unreachable: {cause}."),
+            },
+        )
     }
 
     /// Says how to open the blocked ports of a member, as a clause; `None` if there are none.
@@ -121,7 +127,12 @@ impl Node {
     fn describe_path_fault(&self, node: NodeId, fault: &PathFault) -> String {
         let Some(route) = &fault.path.route else {
             let computer = self.subject_name(&Subject::Node(node));
-            return format!("a firewall on {computer} blocks {}", fault.path.address);
+            let culprit = if fault.is_taken {
+                "another container"
+            } else {
+                "a firewall"
+            };
+            return format!("{culprit} on {computer} blocks {}", fault.path.address);
         };
 
         let scheme = if route.is_https { "https" } else { "http" };
@@ -152,6 +163,21 @@ impl Node {
             .remedy(Remedy::view_node(node, &computer))
     }
 
+    fn taken_port_problem(&self, node: NodeId, faults: &[&PathFault]) -> ProblemView {
+        let subject = Subject::Node(node);
+        let computer = self.subject_name(&subject);
+        let addresses = list(faults, "addresses", |fault| fault.path.address.to_string());
+
+        let text = format!("{} can't be reached at {addresses}", agents_of(faults));
+        let detail = format!(
+            "Another container on {computer} claims that port, even if that container is \
+             stopped or was just removed. Give one of them another port."
+        );
+        ProblemView::new(ProblemKind::Unreachable, subject, text)
+            .detail(detail)
+            .remedy(Remedy::view_node(node, &computer))
+    }
+
     fn proxy_problem(
         &self,
         node: NodeId,
@@ -176,7 +202,7 @@ impl Node {
         let text = format!("{} can't be reached through {way}", agents_of(faults));
         let example = faults.first().map(|fault| self.describe_path_fault(node, fault));
         let advice = if *proxy == ReverseProxy::Domain {
-            "Check the app's log, and that it accepts this host name."
+            "Check the app's log, and that it accepts this host name and Covey as its proxy."
         } else {
             "Check that the proxy runs, and shares a computer and a network with the app."
         };

@@ -120,6 +120,7 @@ fn fail_main_paths(node: &mut TestNode) {
             since,
             is_outage: true,
             is_stale: false,
+            is_taken: false,
         })
         .collect();
     let firewall_commands = ": `sudo ufw allow 8080/tcp`".to_owned();
