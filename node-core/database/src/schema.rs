@@ -16,9 +16,9 @@ use super::{
 };
 
 /// Oldest readable format.
-pub(super) const OLDEST_FORMAT: i64 = 11;
+pub(super) const OLDEST_FORMAT: i64 = 12;
 /// Statements that create the tables of `OLDEST_FORMAT`.
-const TABLES: &str = include_str!("../migrations/0011_tables.sql");
+const TABLES: &str = include_str!("../migrations/0012_tables.sql");
 
 /// Migration steps: step `n` leads from format `OLDEST_FORMAT + n` to the next.
 ///
