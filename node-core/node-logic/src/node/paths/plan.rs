@@ -209,6 +209,10 @@ impl Node {
         if is_host && !port.is_web {
             return None;
         }
+        // Without root, the gateway lacks such a port, and this computer's SSH server may have it.
+        if !is_host && port.number < FIRST_UNPRIVILEGED_PORT {
+            return None;
+        }
 
         let is_gateway = entrance.lan_published.get(&port.number) == Some(name)
             || entrance.lan_tcp.get(&port.number) == Some(name)
