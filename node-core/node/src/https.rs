@@ -133,6 +133,6 @@ impl Https {
     deprecated,
     reason = "`ring` lacks post-quantum key exchange, but is built for every system"
 )]
-fn crypto_provider() -> rustls::crypto::CryptoProvider {
+pub(crate) fn crypto_provider() -> rustls::crypto::CryptoProvider {
     rustls::crypto::ring::default_provider()
 }

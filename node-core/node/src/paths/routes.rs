@@ -8,13 +8,13 @@ use covey_types::agent::probe::{ProbeAnswer, TIMEOUT};
 use rustls::{
     ClientConfig, DigitallySignedStruct, SignatureScheme,
     client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-    crypto::ring::default_provider,
     pki_types::{CertificateDer, ServerName, UnixTime},
 };
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
 use super::tracker::PathOutcome;
+use crate::https::crypto_provider;
 
 /// Accepts every server. Proxies at home often sign their own certificates, and a probe neither
 /// carries a secret nor leaves this computer.
@@ -43,7 +43,7 @@ pub(super) async fn check(path: &ClientPath, was_refused: bool) -> PathOutcome {
 
 async fn connect_tls(address: SocketAddr, host: String) -> io::Result<TlsStream<TcpStream>> {
     let name = ServerName::try_from(host).map_err(io::Error::other)?;
-    let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    let config = ClientConfig::builder_with_provider(Arc::new(crypto_provider()))
         .with_safe_default_protocol_versions()
         .map_err(io::Error::other)?
         .dangerous()
@@ -85,7 +85,7 @@ impl ServerCertVerifier for AnyCertificate {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        default_provider()
+        crypto_provider()
             .signature_verification_algorithms
             .supported_schemes()
     }
