@@ -23,15 +23,15 @@ use crate::{
     outbox::Outbox,
     records::{SharedKey, SharedValue},
     supervision::{
-        DecisionInputs, DesiredState, HostedAgent, Lineage, SuccessorStage, Update, is_data_final,
-        needs_restart,
+        DecisionInputs, DesiredState, HostedAgent, Lineage, SuccessorStage, TRIAL_TIME, Update,
+        is_data_final, needs_restart,
     },
 };
 
 /// Time that [`UpdateDecision::Wait`] grants.
 const EXTENSION: Duration = Duration::from_mins(30);
 /// Age from which a wait is published. Most starts are over by then.
-const PUBLISH_DELAY: Duration = Duration::from_secs(5);
+const PUBLISH_DELAY: Duration = Duration::from_secs(15);
 /// Drift of a deadline that is not worth a message to all members, in milliseconds.
 const DEADLINE_TOLERANCE_MS: u64 = 5_000;
 /// Number of unused trials that are remembered. The data of an earlier one shows as a conflict.
@@ -165,7 +165,14 @@ impl DecisionInputs<'_> {
         {
             *until = published;
         }
-        (now.since(wait.since) >= PUBLISH_DELAY).then(|| Box::new(wait))
+
+        // Only a published wait can hold the start timeout, so it must come well before that.
+        let delay = PUBLISH_DELAY.min(Duration::from_millis(desired.spec.limits.start_ms / 2));
+        let awaits_first_probe = wait.is_probe
+            && hosted
+                .running_since
+                .is_some_and(|since| self.view.now.at.since(since) < TRIAL_TIME);
+        (now.since(wait.since) >= delay && !awaits_first_probe).then(|| Box::new(wait))
     }
 
     /// Returns the wait for the new version; `None` if nothing is known to hold up its trial.
