@@ -183,21 +183,21 @@ impl Node {
         problem: &ProblemView,
         all: &[ProblemView],
     ) -> String {
-        let mut lines = vec![problem.detail.clone()];
-        lines.extend(problem.next.iter().map(|next| next.sentence(self.now.wall)));
+        let mut sentences = vec![problem.detail.clone()];
+        sentences.extend(problem.next.iter().map(|next| next.sentence(self.now.wall)));
 
         let mut others = all.iter().filter(|it| {
             let belongs = it.cause.as_ref() == Some(key) || it.has_key(key);
             belongs && !it.is_notice() && it.text != problem.text
         });
-        lines.extend(others.by_ref().take(MAX_QUOTED).map(|it| format!("- {}", it.text)));
+        sentences.extend(others.by_ref().take(MAX_QUOTED).map(|it| format!("{}.", it.text)));
         let rest = others.count();
         if rest > 0 {
-            lines.push(format!("- and {rest} more"));
+            sentences.push(format!("Home shows {rest} more."));
         }
 
-        lines.retain(|line| !line.is_empty());
-        lines.join("\n")
+        sentences.retain(|sentence| !sentence.is_empty());
+        sentences.join(" ")
     }
 
     /// Returns a message for each open question that a receiver has not been told about.
