@@ -102,7 +102,7 @@ impl CommandCheck {
 
         // A pause is held off only for the launch, so that a slow check cannot block snapshots.
         let not_paused = containers.gate.read().await;
-        let execution = container.engine.execute(&container.name, &self.command);
+        let execution = container.engine.execute(&container.name, None, &self.command);
         let mut execution = pin!(timeout(self.timeout, execution));
         let early_result = timeout(LAUNCH_TIME, &mut execution).await;
         drop(not_paused);
@@ -139,13 +139,20 @@ fn merged_time(configured_ms: Option<u64>, image: &Value, field: &str) -> Option
 }
 
 impl Engine {
-    /// Runs a command in a container, and returns its exit code and its output.
+    /// Runs a command in a container, and returns its exit code and its output. `user` replaces
+    /// the user of the container.
     pub(super) async fn execute(
         &self,
         name: &str,
+        user: Option<&str>,
         command: &[String],
     ) -> Result<(i64, String), EngineError> {
-        let request = json!({ "Cmd": command, "AttachStdout": true, "AttachStderr": true });
+        let request = json!({
+            "Cmd": command,
+            "User": user.unwrap_or_default(),
+            "AttachStdout": true,
+            "AttachStderr": true,
+        });
         let path = format!("/containers/{name}/exec");
         let created = self.call(Method::POST, &path, Some(&request)).await?;
         let created: Value = serde_json::from_slice(&created).map_err(no_response)?;

@@ -81,35 +81,57 @@ impl ProjectContainers {
             is_web_port(socket.local.port()) || Some(socket.local.port()) == routed
         });
 
-        // In the computer's network, the list has the sockets of all programs. Even the root of a
-        // container cannot see the files of its other users, so for those the image must tell.
+        // In the computer's network, the list has the sockets of all programs.
         if is_on_host && !listeners.is_empty() {
-            let files = self.open_files(name, service).await.unwrap_or_default();
-            listeners.retain(|socket| {
-                files.contains(&format!("socket:[{}]", socket.inode))
-                    || (socket.user != 0 && exposed.contains(&socket.local.port()))
-            });
+            let mut files = self.open_files(name, service, None).await.unwrap_or_default();
+
+            // Even the root of a container cannot see the files of its other users.
+            for (user, group) in process_owners(&files) {
+                if user != 0 && listeners.iter().any(|socket| socket.user == user) {
+                    let owner = format!("{user}:{group}");
+                    files.extend(self.open_files(name, service, Some(&owner)).await);
+                }
+            }
+            listeners.retain(|socket| files.contains(&format!("socket:[{}]", socket.inode)));
         }
 
         sockets.web_ports = listeners.iter().map(|socket| socket.local.port()).collect();
         Some(sockets)
     }
 
-    /// Lists the open files of a container from the inside, where that needs no root.
-    async fn open_files(&self, name: &str, service: &ProjectService) -> Option<String> {
+    /// Lists the processes and open files of a container from the inside, where that needs no root.
+    async fn open_files(
+        &self,
+        name: &str,
+        service: &ProjectService,
+        user: Option<&str>,
+    ) -> Option<String> {
         if service.privileges.host_pid {
             return None;
         }
 
-        let command = ["/bin/sh", "-c", "ls -l /proc/[0-9]*/fd"].map(str::to_owned);
+        let command =
+            ["/bin/sh", "-c", "ls -lnd /proc/[0-9]*; ls -l /proc/[0-9]*/fd"].map(str::to_owned);
         let id = self.container(name).name;
         let _no_snapshot = self.gate.read().await;
-        let (_, output) = timeout(LISTING_TIMEOUT, self.engine.execute(&id, &command))
+        let (_, output) = timeout(LISTING_TIMEOUT, self.engine.execute(&id, user, &command))
             .await
             .ok()?
             .ok()?;
         Some(output)
     }
+}
+
+/// Returns the users and groups of the folders of processes in the output of `ls -ln`.
+fn process_owners(listing: &str) -> BTreeSet<(u32, u32)> {
+    listing
+        .lines()
+        .filter(|line| line.starts_with("dr"))
+        .filter_map(|line| {
+            let mut fields = line.split_whitespace().skip(2);
+            Some((fields.next()?.parse::<u32>().ok()?, fields.next()?.parse::<u32>().ok()?))
+        })
+        .collect()
 }
 
 /// Returns the listeners in the network of the container `id`, whose first process is `process`.
