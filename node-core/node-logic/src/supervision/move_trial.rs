@@ -7,8 +7,10 @@
 //! A failure only restores the pin. The ordinary rules of placement then bring the agent back, with
 //! all that it has written on the target.
 
+use std::time::Duration;
+
 use covey_types::{
-    agent::{AgentPhase, MoveOrigin, RuntimeKind},
+    agent::{AgentPhase, ExitReason, MoveOrigin, RuntimeKind},
     event::Excerpt,
     ids::{Name, NodeId},
     time::Wall,
@@ -104,9 +106,26 @@ pub(super) fn judge(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out: 
             |amendment| amendment.move_outcome = Some(MoveOutcome::Passed),
             out,
         );
-    } else if do_crashes_count && let Some(fault) = lasting_fault(hosted) {
+    } else if do_crashes_count && let Some(fault) = fault_after_move(hosted, view.gossip) {
         fail(name, me, hosted.status.serial, &fault, view, out);
     }
+}
+
+/// Describes why an agent does not work on the target of its move. One start that has timed out is
+/// enough, because each attempt of a stack takes minutes.
+pub(super) fn fault_after_move(hosted: &HostedAgent, gossip: &GossipState) -> Option<String> {
+    if let Some(fault) = lasting_fault(hosted) {
+        return Some(fault);
+    }
+
+    let status = &hosted.status;
+    let exit = status.last_exit.as_ref()?;
+    let (request, _) = requested_intent(gossip, &hosted.spec.name)?;
+    let has_timed_out = matches!(exit.reason, ExitReason::NotStarted { .. })
+        && status.last_exit_at?.since(request.wall)
+            >= Duration::from_millis(hosted.spec.limits.start_ms);
+    let has_never_run = hosted.crashes > 0 && hosted.running_since.is_none();
+    (has_timed_out && has_never_run).then(|| exit.cause())
 }
 
 /// Undoes the move of `name` to `to`, if it is on trial. `serial` is the serial number of the

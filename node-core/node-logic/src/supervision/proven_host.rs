@@ -17,7 +17,9 @@ use crate::{
     records::{SharedKey, SharedValue},
     supervision::{
         DecisionInputs, DesiredState, HostedAgent, Lineage, LocalView, data_record,
-        decision::Decision, move_trial::failed_move, steward::is_eligible,
+        decision::Decision,
+        move_trial::{failed_move, fault_after_move},
+        steward::is_eligible,
     },
 };
 
@@ -95,13 +97,18 @@ impl DecisionInputs<'_> {
         desired: &DesiredState<'_>,
     ) -> Decision {
         let gossip = self.view.gossip;
-        let Some(fault) = lasting_fault(hosted) else {
+        let failed = failed_move(gossip, &desired.name)
+            .filter(|failed| failed.to == self.me && desired.intent.pin != Some(self.me));
+        let fault = match failed {
+            Some(_) => fault_after_move(hosted, gossip),
+            None => lasting_fault(hosted),
+        };
+        let Some(fault) = fault else {
             return Decision::Nothing;
         };
 
         // Before a failed move, the agent may have run on a standby for its fallback host.
-        let former_host = failed_move(gossip, &desired.name)
-            .filter(|failed| failed.to == self.me && desired.intent.pin != Some(self.me))
+        let former_host = failed
             .and_then(|failed| failed.from)
             .filter(|node| self.view.membership.is_present(*node));
         let Some(target) = former_host
