@@ -132,10 +132,11 @@ impl Node {
                 )
             });
             remedies.push(Remedy { warning, ..Remedy::decide_update(name, UpdateDecision::Back) });
+            if wait.is_probe {
+                remedies.push(Remedy::decide_update(name, UpdateDecision::Keep));
+            }
+            // The panel highlights the last button, which must be the harmless one.
             remedies.push(Remedy::decide_update(name, UpdateDecision::Wait));
-        }
-        if wait.is_probe {
-            remedies.push(Remedy::decide_update(name, UpdateDecision::Keep));
         }
 
         let next = NextStep { text: text.to_owned(), at: wait.until };
