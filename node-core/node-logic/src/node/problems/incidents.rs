@@ -177,6 +177,10 @@ impl Node {
                     || (was_needed && problem.waits_for.is_none() && self.is_new(problem))
             }
             ProblemKind::BackupFailed => self.backup_waits_for(absent),
+            // The network itself may be down, as during a restart of the router.
+            ProblemKind::NotificationsFailing => {
+                self.present() == 1 && self.is_settling(cause) && self.is_new(problem)
+            }
             _ => self.is_settling(cause) && self.follows_move(cause, problem),
         }
     }
