@@ -16,6 +16,8 @@ const REASON_FIELDS: [&str; 3] = ["errorDescription", "message", "error"];
 const PUBLIC_WORDS: [&str; 6] = ["api", "hook", "message", "token", "webhook", "webhooks"];
 /// Length of the shortest text that is masked. Shorter ones would garble every explanation.
 const MIN_SECRET_LEN: usize = 3;
+/// Length from which a secret is also masked inside a word, where it is then no coincidence.
+const UNIQUE_SECRET_LEN: usize = 6;
 
 /// Returns the explanation in the `body` of a response from `url`; empty if there is none.
 pub(super) fn quote_response(body: &[u8], url: &str) -> String {
@@ -68,11 +70,26 @@ fn quote(text: &str, mut secrets: Vec<String>) -> String {
 
     let mut text = text.to_owned();
     for secret in secrets.iter().filter(|secret| secret.len() >= MIN_SECRET_LEN) {
-        text = text.replace(secret.as_str(), "…");
+        text = mask(&text, secret);
     }
 
     let text = text.replace(char::is_control, " ");
     Excerpt::new(&Vec::from_iter(text.split_whitespace()).join(" ")).into()
+}
+
+/// Replaces `secret` by an ellipsis. The user `ann` leaves the word "cannot" as it is.
+fn mask(text: &str, secret: &str) -> String {
+    let mut pieces = text.split(secret);
+    let mut masked = pieces.next().unwrap_or_default().to_owned();
+
+    for piece in pieces {
+        let is_in_word =
+            masked.ends_with(char::is_lowercase) || piece.starts_with(char::is_lowercase);
+        let is_coincidence = is_in_word && secret.len() < UNIQUE_SECRET_LEN;
+        masked.push_str(if is_coincidence { secret } else { "…" });
+        masked.push_str(piece);
+    }
+    masked
 }
 
 #[cfg(test)]
