@@ -140,7 +140,7 @@ impl Node {
             ProbeAnswer::Closed => ProbeAnswer::Silence,
             answer => answer,
         };
-        format!("{scheme}://{}{} {answer}", route.host, route.path)
+        format!("the address {scheme}://{}{} {answer}", route.host, route.path)
     }
 
     fn firewall_problem(&self, node: NodeId, faults: &[&PathFault]) -> ProblemView {
@@ -207,7 +207,7 @@ impl Node {
             "Check that the proxy runs, and shares a computer and a network with the app."
         };
         ProblemView::new(ProblemKind::Unreachable, subject.clone(), text)
-            .detail(format!("{}. {advice}", example.unwrap_or_default()))
+            .detail(format!("From {computer}, {}. {advice}", example.unwrap_or_default()))
             .remedy(remedy)
             .caused_by(ProblemKind::AgentUnhealthy, subject)
     }
