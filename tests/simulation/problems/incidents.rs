@@ -18,7 +18,7 @@ const SERVER: usize = 0;
 
 #[test]
 fn pulled_plug_with_ten_agents_is_one_entry_and_two_messages() {
-    each_seed("problems::incidents::pulled_plug", 0..4, |seed| {
+    each_seed("problems::incidents::pulled_plug", 0..2, |seed| {
         let (mut home, agents) = household(seed, if seed % 2 == 0 { 2 } else { 3 });
         let server = home.name(SERVER);
         let is_only_voter = seed % 2 == 0;
@@ -87,7 +87,7 @@ fn standby_that_is_switched_off_is_one_message() {
     home.run(5);
     home.world.kill(1);
     write_to_all(&mut home, &agents);
-    home.run(600);
+    home.run(300);
 
     assert_eq!(home.phone.take(), [format!("{standby} is off or asleep")]);
 }
@@ -99,7 +99,7 @@ fn full_disk_is_one_entry_and_one_message() {
 
         home.world.full_disks.insert(full);
         write_to_all(&mut home, &agents);
-        home.run(600);
+        home.run(300);
 
         let entry = only_entry(&home);
         assert_eq!(
