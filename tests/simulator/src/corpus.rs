@@ -37,8 +37,10 @@ pub fn check<T: Debug>(
     assert!(!corpus.is_empty(), "{CORPUS_PATH} cannot be read");
     for (kind, bytes) in stored_lines(&corpus, name) {
         let decoded_value = read(bytes.leak());
+        // The debug form of an IP address does not name its variant.
+        let is_address = matches!(kind, "V4" | "V6");
         let has_kind = decoded_value.is_some()
-            && normalize(&format!("{decoded_value:?}")).contains(&normalize(kind));
+            && (is_address || normalize(&format!("{decoded_value:?}")).contains(&normalize(kind)));
         assert!(has_kind, "{name} {kind} is read as {decoded_value:?}");
     }
     let (values, failures) = generate_every_kind(make);
