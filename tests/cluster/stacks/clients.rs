@@ -226,10 +226,10 @@ impl Table {
         let node = &self.computer(host).node;
         node.await_running_on("wiki", node);
 
-        let deadline = Instant::now() + TIMEOUT;
         let mut lasting = Vec::new();
         let mut settle = |find: &dyn Fn() -> Vec<String>| {
             let mut differences = find();
+            let deadline = Instant::now() + TIMEOUT;
             while !differences.is_empty() && Instant::now() < deadline {
                 println!("{moment}, still: {}", differences[0]);
                 differences = find();

@@ -58,9 +58,10 @@ def use_app(address, client):
     start, body = ("GET /", "") if client == "WebSocket" else ("POST /a%2Fb?c", "text")
     status, echo = exchange(address, start, headers, body)
 
-    # A port must pass each byte. A proxy may change the order and the case of headers.
+    # A port must pass each byte. A proxy may change the order and the case of headers, and
+    # Covey traces some requests.
     if is_proxy:
-        echo = re.sub(r"connection: .*\n|(?<=x-forwarded-for: ).*", "", echo.lower())
+        echo = re.sub(r"(connection|traceparent): .*\n|(?<=x-forwarded-for: ).*", "", echo.lower())
         echo = "\n".join(sorted(echo.splitlines()))
     return f"{status} {echo.replace(address, 'ADDRESS')}"
 
