@@ -441,7 +441,7 @@ impl Node {
                 self.data.on_lease_message(from, &name, *message, view, &mut self.out);
             }
             Message::CopyLag(message) => {
-                self.data.on_lag_message(now, from, message, &mut self.out)
+                self.data.on_lag_message(now, from, message, &mut self.out);
             }
             Message::Repair(SyncMessage::Changes(delta)) => self.on_delta(now, from, delta),
             Message::Events(sync) => self.events.on_event_sync(now, from, &sync, &mut self.out),
