@@ -47,6 +47,7 @@ fn service_that_answers_only_errors_is_down_as_long_as_a_client_sees() {
         Instant::now()
     };
 
+    let restarts = node.agent(AGENT).restarts;
     let start = answer_with(500);
     await_probes(node, &["Down: the port web answers with status 500"]);
     let seen = answer_with(200) - start;
@@ -64,7 +65,7 @@ fn service_that_answers_only_errors_is_down_as_long_as_a_client_sees() {
             Err(format!("{seen:?}: {outages:?}"))
         }
     });
-    assert_eq!(node.agent(AGENT).restarts, 0);
+    assert_eq!(node.agent(AGENT).restarts, restarts);
 }
 
 mod variants {

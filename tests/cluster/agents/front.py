@@ -23,6 +23,8 @@ def ask(ident, method, params):
 
 class Front(BaseHTTPRequestHandler):
     def do_GET(self):
+        if self.path == "/":
+            return self.send_error(404)  # Probes must cause no calls.
         context = {"traceparent": self.headers["traceparent"]}
         question = {"method": "agent.call", "params": {"name": "m3", "method": "who"}}
         task = {"capabilities": ["hear"], "method": "who"}
