@@ -255,6 +255,10 @@ function assertViewIsTrue({ status, agents }) {
   );
   assert.deepEqual(
     problems
+      // An agent that fails soon after a move is listed inside the outage.
+      .flatMap((problem) => [problem, ...(problem.consequences ?? [])])
+      .filter(({ severity }) => severity !== "notice")
+      .filter(({ text }) => !text.endsWith(" is back"))
       .filter(({ kind }) => kind !== "threshold")
       .map(({ text }) => text)
       .toSorted(),
