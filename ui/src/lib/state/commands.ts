@@ -122,11 +122,20 @@ export function notifyError({ text, fault }: { text: string; fault: CommandFault
   if (fault.code !== "cancelled") notify("bad", text, undefined, fault.code);
 }
 
+/** Notice for each decision about a waiting update. The problem shows how it goes on. */
+const DECISIONS = {
+  back: "Going back to the previous version",
+  wait: "Waiting longer for the new version",
+  keep: "Keeping the new version",
+};
+
 /** Applies the remedy of a problem: opens its page, or sends its command. */
 export async function applyRemedy(label: string, action: RemedyAction): Promise<void> {
   // eslint-disable-next-line no-restricted-syntax -- Nothing is awaited before the navigation.
   if (action.command === "open") go(parseRoute(action.arguments.place));
   else if (action.command === "schedule.run") await runSchedule(action.arguments.name);
+  else if (action.command === "agent.decide")
+    await runCommand(DECISIONS[action.arguments.decision], "agent.decide", action.arguments);
   else await runCommand(operationOf(action) ?? `${label}: done`, action.command, action.arguments);
 }
 
