@@ -40,8 +40,8 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
     // New field of a specification, shown with the capabilities. The brace keeps the field last.
     (
         "node-core/types/src/agent/spec.rs",
-        "    pub mcp: Option<McpOptions>,\n}",
-        "    pub mcp: Option<McpOptions>,\n    #[serde(default)]\n    pub skills: Vec<String>,\n}",
+        "    pub probes: Vec<String>,\n}",
+        "    pub probes: Vec<String>,\n    #[serde(default)]\n    pub skills: Vec<String>,\n}",
     ),
     (
         "node-core/types/src/agent/spec.rs",
