@@ -192,7 +192,7 @@ impl Narrator<'_> {
                     cause: self.describe_cause(&OutageCause::Offline(node)),
                     action: "Covey started it from a snapshot".to_owned(),
                     data: self.data_after(note),
-                })
+                });
             }
             _ => {}
         }
