@@ -81,7 +81,9 @@ test("page of a stack offers to send the files edited at home", async () => {
 
 test("waiting agent names its computer, and starts after a confirmation", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
-    const [, secondName, thirdName] = node.rows("nodes").map(({ name }) => name);
+    const [, secondName, thirdName] = node
+      .rows("nodes")
+      .map(({ name }) => name);
     const offer = {
       node: nodeId(1),
       taken: Date.now() - 22 * MINUTE_MS,
@@ -97,12 +99,18 @@ test("waiting agent names its computer, and starts after a confirmation", async 
     await go("#/agents/notes");
     const card = page.getByRole("region", { name: `Waiting for ${thirdName}` });
 
-    const label = new RegExp(`^Start on ${secondName} from the snapshot of .*\\d:\\d`);
+    const label = new RegExp(
+      `^Start on ${secondName} from the snapshot of .*\\d:\\d`,
+    );
     await card.getByRole("button", { name: label }).click();
     await page.getByText(`notes ${offer.forecast}.`).waitFor();
-    await page.getByRole("button", { name: `Start without ${thirdName}` }).click();
+    await page
+      .getByRole("button", { name: `Start without ${thirdName}` })
+      .click();
 
-    await expect.poll(() => node.requestsOf("data.accept_loss")).toEqual([{ name: "notes" }]);
+    await expect
+      .poll(() => node.requestsOf("data.accept_loss"))
+      .toEqual([{ name: "notes" }]);
   });
 });
 
@@ -125,7 +133,9 @@ test("synchronous replication shows its refusal, its limits and its state", asyn
     await turnOn.click();
     await page.getByText("Restarts notes.").waitFor();
     await page.getByRole("button", { name: "Turn on", exact: true }).click();
-    await expect.poll(() => node.requestsOf("agent.update")[0]?.spec.data.synchronous).toBe(true);
+    await expect
+      .poll(() => node.requestsOf("agent.update")[0]?.spec.data.synchronous)
+      .toBe(true);
 
     const text = "In sync with attic.";
     node.patch("agents", "notes", {

@@ -13,14 +13,18 @@ const { replay } = setUpPanel();
 /** Leaves the agent `site` alone on the second node, with a snapshot on the third. */
 function keepSite(node) {
   const takeover = { node: nodeId(2), has_copy: true };
-  setAgents(node, [{ ...node.row("agents", "site"), node: nodeId(1), takeover }]);
+  setAgents(node, [
+    { ...node.row("agents", "site"), node: nodeId(1), takeover },
+  ]);
 }
 
 test("computer shows where its agents would go, and which have a copy there", async () => {
   await replay("three", {}, async ({ page, node }) => {
     keepSite(node);
     await findChip(page, "echo-0").waitFor({ state: "detached" });
-    await findCard(page, "calm-lynx").getByText("Ready to take over 1 agent").click();
+    await findCard(page, "calm-lynx")
+      .getByText("Ready to take over 1 agent")
+      .click();
     await findChip(findCard(page, "calm-lynx"), "site", "Ready to take over")
       .getByText("has a copy")
       .waitFor();
@@ -39,7 +43,9 @@ test("agent is moved by dragging and by keyboard, after a confirmation", async (
     node.stub("agent.spec", { placement: { strategy: "spread" } });
     node.stub("agent.move");
     const chip = findChip(findCard(page, "brisk-heron"), "site");
-    const confirm = page.getByRole("dialog").getByRole("button", { name: "Move site" });
+    const confirm = page
+      .getByRole("dialog")
+      .getByRole("button", { name: "Move site" });
 
     await findChip(page, "echo-0").waitFor({ state: "detached" });
     await chip.dragTo(findCard(page, "amber-otter"));
@@ -55,33 +61,39 @@ test("agent is moved by dragging and by keyboard, after a confirmation", async (
 });
 
 test("move leaves a ghost and a story, and a sleeping computer can be woken", async () => {
-  await replay("three", { reducedMotion: "no-preference" }, async ({ page, node }) => {
-    keepSite(node);
-    node.stub("node.wake");
-    const [from, to] = [nodeId(1), nodeId(2)];
-    node.patch("nodes", from, { state: "sleeping" });
-    node.patch("agents", "site", { node: to });
-    const move = {
-      kind: "agent_moved",
-      name: "site",
-      from,
-      to,
-      downtime_ms: 400,
-    };
-    emit(node, move, { sentence: [{ node: from }, " went to sleep"] });
+  await replay(
+    "three",
+    { reducedMotion: "no-preference" },
+    async ({ page, node }) => {
+      keepSite(node);
+      node.stub("node.wake");
+      const [from, to] = [nodeId(1), nodeId(2)];
+      node.patch("nodes", from, { state: "sleeping" });
+      node.patch("agents", "site", { node: to });
+      const move = {
+        kind: "agent_moved",
+        name: "site",
+        from,
+        to,
+        downtime_ms: 400,
+      };
+      emit(node, move, { sentence: [{ node: from }, " went to sleep"] });
 
-    const card = findCard(page, "brisk-heron");
-    await findChip(card, "site", "Moved away").getByText("moved in 0.4 s").waitFor();
-    await findChip(findCard(page, "calm-lynx"), "site").waitFor();
-    await page
-      .getByRole("status", { name: "Recent moves" })
-      .getByText("brisk-heron went to sleep")
-      .waitFor();
-    await expect(card).not.toHaveText(/CPU/, { useInnerText: true });
-    await expectAccessible(page);
-    await card.getByRole("button", { name: "Wake" }).click();
-    await page.getByText("Wake-up signal sent to brisk-heron").waitFor();
-  });
+      const card = findCard(page, "brisk-heron");
+      await findChip(card, "site", "Moved away")
+        .getByText("moved in 0.4 s")
+        .waitFor();
+      await findChip(findCard(page, "calm-lynx"), "site").waitFor();
+      await page
+        .getByRole("status", { name: "Recent moves" })
+        .getByText("brisk-heron went to sleep")
+        .waitFor();
+      await expect(card).not.toHaveText(/CPU/, { useInnerText: true });
+      await expectAccessible(page);
+      await card.getByRole("button", { name: "Wake" }).click();
+      await page.getByText("Wake-up signal sent to brisk-heron").waitFor();
+    },
+  );
 });
 
 test("address for phones is whole on the screen of a phone", async () => {

@@ -31,14 +31,21 @@ test("table of the load names an unreachable computer, and is exported", async (
 
 test("problem has the same words on Home and on its agent's page, and is dismissed there", async () => {
   await replay("home", {}, async ({ page, node, go }) => {
-    const problem = node.row("status").problems.find(({ kind }) => kind === "agent_unhealthy");
+    const problem = node
+      .row("status")
+      .problems.find(({ kind }) => kind === "agent_unhealthy");
     const { rule, subject, text, detail } = problem;
     const setProblem = (fields) => () =>
       node.patch("status", "status", { problems: [{ ...problem, ...fields }] });
-    node.stub("problem.dismiss", setProblem({ dismissed: true, severity: "notice" }));
+    node.stub(
+      "problem.dismiss",
+      setProblem({ dismissed: true, severity: "notice" }),
+    );
     node.stub("problem.restore", setProblem({}));
     await go("#/");
-    await expect(page.getByRole("region", { name: "Health" })).toContainText(`${text} ${detail}`);
+    await expect(page.getByRole("region", { name: "Health" })).toContainText(
+      `${text} ${detail}`,
+    );
 
     await go(`#/agents/${subject.agent}`);
     const card = page.getByRole("region", { name: "Problems" });
@@ -50,7 +57,9 @@ test("problem has the same words on Home and on its agent's page, and is dismiss
     await card.getByRole("button", { name: "Show 1 dismissed" }).click();
     await card.getByRole("button", { name: "Show again" }).click();
     await dismiss.waitFor();
-    assert.deepEqual(node.requestsOf("problem.dismiss"), [{ rule, subject, always: false }]);
+    assert.deepEqual(node.requestsOf("problem.dismiss"), [
+      { rule, subject, always: false },
+    ]);
   });
 });
 
@@ -62,7 +71,9 @@ test("computer that is off keeps its charts, and says where they end", async () 
     for (const place of ["#/load", `#/computers/${computer.node}`]) {
       await go(place);
       await page.getByText(/^Offline\. History until /).waitFor();
-      await page.getByRole("table", { name: `What kept ${computer.name} busy` }).waitFor();
+      await page
+        .getByRole("table", { name: `What kept ${computer.name} busy` })
+        .waitFor();
     }
   });
 });

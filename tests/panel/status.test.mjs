@@ -11,18 +11,25 @@ const { replay } = setUpPanel();
 
 test("lost link greys the page, and the panel reconnects by itself", async () => {
   // The panel may try to reconnect before the node is back.
-  await replay("three", { expected: /WebSocket/ }, async ({ page, node, server }) => {
-    server.drop();
-    await page.getByRole("alert").getByText("Lost connection to amber-otter.").waitFor();
-    await page.getByText(/Last update (just now|\d+ s ago)/).waitFor();
-    // The headline must not claim that all is well.
-    await page.getByText("No connection to amber-otter").waitFor();
-    await expect(page.getByRole("heading", { level: 1 })).toHaveCount(0);
-    emit(node, { kind: "agent_stop_requested", name: "came-later" });
-    server.restart();
-    await page.getByRole("alert").waitFor({ state: "detached" });
-    await page.getByText("came-later").first().waitFor();
-  });
+  await replay(
+    "three",
+    { expected: /WebSocket/ },
+    async ({ page, node, server }) => {
+      server.drop();
+      await page
+        .getByRole("alert")
+        .getByText("Lost connection to amber-otter.")
+        .waitFor();
+      await page.getByText(/Last update (just now|\d+ s ago)/).waitFor();
+      // The headline must not claim that all is well.
+      await page.getByText("No connection to amber-otter").waitFor();
+      await expect(page.getByRole("heading", { level: 1 })).toHaveCount(0);
+      emit(node, { kind: "agent_stop_requested", name: "came-later" });
+      server.restart();
+      await page.getByRole("alert").waitFor({ state: "detached" });
+      await page.getByText("came-later").first().waitFor();
+    },
+  );
 });
 
 test("computer that is cut off shows that, and no status of the others", async () => {
@@ -103,11 +110,16 @@ test("lost computer is one entry, and leaves the computers on a phone's first sc
     const health = page.getByRole("region", { name: "Health" });
     await health.getByText(/tries to move app-9 in \d+/).waitFor();
     await expect(health.getByRole("listitem")).toHaveCount(1);
-    const card = await page.locator("main [data-computer]").first().boundingBox();
+    const card = await page
+      .locator("main [data-computer]")
+      .first()
+      .boundingBox();
     assert.ok(card.y < 844 * 0.6, `the computers start at ${card.y} px`);
 
     await health.getByRole("button", { name: "Show 10 details" }).click();
-    await expect(health.getByRole("button", { name: "View placement" })).toHaveCount(10);
+    await expect(
+      health.getByRole("button", { name: "View placement" }),
+    ).toHaveCount(10);
   });
 });
 
@@ -123,7 +135,9 @@ test("another tab needs no token, and another browser is refused with advice", a
     const context = await page.context().browser().newContext();
     const barePage = await context.newPage();
     await barePage.goto(server.origin);
-    await expect(barePage.getByText("Run covey open on this computer")).toBeVisible();
+    await expect(
+      barePage.getByText("Run covey open on this computer"),
+    ).toBeVisible();
     await context.close();
   });
 });
@@ -145,7 +159,10 @@ test("doctor lists the worst check first with its fix, and checks again on reque
     const dns = { ...report.sources[0], kind: "dns", state: "failing" };
     node.stub("doctor.run", {
       verdict: "fail",
-      checks: [...passedChecks.filter(({ kind }) => kind !== "multicast"), failedCheck],
+      checks: [
+        ...passedChecks.filter(({ kind }) => kind !== "multicast"),
+        failedCheck,
+      ],
       sources: [dns],
     });
     await go("#/computers");
@@ -154,7 +171,9 @@ test("doctor lists the worst check first with its fix, and checks again on reque
       .getByText("Multicast is blocked on this computer")
       .waitFor({ state: "visible" });
     await firstCheck.getByText("sudo ufw allow 5353/udp").waitFor();
-    await firstCheck.getByRole("button", { name: "Copy sudo ufw allow 5353/udp" }).waitFor();
+    await firstCheck
+      .getByRole("button", { name: "Copy sudo ufw allow 5353/udp" })
+      .waitFor();
     await page.locator('[data-source="dns"]', { hasText: "Failing" }).waitFor();
     assert.equal(node.requestsOf("doctor.run").length, 1);
 

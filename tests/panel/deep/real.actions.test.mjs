@@ -13,7 +13,13 @@ import { eventually, expect } from "../support/expect.mjs";
 import { chooseProgram } from "../support/forms.mjs";
 import { expectAccessible, setUpPanel } from "../support/harness.mjs";
 import { review } from "../support/review.mjs";
-import { findAgent, moveAgent, pythonRuntime, waitUntil, withAgents } from "../support/seed.mjs";
+import {
+  findAgent,
+  moveAgent,
+  pythonRuntime,
+  waitUntil,
+  withAgents,
+} from "../support/seed.mjs";
 
 /** Logs a variable, and the length of a secret. */
 const BOT = `import os, time
@@ -61,37 +67,49 @@ test("admin changes the role of a member and undoes it, but not while observing"
 });
 
 test("dropped program starts on the chosen node, and its errors are shown", async () => {
-  await real({ nodes: 2, expected: /status of [45]/ }, async ({ page, node, other, go }) => {
-    await go("#/agents");
-    await page.getByRole("button", { name: "Start an agent" }).first().click();
-    await chooseProgram(page);
-    await page.getByLabel("Name").fill("Greeter");
-    await page.getByRole("button", { name: "Start Greeter" }).click();
-    await page.getByText("Use a–z, 0–9").waitFor();
-    await page.getByLabel("Name").fill("greeter");
-    await page.getByLabel("Run on").selectOption({ label: "brisk-heron" });
-    await page.getByText("will run on brisk-heron").waitFor();
-    await page.getByRole("button", { name: "Start greeter" }).click();
-    await page.getByRole("heading", { name: "greeter", level: 1 }).waitFor();
-    await page.locator("main .state", { hasText: "Running" }).waitFor();
+  await real(
+    { nodes: 2, expected: /status of [45]/ },
+    async ({ page, node, other, go }) => {
+      await go("#/agents");
+      await page
+        .getByRole("button", { name: "Start an agent" })
+        .first()
+        .click();
+      await chooseProgram(page);
+      await page.getByLabel("Name").fill("Greeter");
+      await page.getByRole("button", { name: "Start Greeter" }).click();
+      await page.getByText("Use a–z, 0–9").waitFor();
+      await page.getByLabel("Name").fill("greeter");
+      await page.getByLabel("Run on").selectOption({ label: "brisk-heron" });
+      await page.getByText("will run on brisk-heron").waitFor();
+      await page.getByRole("button", { name: "Start greeter" }).click();
+      await page.getByRole("heading", { name: "greeter", level: 1 }).waitFor();
+      await page.locator("main .state", { hasText: "Running" }).waitFor();
 
-    const agent = await findAgent(node, "greeter");
-    assert.equal(agent.pin, other.id);
-    assert.deepEqual(agent.runtime.command, ["python3", "agent.py"]);
-    const { runtime } = await node.call("agent.spec", { name: "greeter" });
-    assert.match(Buffer.from(runtime.files[0].contents, "base64").toString(), /"greet"/);
+      const agent = await findAgent(node, "greeter");
+      assert.equal(agent.pin, other.id);
+      assert.deepEqual(agent.runtime.command, ["python3", "agent.py"]);
+      const { runtime } = await node.call("agent.spec", { name: "greeter" });
+      assert.match(
+        Buffer.from(runtime.files[0].contents, "base64").toString(),
+        /"greet"/,
+      );
 
-    await page.getByRole("button", { name: "Try it" }).click();
-    await page.getByLabel("Method").fill("greet");
-    await page.getByLabel("Parameters (JSON)").fill('{ "name": "you" }');
-    await page.getByRole("button", { name: "Send" }).click();
-    await page.getByText("answered by brisk-heron in").waitFor();
-    await page.locator("main pre", { hasText: "Hello, you" }).first().waitFor();
+      await page.getByRole("button", { name: "Try it" }).click();
+      await page.getByLabel("Method").fill("greet");
+      await page.getByLabel("Parameters (JSON)").fill('{ "name": "you" }');
+      await page.getByRole("button", { name: "Send" }).click();
+      await page.getByText("answered by brisk-heron in").waitFor();
+      await page
+        .locator("main pre", { hasText: "Hello, you" })
+        .first()
+        .waitFor();
 
-    await page.getByLabel("Method").fill("fail");
-    await page.getByRole("button", { name: "Send" }).click();
-    await page.getByText("fail failed: no such method").waitFor();
-  });
+      await page.getByLabel("Method").fill("fail");
+      await page.getByRole("button", { name: "Send" }).click();
+      await page.getByText("fail failed: no such method").waitFor();
+    },
+  );
 });
 
 test("tool of an MCP server has a form, and assistants get their configuration", async () => {
@@ -130,7 +148,9 @@ test("key of an assistant opens the chosen server until it is revoked", async ()
     await keys.getByText("my-editor", { exact: true }).waitFor();
     await review(page, "assistant-keys", keys);
     await keys.getByRole("button", { name: "Revoke…" }).click();
-    await page.getByRole("button", { name: "Revoke the key of my-editor" }).click();
+    await page
+      .getByRole("button", { name: "Revoke the key of my-editor" })
+      .click();
     await page.getByText("Key of my-editor revoked").first().waitFor();
     assert.deepEqual(await node.call("assistant.keys", {}), []);
   });
@@ -211,7 +231,9 @@ test("dismissed problem becomes a notice", async () => {
         const { problems } = await node.call("status.get");
         return problems.some(
           ({ kind, text, severity }) =>
-            kind === "threshold" && /probe/i.test(text) && severity === expected,
+            kind === "threshold" &&
+            /probe/i.test(text) &&
+            severity === expected,
         );
       });
     await setRules(`probe: node ${node.name} memory > 0 for 1s`);
@@ -254,19 +276,30 @@ test("agent is stopped, resumed, moved, and removed only after its name is typed
       await page.locator("main .state", { hasText: "Running" }).waitFor();
 
       await page.getByRole("button", { name: "Move…", exact: true }).click();
-      await page.getByLabel("Run echo-0 on").selectOption({ label: "brisk-heron" });
+      await page
+        .getByLabel("Run echo-0 on")
+        .selectOption({ label: "brisk-heron" });
       await page.getByRole("button", { name: "Move echo-0" }).click();
       await page.locator("main .state", { hasText: "brisk-heron" }).waitFor();
 
       await page.getByRole("button", { name: "More actions" }).click();
       await page.getByRole("button", { name: "Remove…" }).click();
       await page.getByRole("button", { name: "Remove echo-0" }).click();
-      assert.ok(await findAgent(node, "echo-0"), "a click alone must not remove it");
+      assert.ok(
+        await findAgent(node, "echo-0"),
+        "a click alone must not remove it",
+      );
       await page.getByLabel("Type echo-0 to confirm").fill("echo-0");
       await page.getByRole("button", { name: "Remove echo-0" }).click();
       await page.waitForURL(/#\/agents$/);
-      await waitUntil("echo-0 is gone", async () => !(await findAgent(node, "echo-0")));
-      await page.getByText("Just removed:").getByRole("link", { name: "echo-0" }).waitFor();
+      await waitUntil(
+        "echo-0 is gone",
+        async () => !(await findAgent(node, "echo-0")),
+      );
+      await page
+        .getByText("Just removed:")
+        .getByRole("link", { name: "echo-0" })
+        .waitFor();
     },
   );
 });
@@ -306,7 +339,9 @@ test("bot starts with a variable and a secret, which is changed and reverted", a
     await row.getByRole("button", { name: "Change" }).click();
     await dialog.getByLabel("New value").fill("the-second-token");
     await expectAccessible(page);
-    await expect.poll(() => page.content()).not.toMatch(/first-token|second-token/);
+    await expect
+      .poll(() => page.content())
+      .not.toMatch(/first-token|second-token/);
     await dialog.getByRole("button", { name: "Save" }).click();
     await dialog.getByRole("button", { name: "Restart bot" }).click();
     await waitForLog("Bern 16");
@@ -376,7 +411,9 @@ test("invite is shown once with its link, and revoked", async () => {
     const fileText = await readFile(await (await download).path(), "utf8");
     assert.match(fileText, /^covey:\/\/join\/\S+\n$/);
     await page.getByRole("button", { name: /^Revoke invite/ }).click();
-    await page.getByRole("button", { name: /^Revoke invite/ }).waitFor({ state: "detached" });
+    await page
+      .getByRole("button", { name: /^Revoke invite/ })
+      .waitFor({ state: "detached" });
     const link = page.getByText(/^covey:\/\/join\//);
     await expect(link, "the revoked link is hidden").toHaveCount(0);
 
@@ -386,7 +423,11 @@ test("invite is shown once with its link, and revoked", async () => {
     await page.getByRole("button", { name: "Create join key" }).click();
     const keyRow = page.getByText(/join key for any number of\s+workers/);
     await keyRow.waitFor();
-    await review(page, "join-key", page.getByRole("region", { name: "Invites" }));
+    await review(
+      page,
+      "join-key",
+      page.getByRole("region", { name: "Invites" }),
+    );
     await page.getByRole("button", { name: "Revoke all…" }).click();
     await page.getByRole("button", { name: "Revoke all", exact: true }).click();
     await keyRow.waitFor({ state: "detached" });
@@ -442,14 +483,18 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     await value.fill("90");
     await unit.selectOption("seconds");
     await row.getByRole("button", { name: "Save", exact: true }).click();
-    await page.locator('[data-key="locks.lease"][data-layer="cluster"]').waitFor();
+    await page
+      .locator('[data-key="locks.lease"][data-layer="cluster"]')
+      .waitFor();
     const firstVersion = await readVersion();
 
     await value.fill("5");
     await unit.selectOption("minutes");
     await row.getByLabel("Applies to").selectOption("here");
     await row.getByRole("button", { name: "Save", exact: true }).click();
-    await page.locator('[data-key="locks.lease"][data-layer="runtime"]').waitFor();
+    await page
+      .locator('[data-key="locks.lease"][data-layer="runtime"]')
+      .waitFor();
     const key = "locks.lease";
     await node.call("setting.override", { changes: [{ key, value: null }] });
     await node.call("setting.change", {
@@ -486,12 +531,15 @@ test("address is added and tested, and is notified when a service fails", async 
     await delay.fill("1");
     await delay.press("Enter");
     await page.getByText("Delay before a notification: 1 s").waitFor();
-    await page.getByRole("link", { name: "Notifications", exact: true }).click();
+    await page
+      .getByRole("link", { name: "Notifications", exact: true })
+      .click();
     await page.getByText("Discord, Gotify, webhook").click();
     const addresses = page.getByRole("list", { name: "Addresses" });
     // The path of an address is a secret, and is not shown.
     const shown = (url) => url.replace("/hook", "/…");
-    const rowOf = (url) => addresses.getByRole("listitem").filter({ hasText: shown(url) });
+    const rowOf = (url) =>
+      addresses.getByRole("listitem").filter({ hasText: shown(url) });
     for (const url of [working, broken]) {
       await page.getByLabel("Web address").fill(url);
       await page.getByRole("button", { name: "Add address" }).click();
@@ -506,7 +554,9 @@ test("address is added and tested, and is notified when a service fails", async 
 
     const runtime = { kind: "program", command: ["false"], stdio: "log" };
     await node.call("agent.start", { spec: { name: "shaky", runtime } });
-    await waitUntil("the failure is notified", () => bodies.some((body) => body.includes("shaky")));
+    await waitUntil("the failure is notified", () =>
+      bodies.some((body) => body.includes("shaky")),
+    );
   });
 });
 
@@ -516,21 +566,29 @@ test("owner narrows the readers of a secret, and is told to change it", async ()
     await node.call("secret.set", { name, value: "first-token" });
     await waitUntil(`${other.name} reads the secret`, async () => {
       const secrets = await node.call("secret.list");
-      return secrets.find((secret) => secret.name === name).readers.includes(other.id);
+      return secrets
+        .find((secret) => secret.name === name)
+        .readers.includes(other.id);
     });
     await go("#/settings?tab=secrets");
     const row = page.getByRole("listitem", { name });
-    await row.getByText("available to all operator and admin computers").waitFor();
+    await row
+      .getByText("available to all operator and admin computers")
+      .waitFor();
 
     await row.getByRole("button", { name: "Readers" }).click();
     const dialog = page.getByRole("dialog", { name: `Readers of ${name}` });
     await dialog.getByLabel("Who can read it").selectOption("only");
-    await expect(dialog.getByRole("checkbox", { name: node.name })).toBeDisabled();
+    await expect(
+      dialog.getByRole("checkbox", { name: node.name }),
+    ).toBeDisabled();
     await review(page, "secret-readers");
     await dialog.getByRole("button", { name: "Save" }).click();
 
     await row.getByText(`available to ${node.name}`).waitFor();
-    await row.getByText(`Change it: ${other.name} may no longer read it`).waitFor();
+    await row
+      .getByText(`Change it: ${other.name} may no longer read it`)
+      .waitFor();
     await expectAccessible(page);
   });
 });
@@ -546,7 +604,9 @@ test("program is confined to a folder, and its owner chooses who keeps its data"
     const confinement = dialog.getByLabel("Block access to my files");
     await confinement.check();
     await dialog.getByRole("button", { name: "Allow a folder" }).click();
-    await dialog.getByLabel("Allowed folder 1", { exact: true }).fill("/usr/share");
+    await dialog
+      .getByLabel("Allowed folder 1", { exact: true })
+      .fill("/usr/share");
     await review(page, "confinement", confinement);
     await dialog.getByText("Placement", { exact: true }).click();
     const keepers = dialog.getByLabel("Who may keep its snapshots and log");
@@ -584,7 +644,8 @@ test("versions of an agent show their difference, and the first one comes back",
     await node.covey("agent", "set", "shop", "--env", "MODE=fast");
     await runsIn("fast");
 
-    const version = (number) => page.getByRole("listitem", { name: `Version ${number}` });
+    const version = (number) =>
+      page.getByRole("listitem", { name: `Version ${number}` });
 
     await go("#/agents/shop?tab=versions");
     await version(2).getByText("In use").waitFor();

@@ -84,13 +84,17 @@ async function prepareAlone(cluster) {
 
 async function prepareNearby(cluster) {
   await Promise.all(NAMES.slice(1).map((name) => cluster.start(name)));
-  for (const node of cluster.nodes) await waitForPairing(node, ({ nearby }) => nearby.length === 2);
+  for (const node of cluster.nodes)
+    await waitForPairing(node, ({ nearby }) => nearby.length === 2);
   return { base: "alone", topics: ["pairing"] };
 }
 
 async function prepareAsking({ nodes: [node, second] }) {
   await node.call("pairing.request", { node: second.id });
-  await waitForPairing(node, ({ own_request }) => own_request.phase.kind === "waiting");
+  await waitForPairing(
+    node,
+    ({ own_request }) => own_request.phase.kind === "waiting",
+  );
   return { base: "alone", topics: ["pairing"] };
 }
 
@@ -102,7 +106,9 @@ async function prepareRequest({ nodes: [node, , third] }) {
 }
 
 async function prepareUneven(cluster) {
-  const [node, ...others] = await Promise.all(NAMES.map((name) => cluster.start(name)));
+  const [node, ...others] = await Promise.all(
+    NAMES.map((name) => cluster.start(name)),
+  );
   await waitForLeader(node);
   // The load of the recording machine must raise no alert.
   await changeSetting(node, "alerts.after", "1h");
@@ -148,12 +154,14 @@ async function prepareThree({ nodes }) {
       HEAT,
       ...subjects.map((subject) => ["metrics.get", { subject, ...SERIES }]),
       ...["planner-3", "counter-1", "notes", "site"].flatMap((name) =>
-        ["agent.spec", "agent.history", "data.history"].map((command) => [command, { name }]),
+        ["agent.spec", "agent.history", "data.history"].map((command) => [
+          command,
+          { name },
+        ]),
       ),
-      ...["agent.explain", "agent.lease", "agent.logs", "agent.methods"].map((command) => [
-        command,
-        { name: "planner-3" },
-      ]),
+      ...["agent.explain", "agent.lease", "agent.logs", "agent.methods"].map(
+        (command) => [command, { name: "planner-3" }],
+      ),
       ["agent.availability", { name: "planner-3", span_s: 900 }],
       ["variable.get", { variable: "mode" }],
       ["agent.preview", { spec }],
@@ -170,7 +178,8 @@ async function prepareFailing({ nodes: [node] }) {
   await node.call("agent.start", { spec, pin: node.id, replace: true });
   await waitUntil(`${name} has failed`, async () => {
     const { phase } = await findAgent(node, name);
-    if (phase === "running") await node.call("agent.call", { name, method: "fall" });
+    if (phase === "running")
+      await node.call("agent.call", { name, method: "fall" });
     return phase === "failed";
   });
   await waitForProblem(node, "agent_unhealthy");
@@ -197,7 +206,8 @@ async function prepareTrouble({ nodes: [node, , third] }) {
   const { task: job } = await node.call("schedule.run", { name: "backup" });
   await waitForProblem(node, "schedule_failed");
   await third.kill();
-  for (const kind of ["node_down", "agent_unplaced"]) await waitForProblem(node, kind);
+  for (const kind of ["node_down", "agent_unplaced"])
+    await waitForProblem(node, kind);
   await waitForLeader(node);
   return {
     base: "failing",
@@ -293,7 +303,11 @@ async function seedSettingsAndCalls(node, other) {
 /** Opens an auction of each kind of bidding, and ends another. Returns the reads to record. */
 async function seedMarket(node, other) {
   await issueCredits(node, other);
-  const englishAuction = await openAuction(other, "english", "an hour of a GPU");
+  const englishAuction = await openAuction(
+    other,
+    "english",
+    "an hour of a GPU",
+  );
   await node.call("auction.bid", { auction: englishAuction, amount: 70 });
   const dutchAuction = await openAuction(other, "dutch", "a rack");
   const sealedAuction = await openAuction(node, "first_price", "a domain");
@@ -302,10 +316,9 @@ async function seedMarket(node, other) {
   await other.call("auction.bid", { auction: soldAuction, amount: 90 });
   await node.call("auction.close", { auction: soldAuction });
   return [
-    ...[englishAuction, dutchAuction, sealedAuction, soldAuction].map((auction) => [
-      "auction.get",
-      { auction },
-    ]),
+    ...[englishAuction, dutchAuction, sealedAuction, soldAuction].map(
+      (auction) => ["auction.get", { auction }],
+    ),
     ["ledger.statement", { account: `owner/${node.id}` }],
   ];
 }
@@ -317,7 +330,11 @@ async function seedSessions(node) {
     const { end } = await node.call("session.get", { session: endedVote });
     return end !== null;
   });
-  const openVote = await startVote(node, "which index to build", LONG_DURATION_MS / 2);
+  const openVote = await startVote(
+    node,
+    "which index to build",
+    LONG_DURATION_MS / 2,
+  );
   return [endedVote, openVote].map((session) => ["session.get", { session }]);
 }
 

@@ -1,7 +1,14 @@
 // Defines the situations that the panel must show well. Each is a recording, which may be enlarged
 // or given a fault.
 
-import { emit, generateAgents, generateHeat, growNodes, nodeId, setAgents } from "./generate.mjs";
+import {
+  emit,
+  generateAgents,
+  generateHeat,
+  growNodes,
+  nodeId,
+  setAgents,
+} from "./generate.mjs";
 import { ReplayNode } from "./node.mjs";
 
 const MINUTE_MS = 60_000;
@@ -74,7 +81,8 @@ export const SCENES = {
     };
     // The recording keeps only some settings, and the history shows the key of any other.
     for (const { edits } of node.replyTo("setting.history"))
-      for (const edit of edits) if (edit.key === "voters.probation") edit.key = "locks.lease";
+      for (const edit of edits)
+        if (edit.key === "voters.probation") edit.key = "locks.lease";
     node.replyTo("setting.list").pending.push({
       id: "pending",
       change: "locks.lease=2m",
@@ -252,7 +260,9 @@ function addDrain(node) {
     },
     [{ node: firstId }, " began to move the agents off ", { node: fifthId }],
   );
-  const [firstAgent, secondAgent, stuckAgent] = agentsOn(node, 4).map(({ id }) => id);
+  const [firstAgent, secondAgent, stuckAgent] = agentsOn(node, 4).map(
+    ({ id }) => id,
+  );
   for (const [name, to, minutes] of [
     [firstAgent, firstId, 2.8],
     [secondAgent, nodeId(3), 1.8],
@@ -263,7 +273,9 @@ function addDrain(node) {
     node.patch("agents", name, { node: to, since });
   }
   node.patch("agents", stuckAgent, { phase: "migrating", moving_to: firstId });
-  const failures = [{ name: stuckAgent, reason: "it gave no state within 10 s" }];
+  const failures = [
+    { name: stuckAgent, reason: "it gave no state within 10 s" },
+  ];
   node.patch("nodes", fifthId, {
     scheduling: {
       ...cordon,

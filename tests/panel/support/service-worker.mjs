@@ -13,7 +13,9 @@ const urls = addresses.map((address, index) =>
     ? "https://wiki.home.example.org/"
     : `http://app${index}.localhost:8080/`,
 );
-const rules = urls.map((url, index) => `MAP ${new URL(url).hostname} ${addresses[index]}`);
+const rules = urls.map(
+  (url, index) => `MAP ${new URL(url).hostname} ${addresses[index]}`,
+);
 
 const dashboard = createServer((request, response) => {
   response.setHeader("Content-Type", "text/html");
@@ -29,7 +31,9 @@ const browser = await launch([
 const page = await browser.newPage();
 const table = {};
 for (const [index, url] of urls.entries()) {
-  table[addresses[index]] = await visit(url).catch((error) => ({ error: error.message }));
+  table[addresses[index]] = await visit(url).catch((error) => ({
+    error: error.message,
+  }));
 }
 console.log(JSON.stringify(table));
 await browser.close();
@@ -52,7 +56,9 @@ async function visit(url) {
 }
 
 function describe(response) {
-  return response.fromServiceWorker() ? `${response.status()} from the worker` : "no worker";
+  return response.fromServiceWorker()
+    ? `${response.status()} from the worker`
+    : "no worker";
 }
 
 function post(url) {
