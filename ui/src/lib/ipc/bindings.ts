@@ -711,13 +711,24 @@ depends_on?: Array<string>,
 /**
  * Time at which the version in effect was written; `None` if it came without an update.
  */
-updated?: number, wait?: AgentWaitView, };
+updated?: number, 
+/**
+ * Wait for a start or an update that does not answer yet.
+ */
+wait?: AgentWaitView, };
 
-export type AgentWaitView = { reason: string, next: NextStep, remedies: Array<Remedy>, };
-
-export type UpdateDecision = "back" | "wait" | "keep";
-
-export type DecideUpdate = { name: string, decision: UpdateDecision, };
+/**
+ * Wait for an instance that does not answer yet.
+ */
+export type AgentWaitView = { 
+/**
+ * Whole sentence, such as "Nothing listens at port 8000 of web."
+ */
+reason: string, next: NextStep, 
+/**
+ * Choices of a person; empty outside of an update.
+ */
+remedies: Array<Remedy>, };
 
 /**
  * Alert rule; its thresholds are settings.
@@ -2733,6 +2744,15 @@ wait: DataWaitView | null,
 risk: string | null, };
 
 /**
+ * Changes that an agent lacks because it continued without the computer that had its data.
+ *
+ * The first three variants are estimates. They end at the moment at which the computer fell
+ * silent, because no other member can tell whether it kept running. The other variants are
+ * verdicts, which that computer gives when it is back.
+ */
+export type DataLoss = "unknown" | { "at_most": { seconds: number, } } | "replicated" | "conflict" | "successor_conflict" | "last_seconds" | "unacknowledged" | "nothing";
+
+/**
  * Newest snapshot of an agent's data folder.
  */
 export type DataView = { 
@@ -2769,6 +2789,11 @@ offer: SnapshotOffer | null,
  * `true` if the agent cannot start without that node, not even with an empty folder.
  */
 needs_primary: boolean, };
+
+/**
+ * Decides about an update whose new version does not answer yet.
+ */
+export type DecideUpdate = { name: string, decision: UpdateDecision, };
 
 /**
  * Result of reading the answer to a question.
@@ -6970,6 +6995,19 @@ key?: string,
 pay?: Credits, };
 
 /**
+ * Announcement of an action that Covey takes by itself.
+ */
+export type NextStep = { 
+/**
+ * Sentence without a full stop, to which clients append the time that is left.
+ */
+text: string, 
+/**
+ * Time of the action; `None` if it depends on a condition that `text` names.
+ */
+at: number | null, };
+
+/**
  * Behaviour of a cluster rate without a majority.
  */
 export type NoMajorityPolicy = "open" | "closed";
@@ -7292,7 +7330,15 @@ data: OutageData | null, };
 /**
  * Effect of an outage on the data that Covey keeps.
  */
-export type OutageData = { "kind": "complete" } | { "kind": "failover", loss: DataLoss, text: string, after: number | null, } | { "kind": "undone" } | { "kind": "state_lost" };
+export type OutageData = { "kind": "complete" } | { "kind": "failover", loss: DataLoss, 
+/**
+ * The loss, as a sentence without a full stop.
+ */
+text: string, 
+/**
+ * Time after which changes may be missing; `None` if none of the lost host's are.
+ */
+after: number | null, } | { "kind": "undone" } | { "kind": "state_lost" };
 
 /**
  * Rule for planned times at which the previous run has not ended.
@@ -8058,7 +8104,7 @@ alerted: number | null,
  */
 dismissed: boolean, 
 /**
- * Agents that a lost computer ran, or that wait for it.
+ * Agents that depend on the computer or the engine that the problem is about.
  */
 affects: Array<string>, 
 /**
@@ -9037,7 +9083,7 @@ snapshot_taken: number | null, };
 /**
  * Effect of a button: it opens a page of the panel, or runs a command of the control interface.
  */
-export type RemedyAction = { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } } | { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } };
+export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } } | { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } };
 
 /**
  * Error with which an agent answered a call, as in JSON-RPC 2.0.
@@ -10846,9 +10892,11 @@ export type SnapshotOffer = {
 /**
  * Node on which the agent would start.
  */
-node: string, taken: number, forecast: string, };
-
-export type DataLoss = "unknown" | { "at_most": { seconds: number, } } | "replicated" | "conflict" | "successor_conflict" | "last_seconds" | "unacknowledged" | "nothing";
+node: string, taken: number, 
+/**
+ * Changes that such a start loses, as the words that follow the agent's name.
+ */
+forecast: string, };
 
 /**
  * Relation of a snapshot to the agent's current data.
@@ -11446,7 +11494,7 @@ headline: string,
  */
 summary: string, 
 /**
- * Open problems and notices, most severe first.
+ * Open problems and notices, most severe first. Consequences are inside their causes.
  */
 problems: Array<ProblemView>, 
 /**
@@ -11733,7 +11781,11 @@ uncovered: Array<string>, };
 /**
  * Node on which an agent would continue.
  */
-export type TakeoverView = { node: string, has_copy: boolean, };
+export type TakeoverView = { node: string, 
+/**
+ * `true` if that node has a copy of the agent's data.
+ */
+has_copy: boolean, };
 
 /**
  * One line of a tally, such as an option with its number of votes.
@@ -12163,6 +12215,11 @@ agent?: string, };
  * stopped agent stays stopped.
  */
 export type UpdateAgent = { spec: SpecDraft, };
+
+/**
+ * Decision of a person about an update that waits.
+ */
+export type UpdateDecision = "back" | "wait" | "keep";
 
 /**
  * Reaction to a new image under the tag of a service.
@@ -12613,8 +12670,6 @@ export type SpecDraft = Pick<AgentSpec, "name" | "runtime"> & Partial<Omit<Agent
 /** No parameters. */
 export type Nothing = Record<string, never>;
 
-export type NextStep = { text: string, at: number | null, };
-
 /** Each command: its arguments and its reply. */
 export type Commands = {
   "agent.start": { args: StartAgent; reply: null };
@@ -12624,8 +12679,8 @@ export type Commands = {
   "agent.unsent_edits": { args: GetUnsentEdits; reply: UnsentEdits | null };
   "agent.update": { args: UpdateAgent; reply: Array<FieldChange> };
   "agent.history": { args: GetAgentHistory; reply: Array<SpecVersionView> };
-  "agent.decide": { args: DecideUpdate; reply: null };
   "agent.rollback": { args: RollBackAgent; reply: Array<FieldChange> };
+  "agent.decide": { args: DecideUpdate; reply: null };
   "agent.pull": { args: PullAgentImages; reply: Array<FieldChange> };
   "agent.images": { args: GetAgentImages; reply: ImagesView };
   "agent.check_images": { args: CheckAgentImages; reply: null };
@@ -13269,4 +13324,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: 2abd4d5de9d1bbaf
+// Checksum of this file and its sources: 21f31df8c4ea5a4a
