@@ -46,7 +46,7 @@ fn receiver_that_was_down_for_an_hour_gets_each_open_problem_once() {
         let failure = "Notifications don't reach phone";
         for index in (0..3).filter(|index| *index != lost) {
             let texts: Vec<_> = home.problems(index).into_iter().map(|it| it.text).collect();
-            assert_eq!(texts, [&loss, "known failed", "backup failed", &load, failure]);
+            assert_eq!(texts, [&loss, "known failed", "backup failed", failure, &load]);
         }
         let brief = "Schedule brief no longer needs attention";
         assert_eq!(
