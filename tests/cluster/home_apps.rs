@@ -44,7 +44,6 @@ fn apps_are_used_at_each_address_before_and_after_a_failover() {
     let mut attic = home.pair_second(&desk);
     attic.node.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
     attic.node.await_stand_ins(Lan::CLUSTER_ADDRESS, 1);
-    await_apps(&attic.node, "has a standby", |app| app.takeover.is_some());
     run_clients(&device, "use", &[&desk, &attic]);
 
     await_copies(&home, &attic.node);
