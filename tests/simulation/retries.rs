@@ -176,6 +176,40 @@ fn failed_move_is_undone_for_every_seed() {
 }
 
 #[test]
+fn failed_move_back_home_is_undone_for_every_seed() {
+    each_seed("retries::failed_move_back_home", 0..8, |seed| {
+        let (mut world, notes, home, standby) = failover_from_broken_home(seed);
+
+        if seed % 2 == 0 {
+            request_move(&mut world, standby, &notes, home);
+        }
+        let is_home = |world: &World| world.instances(&notes).iter().any(|(at, _)| *at == home);
+        assert!(world.run_until(MINUTE * 3, is_home));
+        world.run_for(MINUTE);
+
+        assert_eq!((machine_of(&world, &notes), world.count(&notes)), (standby, Some(2)));
+        assert!(!world.run_until(MINUTE * 5, is_home));
+
+        world.crashing.clear();
+        world.run_for(MINUTE * 6);
+
+        assert_eq!((machine_of(&world, &notes), world.count(&notes)), (home, Some(2)));
+        Ok(())
+    });
+}
+
+#[test]
+fn agent_that_crashes_everywhere_stays_at_home() {
+    let (mut world, notes, home, standby) = failover_from_broken_home(0);
+
+    world.crashing.insert((standby, notes.clone()));
+    world.run_for(MINUTE * 5);
+
+    let is_away = |world: &World| world.instances(&notes).iter().any(|(at, _)| *at != home);
+    assert!(!world.run_until(MINUTE * 12, is_away));
+}
+
+#[test]
 fn failed_move_during_an_outage_lets_the_agent_start_at_home() {
     let (mut world, notes, first) = cluster_with_notes(0, 2);
     let other = 1 - first;
@@ -283,6 +317,23 @@ fn cluster_with_notes(seed: u64, machines: usize) -> (World, Name, usize) {
 
     let machine = machine_of(&world, &notes);
     (world, notes, machine)
+}
+
+/// Returns a cluster whose agent has a second write on a standby, with the home and the standby.
+/// The home has just come back, and the agent would crash there.
+fn failover_from_broken_home(seed: u64) -> (World, Name, usize, usize) {
+    let (mut world, notes, home) = cluster_with_notes(seed, 2 + usize::from(seed % 4 >= 2));
+    request_move(&mut world, home, &notes, home);
+    world.run_for(SOON);
+    shut_down(&mut world, home);
+    world.run_for(MINUTE * 2);
+    let standby = machine_of(&world, &notes);
+    assert!(world.call(standby, &notes).is_some());
+
+    world.crashing.insert((home, notes.clone()));
+    world.boot_all();
+    world.run_for(SOON);
+    (world, notes, home, standby)
 }
 
 /// Lets an agent run only on `machine`, as an external network does for a stack.

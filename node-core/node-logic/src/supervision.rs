@@ -60,7 +60,8 @@
 //! - **S15 Tried again.** A start that has failed on every node is repeated within seconds, unless
 //!   its cause is known to last or a registry has refused the image.
 //! - **S16 Way back.** An agent that keeps crashing returns to its preferred node, or else to the
-//!   node on which it last ran well. Crashes never move it away from that node.
+//!   node on which it last ran well. It leaves its preferred node only if it has not run well there
+//!   since it came from another node.
 //! - **S17 Lease first.** No node takes over a stack before the lease of its containers has ended,
 //!   even if their computer refuses connections. A node that returns in time keeps its stacks.
 //! - **S18 Move undone.** If a move that a user requested fails, the agent gets its former

@@ -530,7 +530,10 @@ impl Supervision {
             Decision::Stop(reason) => {
                 self.stop(now, name, reason, out);
             }
-            Decision::GiveUp(fault) => self.give_up(now, name, fault, out),
+            Decision::GiveUp(fault) => {
+                proven_host::withdraw(self.me, name, gossip, out);
+                self.give_up(now, name, fault, out);
+            }
             Decision::Restart(reason) => {
                 let Some(hosted) = self.hosted.get(name) else { return };
                 let grace = hosted.spec.stop_grace();

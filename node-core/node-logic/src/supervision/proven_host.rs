@@ -18,6 +18,7 @@ use crate::{
     supervision::{
         DecisionInputs, DesiredState, HostedAgent, Lineage, LocalView, data_record,
         decision::Decision,
+        desired::requested_intent,
         move_trial::{failed_move, fault_after_move},
         steward::is_eligible,
     },
@@ -50,6 +51,31 @@ pub(super) fn record(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out:
             SharedValue::ProvenHost(Arc::new(me)),
         );
     }
+}
+
+/// Withdraws the proof of `me`, which gives an agent up. An agent that crashes everywhere would
+/// otherwise go back and forth between its preferred node and this one.
+pub(super) fn withdraw(me: NodeId, name: &Name, gossip: &GossipState, out: &mut Outbox) {
+    if proven_host(gossip, name) == Some(me) {
+        out.write_shared(SharedKey::ProvenHost(name.clone()), SharedValue::Deleted);
+    }
+}
+
+/// Returns the node that takes an agent back if it fails on its preferred node: the source of a
+/// move on trial, or else the proven host, such as the standby of the last failover.
+pub(super) fn previous_host(gossip: &GossipState, desired: &DesiredState<'_>) -> Option<NodeId> {
+    if let Some(origin) = desired.intent.moved_from {
+        return origin.host;
+    }
+
+    // A user who has moved a failing agent off a node does not want it back there.
+    let (_, request) = requested_intent(gossip, &desired.name)?;
+    let abandoned = request
+        .moved_from
+        .filter(|origin| origin.was_failing)
+        .and_then(|origin| origin.host);
+    proven_host(gossip, &desired.name)
+        .filter(|node| !desired.spec.is_pinned() && abandoned != Some(*node))
 }
 
 /// Returns the node to which an agent returns after failures: the node that a user has pinned it
@@ -90,7 +116,7 @@ impl DecisionInputs<'_> {
         if is_eligible(&ratings, node) { Some(node) } else { None }
     }
 
-    /// Gives up an agent that keeps crashing here, once its fallback host can take it.
+    /// Gives up an agent that keeps crashing here, once a better node can take it.
     pub(super) fn decide_return(
         &self,
         hosted: &HostedAgent,
@@ -111,10 +137,13 @@ impl DecisionInputs<'_> {
         let former_host = failed
             .and_then(|failed| failed.from)
             .filter(|node| self.view.membership.is_present(*node));
-        let Some(target) = former_host
-            .or_else(|| fallback_host(gossip, desired))
-            .filter(|node| *node != self.me)
-        else {
+        // The trial of a requested move comes first, because it also restores the pin.
+        let target = if desired.intent.pin == Some(self.me) && desired.intent.moved_from.is_none() {
+            previous_host(gossip, desired)
+        } else {
+            former_host.or_else(|| fallback_host(gossip, desired))
+        };
+        let Some(target) = target.filter(|node| *node != self.me) else {
             return Decision::Nothing;
         };
 

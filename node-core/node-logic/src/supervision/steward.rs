@@ -22,7 +22,7 @@ use crate::{
         DataGate, DesiredState, HoldReason, Lineage,
         decision_inputs::DecisionInputs,
         placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
-        proven_host::fallback_host,
+        proven_host::{fallback_host, previous_host},
         start_failure::{data_exclusion, excluding_failure, exclusions_of},
     },
 };
@@ -439,8 +439,8 @@ impl DecisionInputs<'_> {
     fn target_by_preference(&self, desired: &DesiredState<'_>) -> Option<TargetChoice> {
         let mut node = fallback_host(self.view.gossip, desired)?;
         // A move that is about to be undone must not take the agent to a third node.
-        if let Some(former_host) = desired.intent.moved_from.and_then(|origin| origin.host)
-            && excluding_failure(self.view.gossip, desired, self.candidate(node)?).is_some()
+        if excluding_failure(self.view.gossip, desired, self.candidate(node)?).is_some()
+            && let Some(former_host) = previous_host(self.view.gossip, desired)
         {
             node = former_host;
         }
