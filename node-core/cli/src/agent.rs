@@ -67,7 +67,7 @@ const REPLICA_MARGIN: Duration = Duration::from_secs(1);
 
 /// Time for which a program without a readiness check must run before its start counts as a
 /// success. supervisord calls this `startsecs`.
-const MIN_UPTIME: Duration = Duration::from_secs(1);
+pub(super) const MIN_UPTIME: Duration = Duration::from_secs(1);
 
 /// Executes a subcommand of `covey agent`.
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {

@@ -9,11 +9,16 @@ use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 use covey_node::control::{DrainNode, EventQuery, FollowEvents, ListAgents, ListNodes, MoveAgent};
 use covey_node_logic::node::{AgentView, NodeState, NodeView};
 use covey_os::clock;
-use covey_types::{Name, NodeId, agent::AgentPhase, event::EventKind};
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentPhase, RuntimeKind},
+    event::EventKind,
+};
 use tokio::time::{Instant, sleep};
 
 use super::{
     CliError, CliResult,
+    agent::MIN_UPTIME,
     args::{DrainArgs, MoveArgs},
     client::{self, Client},
     find_node,
@@ -66,7 +71,21 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
         return Ok(());
     }
 
-    poll_until(client, out, position, wait, |progress| progress.check_move(&name, to)).await?;
+    let check = |progress: &Progress| progress.check_move(&name, to);
+    poll_until(client, out, position.clone(), wait, check).await?;
+
+    let agents = client.request(&ListAgents {}).await?;
+    if let Some(agent) = agents.iter().find(|agent| agent.id == name && agent.should_run)
+        && agent.runtime.kind() != RuntimeKind::Builtin
+    {
+        // A program without a port counts as running at once, even if its first line crashes.
+        if agent.ports.is_empty() {
+            sleep(MIN_UPTIME).await;
+            poll_until(client, out, position, wait, check).await?;
+        }
+        out.note("Crashes in the first minute can still undo the move; `covey status` shows that.");
+    }
+
     out.done(&format!("{name} is on {node}"));
     Ok(())
 }
@@ -155,7 +174,11 @@ async fn poll_until(
                 EventKind::HandOverFailed { name, reason, .. } => {
                     progress.failed_hand_overs.insert(name.clone(), reason.clone());
                 }
-                EventKind::AgentExited { name, reason, next: AgentPhase::Failed } => {
+                EventKind::AgentExited {
+                    name,
+                    reason,
+                    next: AgentPhase::Failed | AgentPhase::BackingOff,
+                } => {
                     progress
                         .failed_exits
                         .insert((name.clone(), event.origin), reason.to_string());
@@ -191,7 +214,8 @@ impl Progress {
 
         let pending = self.agents.iter().find(|agent| {
             let is_named = agent.id == *name || agent.replica_of.as_ref() == Some(name);
-            let has_arrived = agent.node == Some(to) && has_started(agent);
+            let has_crashed = self.failed_exits.contains_key(&(agent.id.clone(), to));
+            let has_arrived = agent.node == Some(to) && has_started(agent) && !has_crashed;
             is_named && agent.should_run && !has_arrived
         });
         let Some(agent) = pending else {
@@ -225,6 +249,9 @@ impl Progress {
         }
 
         let reason = self.failed_exits.get(&(name.clone(), target.id))?;
+        if agent.node == Some(target.id) && has_started(agent) {
+            return Some(format!("{name} has crashed on {node}, and was restarted: {reason}"));
+        }
         Some(format!("{name} did not move to {node}: {reason}"))
     }
 

@@ -68,7 +68,14 @@ export function judge(goal: Goal, observation: Observation): Verdict | undefined
   if (wanted.every(({ phase }) => phase === "finished")) {
     return succeeded(`${name} ran and has finished`, TRIAL_MS);
   }
-  return succeeded(`${name} is running on ${computers}`, TRIAL_MS);
+
+  const isOnTrial =
+    goal.kind === "move" &&
+    before.some(
+      ({ id, node, runtime }) => id === name && node !== goal.to && runtime.kind !== "builtin",
+    );
+  const caveat = isOnTrial ? ". Crashes in the first minute can still undo the move." : "";
+  return succeeded(`${name} is running on ${computers}${caveat}`, TRIAL_MS);
 }
 
 function judgeStop({ name, before, now }: Observation): Verdict | undefined {

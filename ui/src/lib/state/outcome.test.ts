@@ -120,6 +120,17 @@ test("neither the old instance nor its crash is the outcome of a restart", () =>
   expect(toneOf({ ...CRASHED, since: 5, restarts: 0 })).toBe("ok");
 });
 
+test("move of a program says that it can still be undone", () => {
+  const before = [web({ node: "pi", runtime: { kind: "program" } as AgentView["runtime"] })];
+
+  const verdict = judge(
+    { kind: "move", to: "desk" },
+    { name: "web", before, now: [web()], nodeName: String },
+  );
+
+  expect(verdict?.text).toMatch(/running on desk.*undo the move/);
+});
+
 test("run of a schedule reports its own end", async () => {
   const runs = [
     { task: 6, state: "done" },
