@@ -1,6 +1,6 @@
 //! Presents the wait for a start or an update to people, and records their decision.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use covey_types::{
     agent::{
@@ -20,9 +20,6 @@ use crate::{
     records::{DecisionRecord, SharedKey, SharedValue},
     supervision::{Update, status_of},
 };
-
-/// Age from which a waiting update is more than a notice. A slow start at night should wake nobody.
-const NOTICE_TIME: Duration = Duration::from_mins(2);
 
 /// Wait for an instance that does not answer yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -146,22 +143,16 @@ impl Node {
     /// Returns the problem of an update whose new version does not answer yet.
     pub(super) fn waiting_update_problem(&self, spec: &AgentSpec) -> Option<ProblemView> {
         let (name, status) = self.waiting_instance(&spec.name)?;
-        let since = status.wait.as_ref()?.since;
+        let wait = status.wait.as_ref()?;
         let AgentWaitView { reason, next, remedies } = self.wait_view(&name, status)?;
 
         // Another text is another notification, which the question deserves.
-        let is_question = next.at.is_none();
-        let state = if is_question {
-            "needs your decision"
-        } else {
-            "is waiting"
+        let state = match (wait.plan, wait.until) {
+            (WaitPlan::AskAboutData | WaitPlan::AskAboutProbe, None) => "needs your decision",
+            _ => "is waiting",
         };
         let text = format!("The update of {} {state}", spec.name);
         let problem = ProblemView::new(ProblemKind::UpdateFailed, Subject::Agent(name), text);
-        let problem =
-            ProblemView { remedies, next: Some(next), ..problem.since(since).detail(reason) };
-
-        let is_early = !is_question && self.now.wall.since(since) < NOTICE_TIME;
-        Some(if is_early { problem.quiet() } else { problem })
+        Some(ProblemView { remedies, next: Some(next), ..problem.since(wait.since).detail(reason) })
     }
 }

@@ -27,6 +27,8 @@ use crate::{
 /// Longest time for which the alert about a lost member waits for its agents to fail over, so that
 /// a single message can also say where they went. An agent with data moves after 30 s by default.
 const FAILOVER_TIME: Duration = Duration::from_secs(50);
+/// Time for which an update may wait without an alert. A slow start at night should wake nobody.
+const SLOW_UPDATE_TIME: Duration = Duration::from_mins(2);
 /// Time that a node needs after its start to detect all problems. The slowest checks run once a
 /// minute.
 pub(super) const DETECTION_TIME: Duration = Duration::from_secs(90);
@@ -319,6 +321,11 @@ impl Node {
             } else {
                 None
             };
+        }
+
+        let has_deadline = problem.next.as_ref().is_some_and(|next| next.at.is_some());
+        if problem.kind == ProblemKind::UpdateFailed && has_deadline {
+            return Some(self.settings.alert_after.max(SLOW_UPDATE_TIME));
         }
 
         // Two kinds need no delay. A threshold is reported only after it has been exceeded for a

@@ -150,6 +150,20 @@ fn update_fails_if_a_probe_that_passed_keeps_failing() {
 }
 
 #[test]
+fn waiting_update_is_a_warning_from_the_start() {
+    let node = update_that_answers_502(ProbeState::Up);
+
+    let problems = node.node.status().problems;
+
+    assert!(
+        problems
+            .iter()
+            .any(|it| it.kind == ProblemKind::UpdateFailed && !it.is_notice()),
+        "{problems:?}"
+    );
+}
+
+#[test]
 fn probe_that_failed_before_does_not_hold_up_an_update() {
     let node = update_that_answers_502(ProbeState::Down);
 
