@@ -2,11 +2,16 @@
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, CommandOutcome, node::SpecVersionState, problems::ProblemKind};
+use covey_node_logic::{
+    Command, CommandOutcome, Input, node::SpecVersionState, problems::ProblemKind,
+};
 use covey_simulator::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
-    agent::{AgentSpec, DataFolder, Port, Program, ProgramPolicy, ProjectService, Runtime},
+    agent::{
+        AgentSpec, DataFolder, Port, Program, ProgramPolicy, ProjectService, Runtime,
+        wait::{ClientAccess, StartProgress},
+    },
 };
 
 use crate::harness::{all_run, each_seed, machine_of, name, settle, setup, start_agent, starts};
@@ -133,6 +138,38 @@ fn failed_update_returns_to_the_data_from_before_for_every_seed() {
         assert!(world.run_until(TAKEOVER_TIME, is_back), "seed {seed}");
         Ok(())
     });
+}
+
+#[test]
+fn start_timeout_is_held_while_a_migration_writes() {
+    let agent = name("site");
+    let (mut world, host) = overdue_update(vec![Port::default()]);
+
+    for _ in 0..30 {
+        world.write_unasked(host, &agent);
+        world.run_for(Duration::from_secs(3));
+        assert!(world.node(host).unwrap().holds_start(&agent), "{:?}", world.agent(host, &agent));
+    }
+
+    let wait = world.agent(0, &agent).unwrap().wait.unwrap();
+    assert!(wait.next.text.contains("migration") && wait.remedies.len() == 2, "{wait:?}");
+    world.run_for(TAKEOVER_TIME);
+    assert!(!world.node(host).unwrap().holds_start(&agent));
+}
+
+/// An agent without ports fetches its own work, so any write may be that of a client.
+#[test]
+fn update_asks_before_it_undoes_writes_that_have_no_snapshot() {
+    let agent = name("site");
+    let (mut world, host) = overdue_update(Vec::new());
+
+    world.full_disks.insert(host);
+    world.write_unasked(host, &agent);
+    world.run_for(TAKEOVER_TIME);
+
+    let wait = world.agent(0, &agent).unwrap().wait.unwrap();
+    assert!(wait.next.text.contains("only if you say so"), "{wait:?}");
+    assert!(world.node(host).unwrap().holds_start(&agent));
 }
 
 #[test]
@@ -308,6 +345,28 @@ fn cluster_with(seed: u64, spec: &AgentSpec) -> World {
     let instances: Vec<Name> = spec.instances().collect();
     assert!(all_run(&mut world, &instances, Duration::from_secs(5)), "seed {seed}");
     world
+}
+
+/// Returns a cluster in which a new version with data has used up its start timeout, and its host.
+fn overdue_update(ports: Vec<Port>) -> (World, usize) {
+    let first = AgentSpec { data: Some(DataFolder::default()), ports, ..service("first", 1) };
+    let agent = name("site");
+    let mut world = cluster_with(1, &first);
+    world.run_for(UPDATE_TIME);
+
+    world.slow_starts.insert(agent.clone(), Duration::from_hours(1));
+    replace(&mut world, 0, AgentSpec { runtime: service("second", 1).runtime, ..first });
+    world.run_for(UPDATE_TIME);
+
+    let (host, epoch) = world.instances(&agent).remove(0);
+    let progress = StartProgress {
+        reason: "it is not ready".to_owned(),
+        left: Duration::ZERO,
+        check_left: None,
+        access: ClientAccess::Closed,
+    };
+    world.send_input(host, Input::StartProgress { name: agent, epoch, progress });
+    (world, host)
 }
 
 fn replace(world: &mut World, index: usize, spec: AgentSpec) {

@@ -273,6 +273,15 @@ impl DecisionInputs<'_> {
             return TrialWrites::Settled;
         };
         let lineage = Lineage::of(&hosted.spec.name, self.view);
+        let is_closed = hosted
+            .trial
+            .as_ref()
+            .is_some_and(|trial| trial.access == Some(ClientAccess::Closed));
+
+        // While snapshots fail, the last one says nothing about what clients have saved.
+        if !is_closed && lineage.record(self.me).is_some_and(|record| record.failure.is_some()) {
+            return TrialWrites::OfClients;
+        }
         let Some(head) = lineage.head() else {
             return TrialWrites::Settled;
         };
@@ -293,10 +302,6 @@ impl DecisionInputs<'_> {
             .start
             .as_ref()
             .is_some_and(|start| start.access == ClientAccess::Open);
-        let is_closed = hosted
-            .trial
-            .as_ref()
-            .is_some_and(|trial| trial.access == Some(ClientAccess::Closed));
         if !is_closed && (has_served || has_worked || has_answered || is_partly_open) {
             return TrialWrites::OfClients;
         }
