@@ -124,7 +124,10 @@ services:
     };
     home.registry.publish("web:1", Image::Busybox);
     let image = format!("{}/web:1", home.registry.address());
-    let file = home.write("wiki/compose.yaml", COMPOSE_FILE);
+    let on_other_port = COMPOSE_FILE.replace("8080", "8081");
+    let file = home.write("wiki/compose.yaml", &on_other_port);
+    desk.node.cli_ok(&["apply", &file, "--yes"]);
+    home.write("wiki/compose.yaml", COMPOSE_FILE);
     desk.node.cli_ok(&["apply", &file, "--yes"]);
     let row = desk.site(8080).add_row();
     let attic = home.pair_second(&desk);
@@ -143,7 +146,8 @@ services:
         .lan
         .inside(desk.node.host(), || TcpListener::bind("0.0.0.0:8081"))
         .unwrap();
-    home.write("wiki/compose.yaml", &COMPOSE_FILE.replace("8080", "8081"));
+    home.write("wiki/compose.yaml", &on_other_port);
+    assert_refused(&["rollback", "wiki"], "another program uses port 8081");
     assert_refused(&["apply", &file, "--yes"], "another program uses port 8081");
 
     attic.engine.run(&["create", "--name", "wiki-web-1", &image]);

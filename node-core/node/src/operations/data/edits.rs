@@ -13,7 +13,7 @@ use std::{
 
 use covey_blobs::{ContentError, ContentStore, FileKind};
 use covey_node_logic::Command;
-use covey_runner::ComposeEngine;
+use covey_runner::{ComposeEngine, StartOccasion};
 use covey_types::{
     ContentId, Name, Wall,
     agent::{AgentPhase, Mount, Project, Replacement, Runtime, SnapshotCause},
@@ -28,7 +28,7 @@ use super::{
     replace::{deliver, replace, whole_tree},
     view::{EditedFiles, EditsStep, SnapshotStanding},
 };
-use crate::NodeHandle;
+use crate::{NodeHandle, preflight::PreflightQuery};
 
 /// Maximum number of edited paths that are shown to the user.
 const MAX_LISTED_PATHS: usize = 20;
@@ -63,6 +63,11 @@ pub(crate) async fn send(
     }
 
     let Some(replacement) = replacement else {
+        let query = PreflightQuery::new(&name, StartOccasion::Restart);
+        if let Err(refusal) = node.check_start(query, None).await {
+            return Err(SnapshotError::NotReplaced { name, reason: refusal.to_string() }.into());
+        }
+
         node.execute(Command::RestartAgent { name }).await?;
         return Ok(view);
     };
