@@ -210,8 +210,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             what: "Nothing was changed.",
             // Only voters count, and "has 0" would contradict the computer that answers.
             why: match have {
-                0 => "Too few computers are reachable: this needs one that Home shows as missing."
-                    .into(),
+                0 => "Too few computers are reachable.".into(),
                 _ => format!(
                     "Too few computers are reachable: the cluster needs {need} and has {have}."
                 ),

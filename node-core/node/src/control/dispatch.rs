@@ -7,7 +7,7 @@ use std::{any::Any, fmt, sync::Arc, time::Duration};
 
 use covey_cluster_logic::request_key::IdempotencyKey;
 use covey_node_logic::{Command, CommandOutcome};
-use covey_raft::Freshness;
+use covey_raft::{Freshness, RaftRole};
 use covey_types::certificate::Role;
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -132,8 +132,15 @@ impl Control {
         })
     }
 
-    /// Replaces the ids of members in the sentences of `error` with their names.
-    async fn name_computers(&self, error: ApiError) -> ApiError {
+    /// Replaces the ids of members in the sentences of `error` with their names, and names the
+    /// voters that a quorum lacks.
+    async fn name_computers(&self, mut error: ApiError) -> ApiError {
+        if matches!(error.cause, ErrorCode::NoQuorum { .. })
+            && let Some(voters) = self.missing_voters()
+        {
+            error.why = format!("{} Missing: {voters}.", error.why).into();
+        }
+
         // Most errors mention no computer, and need not wait for the views.
         if !error.why.to_lowercase().contains("computer ") {
             return error;
@@ -141,6 +148,20 @@ impl Control {
 
         let Ok(views) = self.view_now().await else { return error };
         error.with_names(views.nodes.iter().map(|node| (node.id, node.name.as_str())))
+    }
+
+    /// Lists the unreachable voters, each as "computer ID"; `None` if none is known.
+    fn missing_voters(&self) -> Option<String> {
+        let group = self.node.consensus().group()?.view();
+        let voters: Vec<String> = group
+            .members
+            .iter()
+            .filter(|member| {
+                !member.reachable && matches!(member.role, RaftRole::Voter | RaftRole::Leader)
+            })
+            .map(|member| format!("computer {}", member.node.short()))
+            .collect();
+        (!voters.is_empty()).then(|| voters.join(", "))
     }
 
     /// Subscribes to a topic; `id` identifies the subscription in its frames.

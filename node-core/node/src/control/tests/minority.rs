@@ -53,10 +53,12 @@ async fn without_a_majority_only_stale_reads_are_answered() {
 
     let no_quorum = ErrorCode::NoQuorum { have: 0, need: 1 };
     assert_eq!(read(false).await, Err(no_quorum.clone()));
-    assert_eq!(
-        expect_error(&control, "variable.remove", json!({ "variable": "mode" })).await,
-        no_quorum
-    );
+    let refusal = control
+        .call("variable.remove", json!({ "variable": "mode" }))
+        .await
+        .unwrap_err();
+    assert_eq!(refusal.cause, no_quorum);
+    assert!(refusal.why.ends_with("Missing: otter."), "{refusal:?}");
     assert_eq!(read(true).await.unwrap()["found"]["value"], "7");
 
     let preview = control.call("coordination.recovery", json!({})).await.unwrap();
