@@ -94,3 +94,40 @@ test("time without the only computer is unknown, and a reused name has no past",
     await expect.poll(readCauses).toEqual([]);
   });
 });
+
+test("update that fails the chosen probe waits, and goes back on request", async () => {
+  await real({}, async ({ page, node }) => {
+    const press = (name, scope = page) =>
+      scope.getByRole("button", { name, exact: true }).click();
+    const main = page.locator("main");
+    const probes = page.getByRole("list", { name: "Probes" });
+    const readState = async () =>
+      (await node.call("agent.history", { name: "shop" }))[0].state.kind;
+    const script = `cd $COVEY_DATA; rm -f cart; touch $PAGE; ${SERVER[2]}`;
+    await node.covey(
+      ...["start", "shop", "--port", "0", "--keep-data", "--env", "PAGE=cart"],
+      ...["--start-timeout", "5m", "--", "sh", "-c", script],
+    );
+
+    await go(page, "#/agents/shop?tab=settings");
+    await press("Edit");
+    await page.getByText("More options").click();
+    await page.getByLabel("Probe path").fill("/cart");
+    await press("Apply 1 change");
+    await expect(page.getByLabel("Probe path")).toBeHidden();
+    await go(page, "#/agents/shop");
+    await expect(probes).toContainText(/Up: .*\/cart/);
+    await expect.poll(readState).toBe("current");
+
+    await node.covey("agent", "set", "shop", "--env", "PAGE=typo", "--wait=0s");
+    await expect(main).toContainText("The update of shop is waiting");
+    await expectAccessible(page, "waiting update");
+    await press("Keep waiting");
+    await expect(main).toContainText(/in (29|30).min/);
+
+    await page.getByRole("button", { name: "Go back now" }).click();
+    await press("Go back now", page.getByRole("dialog"));
+    await expect.poll(readState).toBe("failed");
+    await expect(probes).toContainText(/Up: .*\/cart/);
+  });
+});
