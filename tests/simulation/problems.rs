@@ -195,6 +195,24 @@ fn restart_of_the_router_sends_nothing() {
     });
 }
 
+/// The shorter pause counts as a stall, and the longer one as a sleep.
+#[test]
+fn overloaded_computers_still_notify() {
+    for (machines, pause, work) in [(1, 2_u32, 1_u32), (2, 2, 1), (2, 6, 15)] {
+        let mut home = Home::new(0, machines);
+        home.failed_schedules = vec!["backup"];
+
+        for _ in 0..120 / (pause + work) {
+            (0..machines).for_each(|index| home.world.freeze(index));
+            home.world.run_for(Duration::from_secs(pause.into()));
+            (0..machines).for_each(|index| home.world.thaw(index));
+            home.run(work);
+        }
+
+        assert_eq!(home.phone.take(), ["backup failed"], "{machines} pause for {pause} s");
+    }
+}
+
 #[test]
 fn last_computer_notifies_without_a_majority() {
     let mut home = Home::new(0, 3);

@@ -47,14 +47,17 @@ impl Node {
     pub(in crate::node) fn on_measured(&mut self, now: Now, breaches: Vec<Breach>) {
         self.breaches = breaches;
 
-        if !self.can_judge() {
+        if self.is_disconnected() {
             // Start all observations afresh once this node can judge again. Until then it sends no
             // notifications, so it keeps no failed deliveries either.
             self.problem_watch = ProblemWatch::default();
             self.deliveries.retain(&[]);
             return;
         }
-        if !self.problem_watch.is_due(now.at) {
+
+        // An overloaded computer stalls every few seconds. If that restarted the observations, no
+        // problem would last long enough for an alert. The watch itself notices a long pause.
+        if !self.has_caught_up() || !self.problem_watch.is_due(now.at) {
             return;
         }
 
@@ -114,20 +117,20 @@ impl Node {
     /// Returns `false` while this node's view of the cluster is unreliable: it has not caught up
     /// yet, or it is the one that is disconnected. It would then wrongly report the others as lost.
     pub(in crate::node) fn can_judge(&self) -> bool {
-        if !self.supervision.is_settled() {
+        self.supervision.is_settled() && !self.is_disconnected()
+    }
+
+    /// Returns `true` if this node reaches no member, and its own network is probably to blame.
+    pub(super) fn is_disconnected(&self) -> bool {
+        let is_alone = self.present() == 1 && self.members().count() > 1;
+        if !is_alone {
             return false;
         }
 
-        let is_alone = self.present() == 1 && self.members().count() > 1;
-        if !is_alone {
-            return true;
-        }
-
         // Away from home, without its router, or a laptop that has lost all members at once.
-        let is_disconnected = self.is_away()
+        self.is_away()
             || self.membership.has_lost_witness(self.now)
-            || (self.is_portable() && self.local_view().is_isolated());
-        !is_disconnected
+            || (self.is_portable() && self.local_view().is_isolated())
     }
 
     /// Returns `true` if this node is the steward of alerts and notifications.

@@ -31,7 +31,8 @@ impl Node {
     /// `questions` are the open questions to people.
     #[must_use]
     pub fn due_notifications(&self, questions: &[QuestionReceipt]) -> Vec<Notification> {
-        if !self.problem_watch.may_send(self.now) || !self.can_judge() || !self.is_alert_steward() {
+        let is_informed = self.has_caught_up() && !self.is_disconnected();
+        if !is_informed || !self.problem_watch.may_send(self.now) || !self.is_alert_steward() {
             return Vec::new();
         }
 
