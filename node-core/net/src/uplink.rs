@@ -43,6 +43,8 @@ const CLOSED_PORT: u16 = 9;
 /// them from `bridge100`.
 const GUEST_BRIDGES: [&str; 10] =
     ["docker", "br-", "podman", "cni", "virbr", "lxcbr", "lxdbr", "vboxnet", "vmnet", "bridge10"];
+/// Name prefixes of the ports of those bridges. Linux gives each a link-local IPv6 address.
+const GUEST_PORTS: [&str; 3] = ["veth", "vnet", "tap"];
 /// MAC prefixes that reveal a virtual router: the "router" is just the computer that hosts this
 /// virtual machine or container. They belong to QEMU's user network, the NAT of `VirtualBox`,
 /// Docker's bridge, and Hyper-V.
@@ -110,8 +112,8 @@ fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> 
     }
 
     // Without a gateway, only the links are left to judge by. A bridge to guests does not count,
-    // because it leads to no other computer.
-    interfaces.retain(|interface| !is_guest_bridge(&interface.name));
+    // because it leads to no other computer. Nor do its ports, which look like direct cables.
+    interfaces.retain(|interface| !is_guest_bridge(&interface.name) && !is_guest_port(interface));
     if interfaces.is_empty() {
         Uplink::Down
     } else if interfaces.iter().all(Interface::is_link_local) {
@@ -124,6 +126,11 @@ fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> 
 /// Returns `true` if the interface is a bridge to this machine's containers or virtual machines.
 pub(super) fn is_guest_bridge(interface_name: &str) -> bool {
     GUEST_BRIDGES.iter().any(|prefix| interface_name.starts_with(prefix))
+}
+
+/// Returns `true` if the interface connects one container or virtual machine to its bridge.
+fn is_guest_port(interface: &Interface) -> bool {
+    interface.is_link_local() && GUEST_PORTS.iter().any(|prefix| interface.name.starts_with(prefix))
 }
 
 /// Returns the gateway of the default route with the lowest metric, from the text of
@@ -301,6 +308,14 @@ mod tests {
         assert_eq!(classify_with_bridge([10, 0, 0, 5]), Uplink::Link);
         assert_eq!(classify_with_bridge([169, 254, 3, 4]), Uplink::DirectCable);
         assert_eq!(classify(vec![bridge], &ANY, ""), Uplink::Down);
+    }
+
+    #[test]
+    fn running_container_does_not_hide_a_lost_link() {
+        let classify_port = |ip| classify(vec![interface("veth1a2b3c4", ip)], &ANY, "");
+
+        assert_eq!(classify_port([169, 254, 3, 4]), Uplink::Down);
+        assert_eq!(classify_port([10, 0, 0, 5]), Uplink::Link);
     }
 
     #[test]
