@@ -79,6 +79,24 @@ fn agent_that_still_fails_long_after_a_takeover_gets_its_own_message() {
 }
 
 #[test]
+fn agent_that_lacks_its_data_and_a_computer_is_listed_once() {
+    let (mut home, agents) = household(0, 2);
+    let node = home.world.id(1);
+    home.world.ask(SERVER, Command::Cordon { node, on: true });
+    home.run(5);
+
+    home.world.stop_router(&[]);
+    home.run(90);
+
+    let problems = home.problems(1);
+    for agent in &agents {
+        let count = problems.iter().filter(|it| it.subject.agent() == Some(agent)).count();
+        assert_eq!(count, 1, "{agent}: {problems:#?}");
+    }
+    assert!(problems.iter().any(|it| it.detail.contains("no other computer can")), "{problems:#?}");
+}
+
+#[test]
 fn standby_that_is_switched_off_is_one_message() {
     let (mut home, agents) = household(0, 2);
     let standby = home.name(1);

@@ -90,6 +90,7 @@ impl Node {
         self.add_engine_problems(&mut problems, nodes);
 
         // These steps come last, because they depend on the problems that are listed already.
+        incidents::merge_waits(&mut problems);
         self.add_consequences(&mut problems, nodes);
         self.add_threshold_problems(&mut problems);
         self.add_reported_problems(&mut problems, nodes);

@@ -246,6 +246,26 @@ impl Node {
     }
 }
 
+/// Leaves one problem for an agent that lacks both its newest data and a computer to run on.
+pub(super) fn merge_waits(problems: &mut Vec<ProblemView>) {
+    let unplaced: Vec<ProblemView> = problems
+        .extract_if(.., |it| it.kind == ProblemKind::AgentUnplaced)
+        .collect();
+
+    for problem in unplaced {
+        let wait = problems
+            .iter_mut()
+            .find(|it| it.kind == ProblemKind::DataWaiting && it.subject == problem.subject);
+        match wait {
+            Some(wait) => {
+                wait.detail += " At the moment, no other computer can run it.";
+                wait.remedies.extend(problem.remedies);
+            }
+            None => problems.push(problem),
+        }
+    }
+}
+
 /// Returns the state of a member that is no problem by itself, but may be the cause of several.
 fn possible_cause(node: &NodeView) -> Option<ProblemView> {
     let name = &node.name;
