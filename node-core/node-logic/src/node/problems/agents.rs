@@ -61,12 +61,13 @@ impl Node {
             return Some(with_move_remedy(problem, desired, host, inputs));
         }
 
+        let failed_probe =
+            || probe_problem(&desired.name, status, &self.stopped_services(&desired.name));
         if desired.spec.handoff.state {
-            return state_problem(&desired.name, status)
-                .or_else(|| probe_problem(&desired.name, status));
+            return state_problem(&desired.name, status).or_else(failed_probe);
         }
         service_problem(&desired.name, status)
-            .or_else(|| probe_problem(&desired.name, status))
+            .or_else(failed_probe)
             .or_else(|| no_failover_problem(desired, host, inputs))
     }
 
@@ -255,16 +256,22 @@ fn service_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
     )
 }
 
-/// Returns the problem of a running agent with a port that is down.
-fn probe_problem(name: &Name, status: &AgentStatus) -> Option<ProblemView> {
+/// Returns the problem of a running agent with a port that is down. `stopped` are the services
+/// that a person has stopped.
+fn probe_problem(name: &Name, status: &AgentStatus, stopped: &[String]) -> Option<ProblemView> {
     let probe = status.probe_in(ProbeState::Down)?;
 
     // The answer may change during an outage, and a new text would cause a new notification.
     let text = format!("{name} is not working");
-    let detail = format!(
-        "It is running, but {probe}. Covey keeps checking, and won't restart it. If you changed \
-         that on purpose, set another probe path, or turn the probe off."
-    );
+    let advice = if stopped.is_empty() {
+        "Covey keeps checking, and won't restart it. If you changed that on purpose, set another \
+         probe path, or turn the probe off."
+            .to_owned()
+    } else {
+        let services = stopped.join(" and ");
+        format!("That may be because you stopped {services}. A restart starts all services again.")
+    };
+    let detail = format!("It is running, but {probe}. {advice}");
     let problem = ProblemView::new(ProblemKind::AgentUnhealthy, Subject::Agent(name.clone()), text);
     Some(
         problem

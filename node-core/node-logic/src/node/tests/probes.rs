@@ -43,6 +43,19 @@ fn port_that_is_down_is_reported_and_nothing_restarts() {
 }
 
 #[test]
+fn stopped_service_is_named_as_the_likely_cause() {
+    let mut node = probed_stack();
+    let (name, epoch) = node.latest_instance("shop");
+
+    node.input(Input::StoppedServices { name, epoch, services: ["db".to_owned()].into() });
+    report(&mut node, ProbeState::Down, 502);
+    node.run_for_ms(2_000);
+
+    let problems = node.node.problems();
+    assert!(problems.iter().any(|it| it.detail.contains("you stopped db")), "{problems:#?}");
+}
+
+#[test]
 fn instance_starts_until_it_answers_as_before_and_survives_single_failures() {
     let mut node = probed_stack();
 
@@ -100,6 +113,7 @@ fn report(node: &mut TestNode, state: ProbeState, status: u16) {
 
 fn spec() -> AgentSpec {
     let service = ProjectService { image: "shop:1".to_owned(), ..ProjectService::default() };
-    let project = Project { services: [("web".to_owned(), service)].into(), ..Project::default() };
+    let services = ["db", "web"].map(|name| (name.to_owned(), service.clone()));
+    let project = Project { services: services.into(), ..Project::default() };
     project.into_spec(Name::new("shop").unwrap(), Vec::new())
 }
