@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { emit, nodeId } from "./replay/generate.mjs";
+import { emit, nodeId, setAgents } from "./replay/generate.mjs";
 import { expect } from "./support/expect.mjs";
 import { setUpPanel } from "./support/harness.mjs";
 
@@ -65,7 +65,8 @@ test("computer that is cut off shows that, and no status of the others", async (
 
 test("lost computer is one entry, and leaves the computers on a phone's first screen", async () => {
   await replay("three", {}, async ({ page, node }) => {
-    await page.setViewportSize({ width: 390, height: 844 });
+    // The browser's own bars leave this much of a screen that is 844 px high.
+    await page.setViewportSize({ width: 390, height: 664 });
     const since = Date.now() - 60_000;
     const common = { since, rule: "node_lost", dismissed: false, affects: [] };
     const remedy = (label) => ({
@@ -99,6 +100,19 @@ test("lost computer is one entry, and leaves the computers on a phone's first sc
       remedies: [remedy("View calm-lynx")],
       consequences,
     };
+    const moved = {
+      ...node.row("agents", "site"),
+      node: nodeId(0),
+      takeover: null,
+    };
+    setAgents(
+      node,
+      consequences.map(({ subject: { agent } }) => ({
+        ...moved,
+        id: agent,
+        name: agent,
+      })),
+    );
     node.patch("nodes", nodeId(2), { state: "down", since, link: null });
     node.patch("status", "status", {
       problems: [incident],
@@ -110,11 +124,14 @@ test("lost computer is one entry, and leaves the computers on a phone's first sc
     const health = page.getByRole("region", { name: "Health" });
     await health.getByText(/tries to move app-9 in \d+/).waitFor();
     await expect(health.getByRole("listitem")).toHaveCount(1);
-    const card = await page
-      .locator("main [data-computer]")
-      .first()
-      .boundingBox();
-    assert.ok(card.y < 844 * 0.6, `the computers start at ${card.y} px`);
+    const bar = await page.getByRole("navigation").boundingBox();
+    for (const id of [0, 1, 2].map(nodeId)) {
+      const { y, height } = await page
+        .locator(`main [data-computer="${id}"]`)
+        .last()
+        .boundingBox();
+      assert.ok(y + height <= bar.y, `a computer ends at ${y + height} px`);
+    }
 
     await health.getByRole("button", { name: "Show 10 details" }).click();
     await expect(

@@ -102,6 +102,7 @@
 
   <Picture
     {moveEvents}
+    {hasOutage}
     invitation={isEmpty ? firstAgent : undefined}
     lastCard={cluster.nodes.length < FULL_ROW ? addComputer : undefined}
   >

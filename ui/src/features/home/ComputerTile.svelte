@@ -1,4 +1,4 @@
-<!-- @component Computer of a large cluster in a few lines. A click opens its card. -->
+<!-- @component Computer in a few lines, where cards would not fit. A click opens its card. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { nodeStatus } from "$lib/format/node";

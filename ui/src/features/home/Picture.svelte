@@ -1,6 +1,7 @@
 <!-- @component Live picture of the cluster: a card for each computer, or tiles beside a single card. -->
 <script lang="ts">
   import type { Snippet } from "svelte";
+  import { MediaQuery } from "svelte/reactivity";
 
   import type { EventView, NodeView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
@@ -29,13 +30,15 @@
   type Props = {
     /** Events of recent moves, newest first. */
     moveEvents: readonly EventView[];
+    /** `true` while a problem about a lost computer stands above the picture. */
+    hasOutage: boolean;
     icon: Scene["icon"];
     /** Replaces the list of agents in the card of this computer. */
     invitation: Snippet | undefined;
     /** Card after the computers. */
     lastCard: Snippet | undefined;
   };
-  const { moveEvents, icon, invitation, lastCard }: Props = $props();
+  const { moveEvents, hasOutage, icon, invitation, lastCard }: Props = $props();
 
   /** Maximum number of computers that are drawn as cards: two rows on a desktop. */
   const MAX_CARDS = 8;
@@ -52,6 +55,7 @@
   let openedNode = $state<string>();
   let pendingMove = $state.raw<{ name: string; to: string }>();
 
+  const phone = new MediaQuery("(width < 640px)");
   const tracker = new MoveTracker();
   const drag = new Drag((name, to) => (pendingMove = { name, to }));
   /** Destination of the last animated move, by agent. */
@@ -67,7 +71,9 @@
       ),
   );
   const broken = $derived(isSettling ? [] : brokenLinks(cluster.nodes, cluster.cutOff));
-  const hasTiles = $derived(cluster.nodes.length > MAX_CARDS);
+  /** Below the problem of a lost computer, a phone's first screen has room only for tiles. */
+  const isCramped = $derived(hasOutage && phone.current);
+  const hasTiles = $derived(isCramped || cluster.nodes.length > MAX_CARDS);
   /** The text changes seldom, so most frames of the agents reach no tile. */
   const talliesText = $derived(JSON.stringify(tally(placements, broken)));
   const tallies = $derived(JSON.parse(talliesText) as Record<string, Tally>);
@@ -130,7 +136,7 @@
 {/snippet}
 
 <div
-  class={[hasTiles ? "many" : "cards", { dragging: dragged }]}
+  class={[hasTiles ? "many" : "cards", { dragging: dragged, cramped: isCramped }]}
   style:--local-columns={columns}
   bind:this={grid}
   bind:clientWidth={width}
@@ -226,6 +232,10 @@
 
     .opened {
       position: static;
+    }
+
+    .cramped .opened {
+      order: 1;
     }
   }
 </style>

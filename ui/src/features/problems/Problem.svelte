@@ -213,6 +213,11 @@
       display: block;
     }
 
+    /* The buttons then fit into one row. */
+    .folded time {
+      display: none;
+    }
+
     .folded .detail {
       display: -webkit-box;
       overflow: hidden;
