@@ -98,7 +98,7 @@
   <Story events={moveEvents}>
     {#snippet sentence(event)}<Sentence parts={event.sentence} {nodeName} />{/snippet}
   </Story>
-  <FoundStacks />
+  <div class="found"><FoundStacks /></div>
 
   <Picture
     {moveEvents}
@@ -131,6 +131,10 @@
     gap: var(--space-4);
     min-height: 100%;
     padding: var(--space-2) var(--space-page) var(--space-5);
+  }
+
+  .found {
+    display: contents;
   }
 
   .vacancy {
@@ -200,6 +204,10 @@
     /* The problem tells of the same moves, and the computers must stay on the first screen. */
     .outage > :global(.story) {
       display: none;
+    }
+
+    .outage .found > :global(*) {
+      order: 1;
     }
   }
 </style>
