@@ -74,6 +74,25 @@ pub(crate) async fn get_within<S: AsyncRead + AsyncWrite + Unpin>(
     }
 }
 
+/// Connects, and ends its half of the connection without a request. The kernel accepts connections
+/// for a process that hangs, but only a working one closes them.
+pub(crate) async fn await_close<S: AsyncRead + AsyncWrite + Unpin>(
+    limit: Duration,
+    connect: impl Future<Output = io::Result<S>>,
+) -> ProbeAnswer {
+    let exchange = async {
+        let Ok(mut stream) = connect.await else {
+            return ProbeAnswer::Closed;
+        };
+
+        // A reset is a reaction too.
+        let _reset = stream.shutdown().await;
+        let _end = stream.read_u8().await;
+        ProbeAnswer::Listening
+    };
+    timeout(limit, exchange).await.unwrap_or(ProbeAnswer::Silence)
+}
+
 /// Sends the request. Returns the status (RFC 9112, section 4), and the bytes read so far.
 pub(crate) async fn request<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,

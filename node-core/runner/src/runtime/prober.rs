@@ -29,7 +29,7 @@ use tracing::Instrument as _;
 use self::tracker::{PortTracker, ProbeResult, search_interval};
 use super::{instance::Instance, workload::ServiceSockets};
 use crate::{
-    probe::{LatestResponses, get_within},
+    probe::{LatestResponses, await_close, get_within},
     span::agent_span,
 };
 
@@ -341,6 +341,9 @@ async fn probe(
         (Some(path), _) if !addresses.is_empty() => Some(
             get_within(limit, TcpStream::connect(addresses.as_slice()), "localhost", path).await,
         ),
+        (None, _) if tracker.may_ban && !addresses.is_empty() => {
+            Some(await_close(limit, TcpStream::connect(addresses.as_slice())).await)
+        }
         (_, Some(true)) => Some(ProbeAnswer::Listening),
         (_, None) => None,
     };

@@ -19,7 +19,10 @@ const MIN_OUTAGE: Duration = Duration::from_secs(20);
 /// Interval while a service is down, or its clients get errors.
 const TROUBLE_INTERVAL: Duration = Duration::from_secs(15);
 /// Interval after status 401 or 403. By default, fail2ban bans at five in ten minutes.
-const REFUSED_INTERVAL: Duration = Duration::from_secs(155);
+const REFUSED_INTERVAL: Duration = Duration::from_secs(152);
+/// Timeout after that interval. Silence then decides at once: retries would take until after the
+/// third minute, and their late answers could cause a ban.
+const REFUSED_TIMEOUT: Duration = Duration::from_secs(24);
 
 /// Returns the interval at which to look for a server, `age` after the start of its service.
 pub(super) fn search_interval(age: Duration) -> Duration {
@@ -45,6 +48,10 @@ pub(super) struct PortTracker {
     /// `true` if only its number suggests that the port speaks HTTP.
     pub(super) is_guess: bool,
     pub(super) has_passed: bool,
+    /// `true` if the server may count requests as failed logins. It gets empty connections instead.
+    pub(super) may_ban: bool,
+    /// `true` once the server has closed an empty connection.
+    has_closed: bool,
     /// Start timeout of the agent, which applies while the port is still closed.
     start_timeout: Duration,
     probed_at: Option<Instant>,
@@ -54,14 +61,22 @@ pub(super) struct PortTracker {
 
 impl PortTracker {
     pub(super) fn new(status: ProbeStatus, is_guess: bool, start_timeout: Duration) -> Self {
-        Self { status, is_guess, has_passed: false, start_timeout, probed_at: None, failures: None }
+        Self {
+            status,
+            is_guess,
+            has_passed: false,
+            may_ban: false,
+            has_closed: false,
+            start_timeout,
+            probed_at: None,
+            failures: None,
+        }
     }
 
     /// Returns `true` if the next probe should begin. `clients` got their responses from this port.
     pub(super) fn is_due(&self, now: Instant, clients: LatestResponses) -> bool {
         let Some(last) = self.probed_at else { return true };
         let failing_for = self.failures.map_or(Duration::ZERO, |(first, _)| last - first);
-        let is_refused = matches!(self.status.answer, Some(ProbeAnswer::Status(401 | 403)));
 
         let due = match self.status.state {
             ProbeState::Pending if self.status.expected.is_none() => {
@@ -71,27 +86,53 @@ impl PortTracker {
             ProbeState::Failing => last + RETRY_INTERVAL,
             ProbeState::Down => last + TROUBLE_INTERVAL,
             ProbeState::NotChecked => last + INTERVAL,
-            ProbeState::Up if is_refused && self.status.path.is_some() => last + REFUSED_INTERVAL,
+            ProbeState::Up if self.is_refused() => last + REFUSED_INTERVAL,
+            ProbeState::Up if self.status.answer == Some(ProbeAnswer::CountedLogin) => {
+                last + RETRY_INTERVAL
+            }
             ProbeState::Up if clients.failure > Some(last) => last + TROUBLE_INTERVAL,
             ProbeState::Up => clients.success.map_or(last, |success| success.max(last)) + INTERVAL,
         };
         now >= due
     }
 
+    fn is_refused(&self) -> bool {
+        self.status.path.is_some()
+            && matches!(self.status.answer, Some(ProbeAnswer::Status(401 | 403)))
+    }
+
     /// Returns the timeout of the next request. The decisive ones allow for a busy computer.
     pub(super) fn timeout(&self) -> Duration {
+        if self.is_refused() {
+            return REFUSED_TIMEOUT;
+        }
+
         let is_decisive = self.failures.is_some_and(|(_, count)| count >= FAILURES - 1);
         if is_decisive { TIMEOUT * 2 } else { TIMEOUT }
     }
 
     /// Judges the result of a probe.
-    pub(super) fn record(&mut self, result: ProbeResult) {
+    pub(super) fn record(&mut self, mut result: ProbeResult) {
+        // Some port forwarders never pass the end of an empty connection on.
+        if self.may_ban && !self.has_closed {
+            self.has_closed = result.answer == Some(ProbeAnswer::Listening);
+            if result.answer == Some(ProbeAnswer::Silence) {
+                result.answer = Some(ProbeAnswer::Listening);
+            }
+        }
+
+        let was_refused = self.is_refused();
         self.probed_at = Some(result.at);
         let previous = std::mem::replace(&mut self.status.answer, result.answer);
         let Some(answer) = result.answer else {
             self.failures = None;
             return self.enter(ProbeState::NotChecked, result.wall);
         };
+
+        if was_refused && answer == ProbeAnswer::Silence {
+            self.failures = Some((result.at, FAILURES));
+            return self.enter(ProbeState::Down, result.wall);
+        }
 
         // A path that a person has chosen must exist, or a typo would pass for a working service.
         let is_chosen = self.status.path.as_deref().is_some_and(|path| path != "/");
@@ -111,6 +152,7 @@ impl PortTracker {
         );
         if may_ban {
             tracing::info!(port = %self.status.target, "server may count probes as failed logins; sending no more");
+            self.may_ban = true;
             self.status.path = None;
         }
 
@@ -216,7 +258,12 @@ mod tests {
                     self.second += self.tracker.timeout().as_secs();
                 }
                 let is_listening = answer != ProbeAnswer::Closed;
-                let answer = Some(if is_request { answer } else { ProbeAnswer::Listening });
+                let is_hang = self.tracker.may_ban && answer == ProbeAnswer::Silence;
+                let answer = Some(if is_request || is_hang {
+                    answer
+                } else {
+                    ProbeAnswer::Listening
+                });
                 self.tracker.record(ProbeResult { answer, is_listening, at, wall });
             }
             self.tracker.status.state
@@ -239,6 +286,28 @@ mod tests {
             assert_eq!(line.tracker.status.since, Wall(0) + INTERVAL);
             assert_eq!(line.run(15, PAGE), ProbeState::Up);
         }
+    }
+
+    #[test]
+    fn hang_behind_a_login_is_down_within_three_minutes() {
+        for (login, requests) in [(ProbeAnswer::Status(401), 2), (ProbeAnswer::CountedLogin, 1)] {
+            let mut line = Timeline::new(None);
+            line.run(10, login);
+
+            assert_eq!(line.run(145, ProbeAnswer::Silence), ProbeState::Down, "{login}");
+            assert!(line.second < 180, "{login}: {}", line.second);
+            assert_eq!(line.requests, requests, "{login}");
+            assert_eq!(line.run(1, ProbeAnswer::Silence), ProbeState::Down, "{login}");
+            assert_eq!(line.run(15, login), ProbeState::Up, "{login}");
+        }
+    }
+
+    #[test]
+    fn server_that_never_closes_an_empty_connection_is_up() {
+        let mut line = Timeline::new(None);
+        line.run(1, ProbeAnswer::CountedLogin);
+
+        assert_eq!(line.run(600, ProbeAnswer::Silence), ProbeState::Up);
     }
 
     #[test]
