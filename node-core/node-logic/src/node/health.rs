@@ -9,6 +9,7 @@ use covey_types::{
     agent::{
         AgentExit, AgentPhase, AgentStatus, ExitReason,
         probe::{LearnedAnswer, ProbeAnswer, ProbeState, ProbeStatus},
+        wait::UpdateDecision,
     },
     ids::{Epoch, Name},
     secret::SecretName,
@@ -19,7 +20,8 @@ use crate::{
     node::{AgentHealth, Node},
     records::{PeerState, SharedKey, SharedValue},
     supervision::{
-        DecisionInputs, DesiredState, HoldReason, HostedAgent, desired_state, learned_answers,
+        DecisionInputs, DesiredState, HoldReason, HostedAgent, Update, desired_state,
+        learned_answers,
     },
 };
 
@@ -29,6 +31,8 @@ const CRASH_LOOP_RESTARTS: u32 = 3;
 /// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
 /// every backoff.
 const RECENT_EXIT_WINDOW: Duration = Duration::from_mins(15);
+/// Time after [`UpdateDecision::Keep`] in which probes learn again. Further replicas start in it.
+const RELEARNING_TIME: Duration = Duration::from_mins(10);
 
 /// Knowledge of the cluster that the host needs to probe an agent.
 #[derive(Debug)]
@@ -38,6 +42,8 @@ pub struct ProbeOrders<'a> {
     pub learned: &'a [LearnedAnswer],
     /// `true` if the agent must get no probes for now.
     pub is_suspended: bool,
+    /// `true` if a person has just kept a version that fails its probes.
+    pub is_kept: bool,
 }
 
 /// State of an agent that has not recovered from its exits.
@@ -128,10 +134,14 @@ impl Node {
         // Another node may be taking the data over. The lines that probes add to an access log
         // would turn this unused copy into a conflict.
         let is_suspended = spec.data.is_some() && self.has_lost_network();
+
+        let decision = Update::of(&self.gossip, &spec.name).and_then(|update| update.decision());
+        let is_kept = matches!(decision, Some((UpdateDecision::Keep, at)) if self.now.wall.since(at) < RELEARNING_TIME);
         Some(ProbeOrders {
             rules: &spec.probes,
             learned: learned_answers(&self.gossip, name),
             is_suspended,
+            is_kept,
         })
     }
 

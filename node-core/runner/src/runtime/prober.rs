@@ -139,6 +139,9 @@ impl Prober {
                     *service = next;
                 }
             }
+            if orders.is_kept {
+                service.trackers.values_mut().for_each(PortTracker::relearn);
+            }
             if is_ready && round.is_none() && !orders.is_suspended {
                 *round = service.start_round(instance, clients);
             }

@@ -199,6 +199,7 @@ fn person_may_keep_a_version_that_fails_its_probe() {
 
     decide(&mut node, UpdateDecision::Keep);
 
+    assert!(node.node.probe_orders(&shop()).unwrap().is_kept);
     assert_eq!(latest_state(&node), SpecVersionState::Current);
 }
 

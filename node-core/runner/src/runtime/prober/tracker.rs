@@ -111,6 +111,15 @@ impl PortTracker {
         if is_decisive { TIMEOUT * 2 } else { TIMEOUT }
     }
 
+    /// Makes a missing start page the standard, if that is the latest answer. Errors stay failures.
+    pub(super) fn relearn(&mut self) {
+        if self.status.answer.and_then(ProbeAnswer::kind) == Some(AnswerKind::NoPage)
+            && self.status.path.as_deref() == Some("/")
+        {
+            self.status.expected = Some(AnswerKind::NoPage);
+        }
+    }
+
     /// Judges the result of a probe.
     pub(super) fn record(&mut self, mut result: ProbeResult) {
         // Some port forwarders never pass the end of an empty connection on.
@@ -308,6 +317,18 @@ mod tests {
         line.run(1, ProbeAnswer::CountedLogin);
 
         assert_eq!(line.run(600, ProbeAnswer::Silence), ProbeState::Up);
+    }
+
+    #[test]
+    fn kept_version_may_lack_its_start_page_but_not_fail() {
+        for (status, verdict) in [(404, ProbeState::Up), (502, ProbeState::Down)] {
+            let mut line = Timeline::new(Some(AnswerKind::Page));
+            line.run(130, ProbeAnswer::Status(status));
+
+            line.tracker.relearn();
+
+            assert_eq!(line.run(20, ProbeAnswer::Status(status)), verdict);
+        }
     }
 
     #[test]
