@@ -120,7 +120,7 @@ pub(crate) use exec::check_exec;
 pub use explain::{Explanation, FailoverTarget};
 pub(crate) use freeze::freeze_of;
 pub use hosted_agent::{HostedAgent, MigrationStage, Successor, SuccessorStage};
-pub(crate) use learned_answers::learned_answers;
+pub(crate) use learned_answers::{has_route_worked, learn_route, learned_answers};
 pub(crate) use lineage::discarded;
 pub use lineage::{DataGate, Lineage, data_record};
 pub use machine::{DetachReason, LocalView, StackLeases, Supervision, name_of, summary_of};

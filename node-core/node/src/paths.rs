@@ -59,7 +59,7 @@ async fn run(base: Base, rpc: NodeRpc, gateway: Gateway) {
 
         let is_alone = plan.as_ref().is_some_and(|plan| plan.probers == [base.id]);
         match plan {
-            Some(plan) => check_due_paths(&mut tracker, plan, &rpc, clock.now()).await,
+            Some(plan) => check_due_paths(&mut tracker, plan, &base, &rpc, clock.now()).await,
             None => tracker.interrupt(),
         }
 
@@ -101,7 +101,13 @@ fn mark_taken_ports(mut plan: PathPlan, node: &Node, gateway: &Gateway) -> PathP
     plan
 }
 
-async fn check_due_paths(tracker: &mut PathTracker, plan: PathPlan, rpc: &NodeRpc, now: Now) {
+async fn check_due_paths(
+    tracker: &mut PathTracker,
+    plan: PathPlan,
+    base: &Base,
+    rpc: &NodeRpc,
+    now: Now,
+) {
     let due = tracker.plan(now, plan.checks);
     let (by_route, by_port): (Vec<_>, Vec<_>) =
         due.into_iter().partition(|check| check.path.route.is_some());
@@ -116,5 +122,12 @@ async fn check_due_paths(tracker: &mut PathTracker, plan: PathPlan, rpc: &NodeRp
 
     for (check, outcome) in by_route.iter().chain(&by_port).zip(outcomes) {
         tracker.record(now, &check.path, outcome);
+        if check.path.route.is_some() && check.expected.is_none() && outcome.proves_route() {
+            // A closed queue means that the node has stopped, which the next round notices.
+            let _ = base
+                .inputs
+                .send(Input::RouteWorked(Box::new(check.path.clone())))
+                .await;
+        }
     }
 }

@@ -33,7 +33,7 @@ use crate::{
     node::Command,
     outbox::DialFailure,
     problems::{DeliveryOutcome, ProblemView},
-    records::{Breach, ImageFinding, PathReport},
+    records::{Breach, ClientPath, ImageFinding, PathReport},
 };
 
 /// Input of a node; handled one at a time, with its time.
@@ -195,6 +195,8 @@ pub enum Input {
     Addresses(Box<AddressReport>),
     /// Results of the checks in [`Node::path_plan`](crate::Node::path_plan); reported on change.
     Paths(Box<PathReport>),
+    /// The route of this path has passed its first check.
+    RouteWorked(Box<ClientPath>),
     /// Result of a lookup of the domain's DNS record on this machine.
     DomainRecord(Box<RecordFinding>),
     /// The [`Node::requirements`](crate::Node::requirements) that this machine does not meet;

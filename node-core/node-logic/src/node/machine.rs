@@ -290,6 +290,7 @@ impl Node {
             Input::Disk(disk) => self.on_disk(disk),
             Input::Addresses(report) => self.virtual_addresses.report = Some(*report),
             Input::Paths(report) => self.on_paths(*report),
+            Input::RouteWorked(path) => self.on_route_worked(&path),
             Input::DomainRecord(finding) => self.virtual_addresses.dns_record = Some(*finding),
             Input::Unmet(unmet) => self.on_unmet(unmet),
             Input::Images { name, finding } => self.on_images(name, finding),

@@ -20,7 +20,8 @@ pub use plan::{PathCheck, PathListener, PathPlan, PathUse};
 
 use crate::{
     node::Node,
-    records::{NodeRecord, NodeRecordKey, PathReport},
+    records::{ClientPath, NodeRecord, NodeRecordKey, PathReport},
+    supervision::learn_route,
 };
 
 impl Node {
@@ -30,6 +31,14 @@ impl Node {
         match self.gossip.record_of(node, &NodeRecordKey::Paths)? {
             NodeRecord::Paths(report) => Some(report),
             _ => None,
+        }
+    }
+
+    pub(super) fn on_route_worked(&mut self, path: &ClientPath) {
+        if let Some(spec) = self.spec(&path.agent).cloned()
+            && let Some(route) = &path.route
+        {
+            learn_route(&self.gossip, &spec, route, &mut self.out);
         }
     }
 

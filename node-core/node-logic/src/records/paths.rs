@@ -47,6 +47,13 @@ pub struct ProxyRoute {
     pub path: String,
 }
 
+impl ProxyRoute {
+    pub(crate) fn url(&self) -> String {
+        let scheme = if self.is_https { "https" } else { "http" };
+        format!("{scheme}://{}{}", self.host, self.path)
+    }
+}
+
 /// Reverse proxy in front of an agent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReverseProxy {

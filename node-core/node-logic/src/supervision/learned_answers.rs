@@ -2,18 +2,24 @@
 //!
 //! The host publishes them as a shared value. An instance that is broken from its start, as after
 //! an update or a takeover, thus counts as down rather than as not checked.
+//!
+//! The value also lists the routes of reverse proxies that have worked, with their URL as the name
+//! of the target. If a concurrent write drops an entry, its writer adds it again.
 
 use std::sync::Arc;
 
 use covey_types::{
-    agent::{AgentPhase, probe::LearnedAnswer},
+    agent::{
+        AgentPhase, AgentSpec,
+        probe::{AnswerKind, LearnedAnswer, ProbeTarget},
+    },
     ids::Name,
 };
 
 use crate::{
     gossip::GossipState,
     outbox::Outbox,
-    records::{SharedKey, SharedValue},
+    records::{ProxyRoute, SharedKey, SharedValue},
     supervision::{HostedAgent, desired_state},
 };
 
@@ -23,6 +29,36 @@ pub(crate) fn learned_answers<'a>(gossip: &'a GossipState, name: &Name) -> &'a [
         Some(SharedValue::LearnedAnswers(answers)) => answers.as_slice(),
         _ => &[],
     }
+}
+
+/// Returns `true` if `route` has led to the agent before, on any computer.
+pub(crate) fn has_route_worked(gossip: &GossipState, spec: &AgentSpec, route: &ProxyRoute) -> bool {
+    spec.instances()
+        .any(|name| learned_answers(gossip, &name).contains(&route_answer(route)))
+}
+
+/// Publishes that `route` has led to the agent.
+pub(crate) fn learn_route(
+    gossip: &GossipState,
+    spec: &AgentSpec,
+    route: &ProxyRoute,
+    out: &mut Outbox,
+) {
+    let Some(name) = spec.instances().next() else { return };
+
+    let mut answers = learned_answers(gossip, &name).to_vec();
+    answers.push(route_answer(route));
+    answers.sort();
+    answers.dedup();
+    out.write_shared(
+        SharedKey::LearnedAnswers(name),
+        SharedValue::LearnedAnswers(Arc::new(answers)),
+    );
+}
+
+fn route_answer(route: &ProxyRoute) -> LearnedAnswer {
+    let target = ProbeTarget { name: route.url(), port: None };
+    LearnedAnswer { target, path: None, kind: AnswerKind::Page }
 }
 
 /// Publishes the answers that a running instance has learned, if they have changed.
@@ -39,11 +75,14 @@ pub(super) fn record(hosted: &HostedAgent, gossip: &GossipState, out: &mut Outbo
     // A stopped service has no probes, and keeps its answers. Switching a probe off forgets them.
     let mut answers = known.to_vec();
     answers.retain(|answer| {
-        probes.iter().all(|probe| probe.target.name != answer.target.name)
-            && desired
-                .spec
-                .probe_plans(&desired.spec.probes)
-                .contains_key(&answer.target.name)
+        let target = &answer.target.name;
+        if probes.iter().any(|probe| probe.target.name == *target) {
+            return false;
+        }
+
+        let plans = desired.spec.probe_plans(&desired.spec.probes);
+        let is_route = target.contains("://");
+        plans.contains_key(target) || (is_route && !plans.is_empty())
     });
     answers.extend(probes.iter().filter_map(|probe| {
         Some(LearnedAnswer {

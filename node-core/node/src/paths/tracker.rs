@@ -39,6 +39,13 @@ pub(super) enum PathOutcome {
     Unknown,
 }
 
+impl PathOutcome {
+    /// Returns `true` if a route leads somewhere. A proxy answers 404 for names that it does not know.
+    pub(super) fn proves_route(self) -> bool {
+        matches!(self, Self::Answer(answer) if answer.passes(Some(AnswerKind::Page)) && answer != BAD_REQUEST)
+    }
+}
+
 /// Histories of the paths through this computer.
 #[derive(Debug, Default)]
 pub(super) struct PathTracker {
@@ -50,8 +57,7 @@ struct PathHistory {
     /// Entry in the latest plan.
     check: Option<PathCheck>,
     due: Instant,
-    /// Kind of the latest good answer.
-    expected: Option<AnswerKind>,
+    has_passed: bool,
     was_refused: bool,
     /// `true` if the latest check has passed or failed.
     is_current: bool,
@@ -145,9 +151,9 @@ impl PathHistory {
         self.was_refused |=
             matches!(answer, ProbeAnswer::Status(401 | 403) | ProbeAnswer::CountedLogin);
 
-        if answer.passes(self.expected) && answer != BAD_REQUEST {
-            // A proxy answers 404 for names that it does not know, which proves no route.
-            self.expected = answer.kind().filter(|it| *it != AnswerKind::NoPage).or(self.expected);
+        let expected = self.check.as_ref().and_then(|check| check.expected);
+        if answer.passes(expected) && answer != BAD_REQUEST {
+            self.has_passed = true;
             self.streak = None;
             return;
         }
@@ -188,11 +194,11 @@ impl PathHistory {
     }
 
     fn fault(&self) -> Option<PathFault> {
-        let PathCheck { path, usage, listener } = self.check.as_ref()?;
+        let PathCheck { path, usage, listener, expected } = self.check.as_ref()?;
         let streak = self.streak.filter(|streak| streak.is_confirmed)?;
 
         // A route that has never worked may be misread, and such a port may be closed on purpose.
-        let has_worked = self.expected.is_some();
+        let has_worked = expected.is_some() || (path.route.is_none() && self.has_passed);
         if !has_worked && (path.route.is_some() || *usage == PathUse::Optional) {
             return None;
         }
@@ -256,7 +262,9 @@ mod tests {
             Some(ProxyRoute { proxy: ReverseProxy::Other, is_https: false, host, path });
         let fails = |statuses: [u16; 4]| {
             let outcomes = statuses.map(|status| PathOutcome::Answer(ProbeAnswer::Status(status)));
-            fault_after(&check, &outcomes).is_some()
+            // The tracker sees only what follows a restart.
+            let expected = outcomes[0].proves_route().then_some(AnswerKind::Page);
+            fault_after(&PathCheck { expected, ..check.clone() }, &outcomes[1..]).is_some()
         };
 
         assert!(fails([200, 404, 404, 404]));
@@ -268,7 +276,7 @@ mod tests {
     fn port(usage: PathUse) -> PathCheck {
         let address = ([10, 0, 0, 2], 8_080).into();
         let path = ClientPath { agent: Name::new("wiki").unwrap(), address, route: None };
-        PathCheck { path, usage, listener: PathListener::Gateway }
+        PathCheck { path, usage, listener: PathListener::Gateway, expected: None }
     }
 
     fn fault_after(check: &PathCheck, outcomes: &[PathOutcome]) -> Option<PathFault> {

@@ -19,7 +19,7 @@ use super::proxy_labels::DeclaredRoute;
 use crate::{
     node::{Node, service_addresses::FIRST_UNPRIVILEGED_PORT},
     records::{ClientPath, PeerState, ProxyRoute, ReverseProxy},
-    supervision::{Update, data_record, sites, summary_of},
+    supervision::{Update, data_record, has_route_worked, sites, summary_of},
 };
 
 /// Most members that are asked. The second one rules out a fault of the first.
@@ -40,6 +40,9 @@ pub struct PathCheck {
     pub path: ClientPath,
     pub usage: PathUse,
     pub listener: PathListener,
+    /// Kind of answer that the route must give; `None` for a port, and for a route that has never
+    /// worked.
+    pub expected: Option<AnswerKind>,
 }
 
 /// Importance of a path for the clients of its agent.
@@ -195,6 +198,7 @@ impl Node {
                 path: agent.path((ip, port.number).into(), None),
                 usage,
                 listener,
+                expected: None,
             });
         }
         checks
@@ -280,7 +284,8 @@ impl Node {
         let probe = agent.probe_of(port)?;
 
         let (ip, usage) = self.cluster_address_here(own_ip)?;
-        let check = |route, listener| PathCheck {
+        let check = |route: Option<ProxyRoute>, listener| PathCheck {
+            expected: route.as_ref().and_then(|route| self.expected_at(route, spec, probe)),
             path: agent.path((ip, Port::WEB_HTTPS).into(), route),
             usage,
             listener,
@@ -307,7 +312,9 @@ impl Node {
         let mut checks = Vec::new();
         for (service, declared) in agent.declared_routes() {
             let mut probes = agent.probes.iter().filter(|probe| probe.target.name == service);
-            let Some(path) = probes.find_map(|probe| probe.path.as_deref()) else {
+            let Some((probe, path)) =
+                probes.find_map(|probe| Some((*probe, probe.path.as_deref()?)))
+            else {
                 continue;
             };
 
@@ -326,10 +333,28 @@ impl Node {
                 host: declared.host.to_owned(),
                 path: path.to_owned(),
             };
+            let expected = self.expected_at(&route, agent.spec, probe);
             let path = agent.path(address, Some(route));
-            checks.push(PathCheck { path, usage: PathUse::Main, listener: PathListener::Agent });
+            checks.push(PathCheck {
+                path,
+                usage: PathUse::Main,
+                listener: PathListener::Agent,
+                expected,
+            });
         }
         checks
+    }
+
+    /// Returns the standard for a route. It may answer 404 only if the service behind it does.
+    fn expected_at(
+        &self,
+        route: &ProxyRoute,
+        spec: &AgentSpec,
+        probe: &ProbeStatus,
+    ) -> Option<AnswerKind> {
+        let missing_page = probe.expected.filter(|kind| *kind == AnswerKind::NoPage);
+        has_route_worked(&self.gossip, spec, route)
+            .then_some(missing_page.unwrap_or(AnswerKind::Page))
     }
 
     /// Locates the proxy of a service that runs on `host`. A stopped or unknown proxy is expected there.

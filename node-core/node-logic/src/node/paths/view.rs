@@ -135,12 +135,11 @@ impl Node {
             return format!("{culprit} on {computer} blocks {}", fault.path.address);
         };
 
-        let scheme = if route.is_https { "https" } else { "http" };
         let answer = match fault.answer {
             ProbeAnswer::Closed => ProbeAnswer::Silence,
             answer => answer,
         };
-        format!("the address {scheme}://{}{} {answer}", route.host, route.path)
+        format!("the address {} {answer}", route.url())
     }
 
     fn firewall_problem(&self, node: NodeId, faults: &[&PathFault]) -> ProblemView {

@@ -17,6 +17,7 @@ use super::{
 use crate::{
     node::{AgentHealth, Input, PathCheck, PathUse, Sighting},
     records::{PathFault, PathReport},
+    supervision::has_route_worked,
 };
 
 const OWN_IP: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
@@ -85,6 +86,26 @@ fn dead_proxy_is_one_problem_for_all_its_apps() {
 
     let texts: Vec<_> = node.node.path_problems().into_iter().map(|it| it.text).collect();
     assert_eq!(texts, ["blog and wiki can't be reached through edge"]);
+}
+
+#[test]
+fn route_that_has_worked_is_remembered_after_a_restart() {
+    let mut node = TestNode::start();
+    let mut spec = stack("wiki", 8_080);
+    let Runtime::Project(project) = &mut spec.runtime else {
+        panic!("{spec:?}")
+    };
+    let service = project.services.get_mut("app").unwrap();
+    service.env.insert("VIRTUAL_HOST".to_owned(), "wiki.lan".to_owned());
+    serve(&mut node, &spec, AnswerKind::Page);
+    let check = checks(&node).pop().unwrap();
+    assert_eq!(check.expected, None);
+
+    node.input(Input::RouteWorked(Box::new(check.path.clone())));
+    node.run_for_ms(2_000);
+
+    assert_eq!(checks(&node).pop().unwrap().expected, Some(AnswerKind::Page));
+    assert!(has_route_worked(&node.restart().node.gossip, &spec, &check.path.route.unwrap()));
 }
 
 /// Runs a stack at home, with a direct probe that passes.
