@@ -336,6 +336,15 @@ impl Gateway {
         origins
     }
 
+    /// Returns `true` if an empty connection reaches the web port that is forwarded at `number`.
+    pub(crate) async fn reaches(&self, agent: &Name, number: u16, limit: Duration) -> bool {
+        let port = match self.entrance.stack_port(agent, AgentPort::Tcp(number)) {
+            Some(port) if !port.is_http => AgentPort::Tcp(number),
+            _ => AgentPort::Http,
+        };
+        self.connect(agent, port, Instant::now() + limit).await.is_ok()
+    }
+
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an
     /// agent that is moving or restarting.
     async fn connect(

@@ -2,7 +2,7 @@
 //!
 //! [`Node::path_plan`] chooses the paths. A port gets an empty
 //! connection from another member, because a firewall lets this computer's own connections pass. A
-//! route of a reverse proxy gets a `GET` from here.
+//! route of a reverse proxy gets a `GET` from here, and so does a web port that the gateway forwards.
 
 mod ports;
 mod routes;
@@ -36,30 +36,29 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc, gateway: Gateway) {
     let requests = base.requests.clone();
     rpc.register(move |from, query: ConnectQuery| query.answer(from, requests.clone()));
 
-    let rpc = rpc.clone();
-    base.supervise("checks of paths", move |base| run(base, rpc.clone(), gateway.clone()));
+    base.supervise("checks of paths", move |base| run(base, gateway.clone()));
 }
 
 /// Checks the paths and reports each change, until the node stops.
-async fn run(base: Base, rpc: NodeRpc, gateway: Gateway) {
+async fn run(base: Base, gateway: Gateway) {
     let clock = Clock::start();
     let mut tracker = PathTracker::default();
 
     loop {
         sleep(ROUND_INTERVAL).await;
         let own_ips = covey_net::ipv4_addresses();
-        let gateway = gateway.clone();
+        let listeners = gateway.clone();
         let lookup = base.requests.read(move |node| {
             let plan = node
                 .path_plan(&own_ips)
-                .map(|plan| mark_taken_ports(plan, node, &gateway));
+                .map(|plan| mark_taken_ports(plan, node, &listeners));
             (plan, node.path_report(node.id()).cloned().unwrap_or_default())
         });
         let Ok((plan, published)) = lookup.await else { return };
 
         let is_alone = plan.as_ref().is_some_and(|plan| plan.probers == [base.id]);
         match plan {
-            Some(plan) => check_due_paths(&mut tracker, plan, &base, &rpc, clock.now()).await,
+            Some(plan) => check_due_paths(&mut tracker, plan, &base, &gateway, clock.now()).await,
             None => tracker.interrupt(),
         }
 
@@ -96,7 +95,7 @@ fn mark_taken_ports(mut plan: PathPlan, node: &Node, gateway: &Gateway) -> PathP
 
         // A port that cannot be bound has a problem of its own, and may concern another address.
         check.listener = PathListener::Foreign;
-        is_left_to_container && check.usage == PathUse::Floating
+        is_left_to_container && check.usage == PathUse::Floating && check.path.route.is_none()
     });
     plan
 }
@@ -105,7 +104,7 @@ async fn check_due_paths(
     tracker: &mut PathTracker,
     plan: PathPlan,
     base: &Base,
-    rpc: &NodeRpc,
+    gateway: &Gateway,
     now: Now,
 ) {
     let due = tracker.plan(now, plan.checks);
@@ -114,10 +113,12 @@ async fn check_due_paths(
 
     let requests: Vec<_> = by_route
         .iter()
-        .map(|check| routes::check(&check.path, tracker.was_refused(&check.path)))
+        .map(|check| routes::check(gateway, &check.path, tracker.was_refused(&check.path)))
         .collect();
-    let (mut outcomes, port_outcomes) =
-        tokio::join!(join_all(requests), Box::pin(ports::check(rpc, &plan.probers, &by_port)));
+    let (mut outcomes, port_outcomes) = tokio::join!(
+        join_all(requests),
+        Box::pin(ports::check(gateway.rpc(), &plan.probers, &by_port))
+    );
     outcomes.extend(port_outcomes);
 
     for (check, outcome) in by_route.iter().chain(&by_port).zip(outcomes) {

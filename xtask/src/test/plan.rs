@@ -64,6 +64,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "cluster::workflows::",
     ],
     variants: &[
+        "::address::firewall::variants::",
         "::address::network::variants::",
         "::address::stack::variants::",
         "::address::takeover::variants::",

@@ -44,6 +44,7 @@ pub struct ProxyRoute {
     pub proxy: ReverseProxy,
     pub is_https: bool,
     pub host: String,
+    /// Path of the request; empty if the check must send none.
     pub path: String,
 }
 
@@ -63,6 +64,8 @@ pub enum ReverseProxy {
     Stack(Name),
     /// A proxy that Covey does not run, or does not recognize.
     Other,
+    /// The gateway, at a port that it forwards to another computer.
+    Gateway,
 }
 
 /// Path that keeps failing.

@@ -12,7 +12,11 @@ use covey_net::Tunnel;
 use covey_node_logic::outbox::Route;
 use covey_os::task::TaskSet;
 use covey_runner::Host;
-use covey_types::{Epoch, Name, agent::PortProtocol, certificate::Role};
+use covey_types::{
+    Epoch, Name,
+    agent::{PortProtocol, probe::is_web_port},
+    certificate::Role,
+};
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -199,7 +203,9 @@ async fn connect_local(
 
     let (host, agent) = (host.clone(), agent.clone());
     let mark_served = move || host.mark_served(&agent, epoch);
-    let stream: Tunnel = if protocol.is_http() {
+    let gets_probes =
+        protocol.is_http() || matches!(port, AgentPort::Tcp(number) if is_web_port(number));
+    let stream: Tunnel = if gets_probes {
         Box::new(FirstClient::new(stream, mark_served))
     } else {
         mark_served();

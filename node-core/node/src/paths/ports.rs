@@ -165,7 +165,7 @@ fn compare(
     };
     match (listener, remote, local) {
         (_, Listening, _) | (PathListener::Unopened, Closed, _) => PathOutcome::Answer(Listening),
-        (PathListener::Agent, Silence, Some(Silence)) => PathOutcome::SilentEverywhere,
+        (PathListener::Agent, Silence, Some(Silence)) => PathOutcome::Ambiguous,
         (PathListener::Unopened, ..) | (_, _, Some(Listening | Silence)) => {
             PathOutcome::Answer(remote)
         }

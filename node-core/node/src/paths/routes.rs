@@ -1,8 +1,8 @@
-//! Requests to a reverse proxy on this computer, with the host name of an agent.
+//! Requests to a reverse proxy or a forwarded port on this computer.
 
 use std::{io, net::SocketAddr, sync::Arc};
 
-use covey_node_logic::records::ClientPath;
+use covey_node_logic::records::{ClientPath, ReverseProxy};
 use covey_runner::probe::get;
 use covey_types::agent::probe::{ProbeAnswer, TIMEOUT};
 use rustls::{
@@ -14,7 +14,7 @@ use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 
 use super::tracker::PathOutcome;
-use crate::https::crypto_provider;
+use crate::{gateway::Gateway, https::crypto_provider};
 
 /// Accepts every server. Proxies at home often sign their own certificates, and a probe neither
 /// carries a secret nor leaves this computer.
@@ -23,12 +23,20 @@ struct AnyCertificate;
 
 /// Requests the route of `path`. After a refusal it only connects, because tools such as fail2ban
 /// count the refusals in a proxy's log.
-pub(super) async fn check(path: &ClientPath, was_refused: bool) -> PathOutcome {
+pub(super) async fn check(gateway: &Gateway, path: &ClientPath, was_refused: bool) -> PathOutcome {
     let Some(route) = &path.route else {
         return PathOutcome::Unknown;
     };
 
-    let answer = if was_refused {
+    let is_forwarded = route.proxy == ReverseProxy::Gateway;
+    let answer = if is_forwarded && (was_refused || route.path.is_empty()) {
+        let is_reached = Box::pin(gateway.reaches(&path.agent, path.address.port(), TIMEOUT)).await;
+        if is_reached {
+            ProbeAnswer::Listening
+        } else {
+            ProbeAnswer::Silence
+        }
+    } else if was_refused {
         match timeout(TIMEOUT, TcpStream::connect(path.address)).await {
             Ok(Ok(_stream)) => ProbeAnswer::Listening,
             Ok(Err(_)) | Err(_) => ProbeAnswer::Closed,
@@ -38,7 +46,23 @@ pub(super) async fn check(path: &ClientPath, was_refused: bool) -> PathOutcome {
     } else {
         get(TcpStream::connect(path.address), &route.host, &route.path).await
     };
-    PathOutcome::Answer(answer)
+
+    if is_forwarded {
+        judge_forwarding(answer)
+    } else {
+        PathOutcome::Answer(answer)
+    }
+}
+
+/// Lets every answer pass that can only be the agent's. A refusal is kept, to end the requests.
+fn judge_forwarding(answer: ProbeAnswer) -> PathOutcome {
+    match answer {
+        ProbeAnswer::Status(502..=504) | ProbeAnswer::Closed | ProbeAnswer::Silence => {
+            PathOutcome::Ambiguous
+        }
+        ProbeAnswer::Status(401 | 403) | ProbeAnswer::CountedLogin => PathOutcome::Answer(answer),
+        _ => PathOutcome::Answer(ProbeAnswer::Listening),
+    }
 }
 
 async fn connect_tls(address: SocketAddr, host: String) -> io::Result<TlsStream<TcpStream>> {

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_node_logic::{
     node::{PathCheck, PathListener, PathUse},
-    records::{ClientPath, PathFault, PathReport},
+    records::{ClientPath, PathFault, PathReport, ReverseProxy},
 };
 use covey_types::{
     agent::probe::{AnswerKind, FAILURES, INTERVAL, ProbeAnswer},
@@ -31,8 +31,8 @@ const RETENTION: Duration = Duration::from_hours(7 * 24);
 pub(super) enum PathOutcome {
     /// A client gets this answer.
     Answer(ProbeAnswer),
-    /// The agent's port is silent on its own computer too: blocked for all, or its backlog is full.
-    SilentEverywhere,
+    /// The path fails as it would if the agent had just broken, which its direct probe will tell.
+    Ambiguous,
     /// Nothing listens at the address, so no firewall is to blame.
     NotOffered,
     /// No computer could make the check.
@@ -140,7 +140,7 @@ impl PathHistory {
     fn record(&mut self, now: Now, outcome: PathOutcome) {
         let (answer, patience) = match outcome {
             PathOutcome::Answer(answer) => (answer, Duration::ZERO),
-            PathOutcome::SilentEverywhere => (ProbeAnswer::Silence, HANG_DETECTION_TIME),
+            PathOutcome::Ambiguous => (ProbeAnswer::Silence, HANG_DETECTION_TIME),
             PathOutcome::NotOffered => {
                 self.streak = None;
                 return self.interrupt();
@@ -180,9 +180,9 @@ impl PathHistory {
         let is_suspect = self.streak.is_some_and(|streak| !streak.is_confirmed);
         let has_fault = self.fault().is_some();
 
-        match path.route {
+        match &path.route {
             Some(_) if is_suspect => RETRY_INTERVAL,
-            Some(_) if has_fault => INTERVAL,
+            Some(route) if has_fault || route.proxy == ReverseProxy::Gateway => INTERVAL,
             Some(_) if self.streak.is_some_and(|it| it.answer == BAD_REQUEST) => {
                 BAD_REQUEST_INTERVAL
             }
@@ -216,7 +216,7 @@ impl PathHistory {
 
 #[cfg(test)]
 mod tests {
-    use covey_node_logic::records::{ProxyRoute, ReverseProxy};
+    use covey_node_logic::records::ProxyRoute;
     use covey_types::{Name, Wall};
 
     use super::*;
@@ -271,6 +271,30 @@ mod tests {
         assert!(fails([200, 400, 400, 400]));
         assert!(!fails([200, 200, 502, 502]));
         assert!(!fails([404, 502, 502, 502]));
+    }
+
+    #[test]
+    fn port_that_relays_nothing_fails_after_the_direct_probe_would() {
+        let mut check =
+            PathCheck { expected: Some(AnswerKind::Listener), ..port(PathUse::Floating) };
+        let (host, path) = ("localhost".to_owned(), "/".to_owned());
+        check.path.route =
+            Some(ProxyRoute { proxy: ReverseProxy::Gateway, is_https: false, host, path });
+        let mut tracker = PathTracker::default();
+
+        let outage_at = (0..180).find(|second| {
+            let now = Now { at: Instant::default() + Duration::from_secs(*second), wall: Wall(0) };
+            for due in tracker.plan(now, vec![check.clone()]) {
+                tracker.record(
+                    now,
+                    &due.path,
+                    if *second == 0 { OPEN } else { PathOutcome::Ambiguous },
+                );
+            }
+            tracker.report().faults.iter().any(|fault| fault.is_outage)
+        });
+
+        assert_eq!(outage_at, Some((INTERVAL + HANG_DETECTION_TIME).as_secs()));
     }
 
     fn port(usage: PathUse) -> PathCheck {

@@ -9,7 +9,7 @@ use covey_types::{
     address::AddressUse,
     agent::{
         AgentPhase, AgentSpec, Port, PortReach, ServiceNetwork,
-        probe::{AnswerKind, ProbeState, ProbeStatus, ProbeTarget},
+        probe::{AnswerKind, ProbeState, ProbeStatus, ProbeTarget, is_web_port},
     },
     ids::NodeId,
     network::NetworkId,
@@ -80,11 +80,13 @@ struct ServingAgent<'a> {
 
 /// Port number that devices may use.
 #[derive(Clone, Copy)]
-struct OpenPort {
+struct OpenPort<'a> {
     number: u16,
     is_web: bool,
     /// `true` if other computers forward this number too.
     is_forwarded: bool,
+    /// `None` if only a probe has found the port.
+    declared: Option<&'a Port>,
 }
 
 impl Node {
@@ -194,18 +196,60 @@ impl Node {
                 (ip, PathUse::Main) if index > 0 => (ip, PathUse::Optional),
                 best => best,
             };
-            checks.push(PathCheck {
-                path: agent.path((ip, port.number).into(), None),
-                usage,
-                listener,
-                expected: None,
-            });
+            let path = agent.path((ip, port.number).into(), None);
+            let check = PathCheck { path, usage, listener, expected: None };
+            checks.extend(self.forwarding_check(agent, port, &check));
+            checks.push(check);
         }
         checks
     }
 
+    /// Plans the check that the gateway relays a web port. The check `open` ends at its listener.
+    fn forwarding_check(
+        &self,
+        agent: &ServingAgent<'_>,
+        port: OpenPort<'_>,
+        open: &PathCheck,
+    ) -> Option<PathCheck> {
+        let declared = port.declared.filter(|_| port.is_web && agent.host != self.me)?;
+        let probe = agent
+            .probe_of(declared)
+            .filter(|probe| probe.state == ProbeState::Up)?;
+
+        // At other ports, the host takes every connection for a client.
+        let is_harmless = declared.protocol.is_http() || is_web_port(port.number);
+        let is_blocked = self
+            .path_report(self.me)
+            .is_some_and(|report| report.faults.iter().any(|fault| fault.path == open.path));
+        if !is_harmless || is_blocked {
+            return None;
+        }
+
+        // Requests add to the direct probes, so only one computer sends them. Servers that count
+        // refusals get none, nor do those that declare long requests.
+        let may_request = open.usage == PathUse::Floating
+            && port.is_forwarded
+            && probe.expected != Some(AnswerKind::Refusal)
+            && declared.health.timeout_ms.is_none();
+        let route = ProxyRoute {
+            proxy: ReverseProxy::Gateway,
+            is_https: false,
+            host: format!("localhost:{}", port.number),
+            path: probe.path.clone().filter(|_| may_request).unwrap_or_default(),
+        };
+
+        // A service in its computer's network may listen only on loopback, which is not forwarded.
+        let must_work = agent.spec.host_network_number(declared).is_none()
+            || has_route_worked(&self.gossip, agent.spec, &route);
+        Some(PathCheck {
+            path: agent.path(open.path.address, Some(route)),
+            expected: must_work.then_some(AnswerKind::Listener),
+            ..*open
+        })
+    }
+
     /// Returns `None` if this computer does not offer the port, or a connection could do harm.
-    fn listener_at(&self, agent: &ServingAgent<'_>, port: OpenPort) -> Option<PathListener> {
+    fn listener_at(&self, agent: &ServingAgent<'_>, port: OpenPort<'_>) -> Option<PathListener> {
         let entrance = self.supervision.entrance();
         let name = &agent.spec.name;
         let is_host = agent.host == self.me;
@@ -232,7 +276,7 @@ impl Node {
     fn address_of_port(
         &self,
         agent: &ServingAgent<'_>,
-        port: OpenPort,
+        port: OpenPort<'_>,
         own_ip: Ipv4Addr,
     ) -> (Ipv4Addr, PathUse) {
         let spec = agent.spec;
@@ -403,7 +447,7 @@ impl ServingAgent<'_> {
     }
 
     /// Returns the ports that are meant for the whole network, the web ports first.
-    fn open_ports(&self) -> Vec<OpenPort> {
+    fn open_ports(&self) -> Vec<OpenPort<'_>> {
         let mut ports = Vec::new();
         for port in self.spec.ports.iter().filter(|port| port.reach == PortReach::Lan) {
             let Some(probe) = self.probe_of(port) else { continue };
@@ -417,6 +461,7 @@ impl ServingAgent<'_> {
                 is_web: probe.expected > Some(AnswerKind::Listener)
                     || fixed == Some(Port::WEB_HTTPS),
                 is_forwarded: fixed.is_some_and(|number| number >= FIRST_UNPRIVILEGED_PORT),
+                declared: Some(port),
             });
         }
 
@@ -434,7 +479,7 @@ impl ServingAgent<'_> {
                 && let Some(number) = probe.target.port
                 && ports.iter().all(|port| port.number != number)
             {
-                ports.push(OpenPort { number, is_web: true, is_forwarded: false });
+                ports.push(OpenPort { number, is_web: true, is_forwarded: false, declared: None });
             }
         }
 

@@ -22,7 +22,7 @@ use crate::{
 
 /// Longest time by which an outage is dated back. It exceeds the time that confirms a fault, and
 /// limits the effect of a reporter's wrong clock.
-const MAX_BACKDATING: Duration = Duration::from_secs(100);
+const MAX_BACKDATING: Duration = Duration::from_mins(2);
 
 impl Node {
     /// Iterates over the reports of the online members that may serve agents.
@@ -135,6 +135,10 @@ impl Node {
             return format!("{culprit} on {computer} blocks {}", fault.path.address);
         };
 
+        if route.proxy == ReverseProxy::Gateway {
+            return format!("connections to {} are not forwarded", fault.path.address);
+        }
+
         let answer = match fault.answer {
             ProbeAnswer::Closed => ProbeAnswer::Silence,
             answer => answer,
@@ -191,6 +195,9 @@ impl Node {
             ReverseProxy::Stack(name) => {
                 (Subject::Agent(name.clone()), name.to_string(), Remedy::view_logs(name))
             }
+            ReverseProxy::Gateway => {
+                (Subject::Node(node), computer.clone(), Remedy::view_node(node, &computer))
+            }
             ReverseProxy::Other => (
                 Subject::Node(node),
                 format!("the reverse proxy on {computer}"),
@@ -202,6 +209,9 @@ impl Node {
         let example = faults.first().map(|fault| self.describe_path_fault(node, fault));
         let advice = if *proxy == ReverseProxy::Domain {
             "Check the app's log, and that it accepts this host name and Covey as its proxy."
+        } else if *proxy == ReverseProxy::Gateway {
+            "The app answers on its own computer, so use that computer's address for now. Check \
+             the network between the two, or restart Covey on the one that forwards."
         } else {
             "Check that the proxy runs, and shares a computer and a network with the app."
         };
