@@ -48,6 +48,17 @@ impl ServiceReader<'_> {
             let numbers = (binding.number, binding.target);
             if self.suits_gateway(service, binding) && !served.contains(&numbers) {
                 let port = self.gateway_port(service, binding, entry)?;
+                if service.network == ServiceNetwork::Host && port.reach == PortReach::Lan {
+                    // Compose ignores such an entry, so its author may rely on a firewall.
+                    let note = format!(
+                        "ports: your other computers forward port {0} from your home network, even \
+                         if a firewall on its own computer blocks it; to prevent that, write \
+                         `127.0.0.1:{0}:{0}`",
+                        binding.target
+                    );
+                    self.note_changed(name, &note);
+                }
+
                 let target = Some(binding.target);
                 service.ports.push(PublishedPort { name: port.name.clone(), target });
                 self.parts.ports.push(port);

@@ -46,6 +46,19 @@ fn stack_stays_with_the_networks_and_addresses_of_its_computer() {
 }
 
 #[test]
+fn plan_says_that_a_port_of_the_host_network_is_forwarded() {
+    for (entry, is_forwarded) in [("6379:6379", true), ("127.0.0.1:6379:6379", false)] {
+        let text = format!(
+            "name: shop\nservices: {{ db: {{ image: db, network_mode: host, ports: ['{entry}'] }} }}"
+        );
+
+        let plan = plan_text(Path::new("compose.yaml"), text, &ImportOptions::default()).unwrap();
+
+        assert_eq!(format!("{plan:?}").contains("forward port 6379"), is_forwarded, "{plan:?}");
+    }
+}
+
+#[test]
 fn gateway_gets_no_port_that_the_file_restricts() {
     for (service, rest) in [
         ("ports: ['10.8.0.1:8086:80']", ""),
