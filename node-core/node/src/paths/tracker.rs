@@ -79,8 +79,12 @@ impl PathTracker {
         self.paths.retain(|path, history| {
             if checks.iter().all(|check| check.path != *path) {
                 history.check = None;
-                history.streak = None;
-                history.is_current = false;
+                history.interrupt();
+
+                // One failed direct probe takes a path out of the plan, which does not repair it.
+                if now.at >= history.due + INTERVAL {
+                    history.streak = None;
+                }
             }
             now.at < history.due + RETENTION
         });
@@ -252,6 +256,23 @@ mod tests {
                 .is_stale
         );
         assert_eq!(fault_after(&check, &[SILENT, SILENT, SILENT, unknown, OPEN]), None);
+    }
+
+    #[test]
+    fn fault_needs_no_new_confirmation_after_a_round_without_its_path() {
+        let check = port(PathUse::Floating);
+        let now = Now { at: Instant::default(), wall: Wall(0) };
+        let mut tracker = PathTracker::default();
+        tracker.plan(now, vec![check.clone()]);
+        for _ in 0..FAILURES {
+            tracker.record(now, &check.path, SILENT);
+        }
+
+        tracker.plan(now, Vec::new());
+        tracker.plan(now, vec![check.clone()]);
+        tracker.record(now, &check.path, SILENT);
+
+        assert_eq!(tracker.report().faults.len(), 1);
     }
 
     #[test]
