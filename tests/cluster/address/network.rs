@@ -3,10 +3,12 @@
 use std::net::Ipv4Addr;
 
 use covey_cluster::{
-    Cluster, Lan, Tap, api::ProblemKind, await_eq, await_ok, hold, lan_port, site,
+    Cluster, Lan, Tap,
+    api::{Port, ProblemKind},
+    await_eq, await_ok, hold, lan_port, site,
 };
 
-use super::{ADDRESS, OBSERVATION, SERVICE, assert_holders_stay, cluster_with_client};
+use super::{ADDRESS, OBSERVATION, PORT, SERVICE, assert_holders_stay, cluster_with_client};
 use crate::services::resolve;
 
 /// Host without a node, beside two computers.
@@ -130,9 +132,16 @@ fn address_is_never_advertised_and_never_a_source() {
     }
     assert!(!contains(&at_device, format!("/ip4/{text}").as_bytes()), "mDNS has the address");
 
-    // An IPv4 header ends with the source and the destination.
-    let has_packet =
-        |from: Ipv4Addr, to: Ipv4Addr| contains(&at_peer, &[from.octets(), to.octets()].concat());
+    // An IPv4 header ends with the source and the destination, and the two ports follow it. The peer
+    // checks the ports of the services as a client does, so those packets do not count.
+    let is_service = |port: &[u8]| [PORT, Port::LAN].iter().any(|it| it.to_be_bytes() == port);
+    let has_packet = |from: Ipv4Addr, to: Ipv4Addr| {
+        let addresses = [from.octets(), to.octets()].concat();
+        at_peer
+            .windows(12)
+            .filter_map(|bytes| bytes.strip_prefix(addresses.as_slice()))
+            .any(|ports| !ports.chunks(2).any(is_service))
+    };
     let peer = Lan::address(peer_host);
     assert!(has_packet(Lan::address(holder.host()), peer));
     for (from, to) in [(ADDRESS, peer), (peer, ADDRESS), (ADDRESS, Ipv4Addr::new(224, 0, 0, 251))] {
