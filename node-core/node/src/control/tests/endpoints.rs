@@ -87,8 +87,8 @@ async fn every_command_responds_alike_over_http_and_pipes() {
         let is_read = (entry.role, entry.tier) == (Role::Observer, ConfirmationLevel::Read)
             && entry.name != "doctor.run";
         let arguments = if is_read { json!({}) } else { json!({ "no_such": 1 }) };
-        // The range of this report ends at the time of the call.
-        let is_timed = entry.name == "agent.availability";
+        // These reports contain times that are computed from the time of the call.
+        let is_timed = matches!(entry.name, "agent.availability" | "agent.calls");
         let comparable = |mut reply: Value| if is_timed { reply["agents"].take() } else { reply };
         let call_locally = async || {
             let response = App::new(&control).call(entry.name, arguments.clone()).await;
