@@ -6,7 +6,7 @@
 
 use std::{env, fs, path::Path, thread, time::Duration};
 
-use covey_cluster::{Cluster, CpuShare, Delay, Node, api::NodeId, eventually};
+use covey_cluster::{Cluster, CpuShare, Delay, Node, api::NodeId, eventually, site};
 
 const DEFAULT_CPU_PERCENT: u32 = 20;
 const TIMEOUT: Duration = Duration::from_mins(4);
@@ -64,6 +64,20 @@ fn nodes_saturated_by_a_map_keep_one_leader_and_run_their_schedules() {
     });
 
     assert_eq!(leadership(&cluster), before);
+}
+
+/// A copy that fills a slow link delays everything else on it like this.
+#[test]
+fn service_is_reached_through_a_computer_with_slow_round_trips() {
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let [host, gateway] = [&cluster.nodes[0], &cluster.nodes[1]];
+    cluster.start(site("wiki").on(host));
+    host.await_page("wiki");
+
+    // A tunnel takes two round trips to open, and so more than the first attempt waits.
+    let _delay = Delay::on(&cluster.lan, gateway.host(), Duration::from_millis(600));
+
+    assert_eq!(gateway.await_page("wiki"), host.id().to_string());
 }
 
 /// Creates a CPU share for each of three nodes; `None` if control groups are not available.

@@ -357,15 +357,24 @@ impl Gateway {
             return Err(AgentCallError::Refused.into());
         }
 
+        let start = Instant::now();
         loop {
             let mut last_failure = None;
             for instance in self.unreserved_instances(agent, port).await? {
                 let route = instance.route;
                 let in_flight = self.connections.begin(&instance.name);
+
+                // Each attempt may take as long as all earlier ones. With a fixed timeout, none
+                // would succeed while a large snapshot fills a slow link.
+                let patience = start
+                    .elapsed()
+                    .min(deadline.saturating_duration_since(Instant::now()));
+
                 // Give up on this instance if its node falls silent while another one can answer.
                 let opened = tokio::select! {
                     biased;
-                    opened = self.open(&instance.name, port, route) => opened,
+                    opened = self.open(&instance.name, port, route, patience) => opened,
+                    () = self.wait_for_route_loss(&instance) => Err(ConnectFailure::NotConnected),
                     () = wait_for_detour(self.rpc.routes(), agent, route.node) => {
                         Err(ConnectFailure::NotConnected)
                     }

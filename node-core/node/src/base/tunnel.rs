@@ -37,7 +37,8 @@ pub struct Tunnels {
 type TunnelHandler = dyn Fn(NodeId, &[u8], Tunnel) -> Option<BoxFuture<'static, ()>> + Send + Sync;
 
 /// Timeout for the first message. The opening member writes it at once, so it takes one round trip.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// That can be seconds while a snapshot fills a slow link.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Tunnels {
     /// Registers the handler for tunnels whose first message is an `R`. The handler also receives

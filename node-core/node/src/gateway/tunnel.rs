@@ -75,15 +75,21 @@ impl Gateway {
         agent: &'a Name,
         route: Route,
     ) -> BoxFuture<'a, Option<Tunnel>> {
-        Box::pin(async move { self.open(agent, AgentPort::Models, route).await.ok() })
+        Box::pin(async move {
+            self.open(agent, AgentPort::Models, route, RESPONSE_TIMEOUT)
+                .await
+                .ok()
+        })
     }
 
-    /// Makes one attempt to connect to an instance.
+    /// Makes one attempt to connect to an instance. Waits `patience` for another node, but at
+    /// least [`RESPONSE_TIMEOUT`].
     pub(super) async fn open(
         &self,
         agent: &Name,
         port: AgentPort,
         route: Route,
+        patience: Duration,
     ) -> Result<Tunnel, ConnectFailure> {
         if route.node == self.net.node() {
             return match connect_local(&self.host, &self.tasks, agent, route.epoch, port).await {
@@ -101,7 +107,8 @@ impl Gateway {
             let response = read(&mut tunnel).await.ok()?;
             Some((tunnel, response))
         };
-        let Ok(Some((tunnel, answer))) = timeout(RESPONSE_TIMEOUT, handshake).await else {
+        let Ok(Some((tunnel, answer))) = timeout(patience.max(RESPONSE_TIMEOUT), handshake).await
+        else {
             return Err(ConnectFailure::NotConnected);
         };
 
