@@ -118,9 +118,11 @@ test("update that fails the chosen probe waits, and goes back on request", async
     await go(page, "#/agents/shop");
     await expect(probes).toContainText(/Up: .*\/cart/);
     await expect.poll(readState).toBe("current");
+    await waitUntilRecorded(node, "shop");
 
     await node.covey("agent", "set", "shop", "--env", "PAGE=typo", "--wait=0s");
     await expect(main).toContainText("The update of shop is waiting");
+    await expect(probes).toContainText(/Starting: .*404/);
     await expectAccessible(page, "waiting update");
     await press("Keep waiting");
     await expect(main).toContainText(/in (29|30).min/);
