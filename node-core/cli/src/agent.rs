@@ -65,10 +65,6 @@ const START_MARGIN: Duration = Duration::from_secs(20);
 /// Margin per further replica, because replicas that start together share the CPUs.
 const REPLICA_MARGIN: Duration = Duration::from_secs(1);
 
-/// Time for which a program without a readiness check must run before its start counts as a
-/// success. supervisord calls this `startsecs`.
-pub(super) const MIN_UPTIME: Duration = Duration::from_secs(1);
-
 /// Executes a subcommand of `covey agent`.
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {
     match verb {
@@ -606,9 +602,9 @@ fn lacks_readiness_check(spec: &AgentSpec) -> bool {
     (is_program || is_single_container) && !can_signal_readiness
 }
 
-/// Fails if an agent that has begun to run crashes within [`MIN_UPTIME`].
+/// Fails if an agent that has begun to run crashes within [`moves::MIN_UPTIME`].
 async fn check_stays_up(client: &Client, initial_view: &AgentView) -> CliResult<()> {
-    tokio::time::sleep(MIN_UPTIME).await;
+    tokio::time::sleep(moves::MIN_UPTIME).await;
 
     let agents = client.request(&ListAgents {}).await?;
     if let Some(agent) = agents.iter().find(|agent| agent.id == initial_view.id)

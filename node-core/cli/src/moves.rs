@@ -18,7 +18,6 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     CliError, CliResult,
-    agent::MIN_UPTIME,
     args::{DrainArgs, MoveArgs},
     client::{self, Client},
     find_node,
@@ -34,6 +33,9 @@ const HAND_OVER_FAILURE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time that the command waits beyond the deadline of a drain, for the stopped agents to start
 /// elsewhere.
 const DRAIN_MARGIN: Duration = Duration::from_mins(2);
+/// Time for which a program without a readiness check must run before its start counts as a
+/// success. supervisord calls this `startsecs`.
+pub(super) const MIN_UPTIME: Duration = Duration::from_secs(1);
 
 /// State of the cluster during a move.
 #[derive(Debug, Default)]
