@@ -9,9 +9,9 @@ import { setUpPanel } from "./support/harness.mjs";
 const { replay } = setUpPanel();
 
 test("late start of an agent leaves another page and a new form alone", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
+  await replay("three", {}, async ({ page, node, server, go }) => {
     node.stub("agent.start");
-    const release = await holdBack(page, "agent.start");
+    const release = server.holdBack("agent.start");
     const dialog = page.getByRole("dialog");
     await fillAgentForm(page, "first");
     await press(dialog, "Start first");
@@ -31,9 +31,9 @@ test("late error of a closed form becomes a notice", async () => {
   await replay(
     "three",
     { expected: /status of 409/ },
-    async ({ page, node }) => {
+    async ({ page, node, server }) => {
       node.reject("agent.start", { code: "unavailable" });
-      const release = await holdBack(page, "agent.start");
+      const release = server.holdBack("agent.start");
       await fillAgentForm(page, "first");
       await press(page, "Start first");
       await press(page, "Close");
@@ -48,10 +48,10 @@ test("late error of a closed form becomes a notice", async () => {
 });
 
 test("late start of an auction does not close the same dialog, opened again", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
+  await replay("three", {}, async ({ page, node, server, go }) => {
     const [{ auction }] = node.replyTo("auction.list");
     node.stub("auction.create", { auction });
-    const release = await holdBack(page, "auction.create");
+    const release = server.holdBack("auction.create");
     await go("#/auctions?view=ledger&do=start");
     await fill(page, "What do you sell?", "a chair");
     await press(page, "Start auction");
@@ -68,9 +68,9 @@ test("late start of an auction does not close the same dialog, opened again", as
 });
 
 test("late transfer keeps the amount that was typed meanwhile", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
+  await replay("three", {}, async ({ page, node, server, go }) => {
     node.stub("ledger.transfer");
-    const release = await holdBack(page, "ledger.transfer");
+    const release = server.holdBack("ledger.transfer");
     const amount = page.getByLabel("Amount", { exact: true });
     await go("#/auctions?view=ledger");
     await page.getByLabel("Account", { exact: true }).fill("agent/planner-3");
@@ -87,9 +87,9 @@ test("late transfer keeps the amount that was typed meanwhile", async () => {
 });
 
 test("Enter in the palette opens a result that arrives afterwards", async () => {
-  await replay("three", {}, async ({ page, node }) => {
+  await replay("three", {}, async ({ page, node, server }) => {
     const [{ lot }] = node.replyTo("auction.list");
-    const release = await holdBack(page, "secret.list");
+    const release = server.holdBack("secret.list");
     await page.keyboard.press("Control+k");
     await page.keyboard.type(`$${lot}`);
     await page.getByText("Searching…").waitFor();
@@ -100,17 +100,6 @@ test("Enter in the palette opens a result that arrives afterwards", async () => 
     await expect(page).toHaveURL(/#\/auctions\/\d+$/);
   });
 });
-
-/** Delays the requests of `command` until the returned function is called. */
-async function holdBack(page, command) {
-  let release;
-  const released = new Promise((resolve) => (release = resolve));
-  await page.route(`**/api/command/${command}`, async (route) => {
-    await released;
-    await route.continue();
-  });
-  return release;
-}
 
 async function fillAgentForm(page, name) {
   await page.keyboard.press("n");

@@ -21,6 +21,8 @@ const CONTENT_TYPES = {
 const FRAME_MS = 100;
 
 export async function serve(node, { port = 0, token = "test-token" } = {}) {
+  /** Promises for which requests wait, by the name of their command. */
+  const holds = new Map();
   const server = createServer((request, response) => {
     const url = new URL(request.url, "http://localhost");
     if (url.pathname.startsWith("/api/command/"))
@@ -53,6 +55,7 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
     }
     let text = "";
     for await (const chunk of request) text += chunk;
+    await holds.get(name);
     const { reply, error } = node.call(name, JSON.parse(text || "{}"));
     return error ? respond(409, { error }) : respond(200, reply);
   }
@@ -188,6 +191,12 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
   return {
     origin,
     url: `${origin}/#token=${token}`,
+    /** Delays the requests of `command` until the returned function is called. */
+    holdBack(command) {
+      let release;
+      holds.set(command, new Promise((resolve) => (release = resolve)));
+      return release;
+    },
     /** Drops every panel, as a node that is killed does, and accepts none until `restart`. */
     drop() {
       isDown = true;
