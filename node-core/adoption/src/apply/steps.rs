@@ -321,7 +321,7 @@ async fn restart_on_granted_folders(
         return Ok(());
     }
 
-    execute(control, Command::RestartAgent { name: name.clone() }).await?;
+    step::restart_agent(control, name.clone()).await?;
     await_instances(control, planned, &views.agents).await
 }
 

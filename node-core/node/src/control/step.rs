@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 
 use super::{
     AddSchedule, ApiError, ApiResult, Control, MoveAgent, NewTaskRequest, RemoveAgent,
-    RemoveSchedule, ScheduledWork, SetAddress, StartAgent, address, agent, schedule,
+    RemoveSchedule, RestartAgent, ScheduledWork, SetAddress, StartAgent, address, agent, schedule,
 };
 use crate::preflight::PreflightQuery;
 
@@ -31,6 +31,11 @@ pub fn start_agent(control: &Control, spec: AgentSpec, pin: Option<NodeId>) -> S
 /// Moves an agent, unless that endangers its data.
 pub fn move_agent(control: &Control, name: Name, to: Option<NodeId>) -> StepFuture<'_> {
     step(agent::relocate(control, MoveAgent { name, to, force: false }))
+}
+
+/// Restarts an agent, unless it could not start again.
+pub fn restart_agent(control: &Control, name: Name) -> StepFuture<'_> {
+    step(agent::restart(control, RestartAgent { name }))
 }
 
 /// Fails if an update to `spec` would stop an agent that cannot start again. `pin` is the preferred
