@@ -84,6 +84,18 @@ services:
 "#;
 
     #[test]
+    fn service_that_its_first_client_breaks_is_down() {
+        let Some(cluster) = Cluster::new(1, 0) else { return };
+        let node = cluster.first();
+        cluster.serve(site(AGENT));
+
+        let head = "GET /break/500 HTTP/1.1\r\nConnection: close\r\n";
+        Address::of(node, AGENT).exchange(head, read_to_end).unwrap();
+
+        await_probes(node, &["Down: the port web answers with status 500"]);
+    }
+
+    #[test]
     fn hang_missing_page_and_closed_ports_of_a_stack_are_found() {
         let Some((home, desk)) = Household::new(EngineKind::Docker) else {
             return;

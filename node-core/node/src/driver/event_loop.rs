@@ -22,7 +22,7 @@ use covey_node_logic::{
 };
 use covey_os::{clock::Clock, entropy, timer};
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
-use covey_runner::{HealthReport, StoppedServicesReport};
+use covey_runner::{HealthReport, HostEvent, StoppedServicesReport};
 use covey_types::{
     Name, NodeId, Ticket, lease::LockKey, limits::TIMER_SLACK, node_summary::MachineLoad,
 };
@@ -378,6 +378,11 @@ impl Driver {
             DriverInput::Host(event) => {
                 tracing::debug!(?event, "host event");
                 self.log.on_host_event(&event, &self.node);
+                if let HostEvent::Started { name, .. } = &event
+                    && let Some(orders) = self.node.probe_orders(name)
+                {
+                    self.parts.host.start_probes(name, &orders);
+                }
                 self.handle(adapters::to_input(event)).await;
             }
             DriverInput::Request(request) => return self.on_request(request).await,

@@ -176,6 +176,21 @@ impl Host {
         }
     }
 
+    /// Starts the first probes of an agent that has just become ready, ahead of its clients.
+    ///
+    /// Only a probe that has passed can fail. An app that its first clients break would otherwise
+    /// stay unchecked.
+    pub fn start_probes(&self, name: &Name, orders: &ProbeOrders<'_>) {
+        if let Some(agent) = self.table.latest(name)
+            && let Some(prober) = &agent.prober
+            && !agent.instance.is_stopping()
+        {
+            prober
+                .lock()
+                .poll(&agent.instance, orders, LatestResponses::default());
+        }
+    }
+
     /// Starts the probes that are due, and returns the results so far for each instance. Call this
     /// about once a second. `orders_of` returns `None` for an agent that was removed.
     pub fn poll_probes<'a>(
