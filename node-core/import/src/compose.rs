@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 
 use covey_types::{
     Name,
-    agent::{Mount, PlacementStrategy, Project, SystemPath},
+    agent::{Mount, PlacementStrategy, SystemPath},
 };
 
 use crate::{
@@ -206,7 +206,7 @@ fn project_agent(
         }
     }
 
-    let ties = ties_to_computer(&project);
+    let ties = project.computer_ties();
     project.updates = extension.update_policy()?;
     let mut spec = project.into_spec(name.clone(), ports);
     spec.placement = placement;
@@ -262,36 +262,6 @@ fn project_agent(
 fn can_hold_data(volume: &str) -> bool {
     let mount = Mount::parse(volume);
     !mount.is_read_only && SystemPath::of(mount.source).is_none()
-}
-
-/// Lists the system paths, devices and networks that tie a project to one computer. Ordinary
-/// folders and volumes are judged later, by the module `mounts`.
-fn ties_to_computer(project: &Project) -> Vec<String> {
-    let mut ties = Vec::new();
-    for path in project.node_paths() {
-        if SystemPath::of(path).is_some_and(|kind| kind != SystemPath::Common) {
-            ties.push(path.to_owned());
-        }
-    }
-
-    // Devices that have a path were covered above.
-    for service in project.services.values() {
-        let devices = &service.privileges.devices;
-        ties.extend(devices.iter().filter(|device| !device.starts_with('/')).cloned());
-    }
-    if project
-        .services
-        .values()
-        .any(|service| service.privileges.gpus.is_some())
-    {
-        ties.push("a GPU".to_owned());
-    }
-    ties.extend(project.network_ties());
-
-    // Remove duplicates without changing the order.
-    let mut seen = BTreeSet::new();
-    ties.retain(|tie| seen.insert(tie.clone()));
-    ties
 }
 
 /// Returns the name that Compose would give the project. It comes from the user's option, from

@@ -44,7 +44,7 @@ pub use compose::{DEFAULT_FILES, parse_binding};
 pub use export::ClusterFile;
 pub use files::{DiskAccess, FileRole, SourceFile};
 pub use format::{FileFormat, plan_file, plan_text};
-pub use mounts::{ComputerFacts, MountFacts, MountKind, OtherMount};
+pub use mounts::{ComputerFacts, MountFacts, MountKind, OtherMount, OwnMount};
 pub use passwords::PlainPasswords;
 pub use plan::{
     Adoption, ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan,

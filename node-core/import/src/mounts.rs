@@ -15,4 +15,4 @@ mod standby;
 #[cfg(test)]
 mod tests;
 
-pub use facts::{ComputerFacts, MountFacts, MountKind, OtherMount};
+pub use facts::{ComputerFacts, MountFacts, MountKind, OtherMount, OwnMount};

@@ -91,6 +91,7 @@ pub use runtime::container::mount_survey::{
 };
 pub use runtime::container::{
     compose::{ComposeEngine, ComposeProject, OldContainer},
+    project::network::preparation::bridge_networks,
     writers::{WriterScope, other_writer},
 };
 pub use runtime::folders::{GrantNeed, PlaceGrant};

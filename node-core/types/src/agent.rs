@@ -66,7 +66,7 @@ pub use project::{
     NetworkSubnet, PortBinding, Project, ProjectDocument, ProjectHealth, ProjectNetwork,
     ProjectService, PublishedPort, RelayedPort, ServiceAction, ServiceCheck, ServiceCondition,
     ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,
-    StackLease, SystemPath, path_within,
+    SharedFolder, StackLease, SystemPath, path_within,
 };
 pub use protocol::{MethodDescription, is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};

@@ -147,7 +147,8 @@ async fn gather(
 }
 
 /// Returns `true` if the class of `source` has to be decided, because the `stored` version of the
-/// stack does not mount it, or because a person's `choice` may change its class.
+/// stack does not mount it, because its owner may be gone, or because a person's `choice` may change
+/// its class.
 fn is_undecided(
     source: &str,
     choice: Option<MountClass>,
@@ -155,7 +156,8 @@ fn is_undecided(
     grants: &[PlaceGrant],
 ) -> bool {
     let Some(stored) = stored else { return true };
-    if !stored.mount_sources().contains(source) {
+    if !stored.mount_sources().contains(source) || stored.mount_class(source) == MountClass::Shared
+    {
         return true;
     }
 

@@ -6,7 +6,7 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use covey_import::{ComputerFacts, MountFacts, MountKind, OtherMount};
+use covey_import::{ComputerFacts, MountFacts, MountKind, OtherMount, OwnMount};
 use covey_node::NodeHandle;
 use covey_os::{mount_table::MountTable, task::spawn_blocking};
 use covey_runner::{MountSurvey, PathKind, SurveyedContainer};
@@ -37,6 +37,7 @@ pub(super) async fn gather(
     stacks: &[(Name, Project)],
 ) -> ComputerFacts {
     let mut computer = ComputerFacts { node: Some(node.id()), ..ComputerFacts::default() };
+    computer.networks = covey_runner::bridge_networks(&project.external_network_names()).await;
     if sources.is_empty() {
         return computer;
     }
@@ -61,14 +62,20 @@ pub(super) async fn gather(
                 .get(&source)
                 .is_some_and(|record| record.volume.is_some());
         let volume = if is_named { survey.volume(name) } else { None };
+        let is_writable = project.writes_to(&source);
+        let may_be_data = |facts: &MountFacts| {
+            computer
+                .objection(OwnMount { engine_source: name, facts, is_writable })
+                .is_none()
+        };
 
         let examined = match volume {
             Some(volume) => match (volume.share(), volume.folder()) {
                 (Some(address), _) => Ok(facts_of_kind(MountKind::Share(address))),
                 (None, Err(driver)) => Ok(facts_of_kind(MountKind::Driver(driver.to_owned()))),
-                (None, Ok(folder)) => examine(node, &computer, name, folder).await,
+                (None, Ok(folder)) => examine(node, folder, may_be_data).await,
             },
-            None if is_bind => examine(node, &computer, name, name).await,
+            None if is_bind => examine(node, name, may_be_data).await,
             // A volume that was not found in the engine has no files to examine.
             None => continue,
         };
@@ -118,12 +125,11 @@ async fn describe_computer(
     Ok(survey)
 }
 
-/// Examines the folder or file `path`, which the engine knows as `name`.
+/// Examines the folder or file `path`, and counts its files if it `may_be_data`.
 async fn examine(
     node: &NodeHandle,
-    computer: &ComputerFacts,
-    name: &str,
     path: &str,
+    may_be_data: impl Fn(&MountFacts) -> bool,
 ) -> Result<MountFacts, String> {
     let host = node.host();
     let mut probe =
@@ -146,7 +152,7 @@ async fn examine(
 
     // Counting a home folder or a film library would take minutes, so a source is counted only if
     // its size can still decide its class.
-    let needs_size = facts.kind == MountKind::Local && computer.objection(name, &facts).is_none();
+    let needs_size = facts.kind == MountKind::Local && may_be_data(&facts);
     if needs_size && !probe.is_complete {
         let count = host.probe_path(Path::new(path), MAX_FILES).await;
         probe = count.map_err(|error| error.to_string())?;
@@ -208,8 +214,6 @@ fn container_mounts(
 
     let name = container.names.first().map(|name| name.trim_start_matches('/'));
     let mounts = container.mounts.as_deref().unwrap_or_default();
-    // A management tool or a read-only backup is only a "caretaker": it mounts whole folder trees,
-    // but does not count as using the folders in them.
     let is_tool = label(container, SHARING_LABEL).is_some()
         || mounts.iter().any(|mount| is_engine(&mount.source));
 
@@ -224,7 +228,9 @@ fn container_mounts(
         others.push(OtherMount {
             user: original_stack.or(name).unwrap_or_default().to_owned(),
             source: source.to_owned(),
-            is_caretaker: is_tool || !mount.is_writable,
+            is_writable: mount.is_writable,
+            is_tool,
+            ..OtherMount::default()
         });
     }
 
@@ -248,7 +254,10 @@ fn stack_mounts(name: &Name, stack: &Project) -> Vec<OtherMount> {
         .map(|mount| OtherMount {
             user: name.to_string(),
             source: stack.engine_source(mount.source).to_owned(),
-            is_caretaker: is_tool || mount.is_read_only,
+            is_writable: !mount.is_read_only,
+            is_tool,
+            data_path: stack.data_path(mount.source),
+            disk: stack.mounts.get(mount.source).and_then(|record| record.disk.clone()),
         })
         .collect()
 }

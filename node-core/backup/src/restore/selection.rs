@@ -245,7 +245,7 @@ pub(super) fn in_start_order(mut agents: Vec<SelectedAgent>) -> Vec<SelectedAgen
 fn needs(spec: &AgentSpec, other: &AgentSpec) -> bool {
     if let (Some(user), Some(provider)) = (spec.compose_project(), other.compose_project())
         && spec.name != other.name
-        && !user.network_ties().is_empty()
+        && (user.needs_neighbour() || !user.external_network_names().is_empty())
         && provider.shared_with(user).is_some()
     {
         return true;

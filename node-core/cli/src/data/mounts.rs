@@ -8,7 +8,10 @@ use covey_adoption::SetMountClass;
 use covey_import::{ImportedAgent, PlannedMount};
 use covey_node::control::{ListMounts, MountView};
 use covey_os::clock;
-use covey_types::{Name, Wall, agent::MountClass};
+use covey_types::{
+    Name, Wall,
+    agent::{MountClass, Project, SystemPath},
+};
 
 use super::tables::size;
 use crate::{
@@ -49,6 +52,7 @@ pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
     let has_unprotected_mount = agent
         .mounts
         .iter()
+        .filter(|mount| !SystemPath::is_engine_socket(&mount.source))
         .any(|mount| matches!(mount.class, MountClass::StaysHere | MountClass::NetworkShare));
     if has_unprotected_mount {
         lines.push(
@@ -57,6 +61,11 @@ pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
     }
     if agent.is_pinned() {
         lines.push(format!("{} has no failover: it stays on one computer.", agent.spec.name));
+    }
+    if let Some(socket) = agent.spec.compose_project().and_then(Project::own_engine_socket) {
+        lines.push(format!(
+            "If it may use another computer's Docker after a failover, add `--mount {socket}=system`."
+        ));
     }
     if agent.mounts.iter().any(|mount| mount.choices.len() > 1) {
         let advice =
@@ -93,9 +102,10 @@ pub(crate) fn protection_text(mounts: &[MountView]) -> Option<String> {
 fn protection_row(mount: &MountView, now: Wall) -> Vec<String> {
     // Text for a missing snapshot or copy. A data mount will get them later; other mounts never do.
     let absent = match mount.class {
+        _ if SystemPath::is_engine_socket(&mount.source) => "-",
         MountClass::Data => "not yet",
         MountClass::NetworkShare | MountClass::StaysHere => "no",
-        MountClass::System => "-",
+        MountClass::System | MountClass::Shared => "-",
     };
     let history = if mount.snapshot.is_some() { "yes" } else { absent };
     let second_copy = if mount.has_second_copy { "yes" } else { absent };

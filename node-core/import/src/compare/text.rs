@@ -26,7 +26,8 @@ use crate::{
 };
 
 /// Prefixes of the fields that Covey fills in by itself. They never count as outside changes.
-const AUTOMATIC_FIELDS: [&str; 3] = [difference::TEXT_FIELD, "runtime.home", "runtime.mounts"];
+const AUTOMATIC_FIELDS: [&str; 4] =
+    [difference::TEXT_FIELD, "runtime.external_networks", "runtime.home", "runtime.mounts"];
 
 impl StackSources {
     /// Returns the stack that the text describes; `None` if this version of Covey refuses the text.

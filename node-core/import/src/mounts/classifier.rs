@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::agent::{
     DataFolder, MountClass, MountReason, MountRecord, PlacementStrategy, Project, Runtime,
-    SystemPath, path_within,
+    SharedFolder, SystemPath, path_within,
 };
 
-use super::facts::{ComputerFacts, MountFacts, MountKind};
+use super::facts::{ComputerFacts, MountFacts, MountKind, OwnMount};
 use crate::plan::{ImportedAgent, PlannedMount};
 
 /// Classification in progress.
@@ -58,6 +58,7 @@ impl ImportedAgent {
             if shared_folders && classifier.is_new_and_external(source, &record) {
                 record.class = MountClass::NetworkShare;
                 record.reason = MountReason::Chosen;
+                record.owner = None;
             }
 
             let obstacle = classifier.apply_choice(source, &mut record, choice).err();
@@ -66,6 +67,7 @@ impl ImportedAgent {
             classifier.add(source, record);
         }
         project.mounts = classifier.records;
+        project.external_networks.extend(computer.networks.clone());
 
         choose_home(project, stored, computer);
         if !project.data_roots().is_empty() {
@@ -145,7 +147,7 @@ impl PlannedMount {
         };
 
         Self {
-            class,
+            class: project.shown_class(&source),
             reason: project.mount_reason(&source),
             bytes,
             files,
@@ -186,13 +188,34 @@ impl<'a> Classifier<'a> {
 
     /// Returns the stored record of a source, or else its default.
     fn stored_or_default_record(&self, source: &str) -> MountRecord {
-        if let Some(record) = self.stored_record(source) {
+        // A shared mount is classified again, because its owner may have been removed since.
+        let is_examined = self.computer.mounts.contains_key(source);
+        if let Some(record) = self.stored_record(source)
+            && !(record.class == MountClass::Shared && is_examined)
+        {
             return record.with_share_of(self.project.mounts.get(source));
         }
 
         let record = self.record_with_current_location(source);
         let (class, reason) = self.default_class(source, &record);
-        MountRecord { class, reason, ..record }
+        let owner = self.owner(source).filter(|_| class == MountClass::Shared);
+        MountRecord { class, reason, owner, ..record }
+    }
+
+    fn own_mount<'f>(&'f self, source: &'f str, facts: &'f MountFacts) -> OwnMount<'f> {
+        let engine_source = self.project.engine_source(source);
+        OwnMount { engine_source, facts, is_writable: self.project.writes_to(source) }
+    }
+
+    /// Returns the data of another stack that contains `source`, if this stack only reads it.
+    fn owner(&self, source: &str) -> Option<SharedFolder> {
+        let facts = self.computer.mounts.get(source)?;
+        let is_local = matches!(facts.kind, MountKind::Local | MountKind::WholeDisk);
+        if !is_local || self.enclosing_data(source).is_some() {
+            return None;
+        }
+
+        self.computer.owner(self.own_mount(source, facts))
     }
 
     /// Returns the record that the cluster has; `None` if the stored stack lacks this source.
@@ -237,6 +260,10 @@ impl<'a> Classifier<'a> {
         let is_written = self.project.writes_to(source);
         let facts = self.computer.mounts.get(source);
 
+        if SystemPath::is_engine_socket(source) && !self.project.suits_any_engine(source) {
+            return (MountClass::System, MountReason::OwnEngine);
+        }
+
         let is_special = facts.is_some_and(|facts| facts.kind == MountKind::Special);
         let is_read_only_root = source == "/" && !is_written;
         if SystemPath::of(source).is_some() || is_special || is_read_only_root {
@@ -262,6 +289,10 @@ impl<'a> Classifier<'a> {
             return (class, MountReason::Unexamined);
         };
 
+        if let Some(owner) = self.owner(source) {
+            return (MountClass::Shared, MountReason::UsedBy(vec![owner.stack.to_string()]));
+        }
+
         // A mount nested in a data mount ends up in its snapshots anyway, so objections are moot.
         if self.enclosing_data(source).is_none()
             && let Some(reason) = self.objection(source, facts)
@@ -274,10 +305,11 @@ impl<'a> Classifier<'a> {
 
     /// Returns the reason why a source does not become data by default.
     fn objection(&self, source: &str, facts: &MountFacts) -> Option<MountReason> {
-        if let Some(reason) = self.computer.objection(self.project.engine_source(source), facts) {
+        let own = self.own_mount(source, facts);
+        if let Some(reason) = self.computer.objection(own) {
             return Some(reason);
         }
-        if let Some(reason) = self.computer.impediment(facts, &self.mounted) {
+        if let Some(reason) = self.computer.impediment(own, &self.mounted) {
             return Some(reason);
         }
 
@@ -307,6 +339,16 @@ impl<'a> Classifier<'a> {
             return self.check(source, record);
         };
 
+        // A socket remains a path of the system. The choice only says whose socket the stack uses.
+        if SystemPath::is_engine_socket(source) && record.class_choices(source).contains(&class) {
+            record.reason = if class == MountClass::StaysHere {
+                MountReason::OwnEngine
+            } else {
+                MountReason::Chosen
+            };
+            return Ok(());
+        }
+
         // The source may have moved to another disk or share since it was recorded. By choosing a
         // class, the user confirms the new location. But an empty folder where a disk or a share
         // used to be is probably just not mounted, so then we keep the old location.
@@ -328,6 +370,7 @@ impl<'a> Classifier<'a> {
         if class != record.class || class == MountClass::NetworkShare {
             record.class = class;
             record.reason = MountReason::Chosen;
+            record.owner = self.owner(source).filter(|_| class == MountClass::Shared);
         }
 
         self.check(source, record)
@@ -339,6 +382,15 @@ impl<'a> Classifier<'a> {
             && let Some(outer) = self.enclosing_data(source)
         {
             return Err(format!("{source} is part of {outer}: give both the same class"));
+        }
+
+        if let Some(SharedFolder { stack, .. }) = &record.owner
+            && self.project.writes_to(source)
+        {
+            return Err(format!(
+                "the stack would now write to {source}, which is data of {stack}: add `:ro`, or \
+                 choose stays_here"
+            ));
         }
 
         let is_share_by_default =
@@ -374,7 +426,12 @@ impl<'a> Classifier<'a> {
             (_, MountClass::System) => "it is not part of the system",
             (_, MountClass::NetworkShare) if is_remote => return None,
             (_, MountClass::NetworkShare) => "it is not on a network share",
-            (MountClass::NetworkShare, MountClass::StaysHere) => return None,
+            (MountClass::NetworkShare | MountClass::Shared, MountClass::StaysHere) => return None,
+            (_, MountClass::Shared) if self.owner(source).is_some() => return None,
+            (_, MountClass::Data) if record.owner.is_some() || self.owner(source).is_some() => {
+                "another stack has it as data; choose shared to use that copy"
+            }
+            (_, MountClass::Shared) => "that needs `:ro`, and another stack that has it as data",
             // The remaining changes start or end snapshots, which needs facts about local files.
             _ if is_remote => "Covey takes snapshots of local disks only",
             _ if self.computer.node.is_none() => "choose that on the computer that has its files",
@@ -402,7 +459,8 @@ impl<'a> Classifier<'a> {
         {
             return Some(format!("the disk at {disk} is not mounted"));
         }
-        if let Some(impediment) = self.computer.impediment(facts, &self.mounted) {
+        let own = self.own_mount(source, facts);
+        if let Some(impediment) = self.computer.impediment(own, &self.mounted) {
             return Some(impediment.to_string());
         }
 
@@ -421,8 +479,10 @@ impl<'a> Classifier<'a> {
         // lack the facts to rule classes out, so we offer all that its record allows.
         let is_fixed = record.class == MountClass::Data
             && (record.reason == MountReason::Unexamined || self.enclosing_data(source).is_some());
-        if self.stored_record(source).is_some() && !is_fixed {
-            return record.class_choices();
+        if (self.stored_record(source).is_some() && !is_fixed)
+            || SystemPath::is_engine_socket(source)
+        {
+            return record.class_choices(source);
         }
 
         MountClass::ALL

@@ -3,12 +3,15 @@
 //! The node gathers these facts from its disks and its container engine. Two kinds of reasons speak
 //! against taking snapshots of a source: an *impediment* rules them out, while an *objection* only
 //! changes the default, and the user may overrule it.
+//!
+//! A folder has one owner, the stack that writes to it, and one copy. Stacks that only read it mount
+//! that copy. A container that mounts an enclosing folder, such as a file manager, changes nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    NodeId,
-    agent::{MountReason, SystemPath, path_within},
+    Name, NodeId,
+    agent::{MountReason, ProjectNetwork, SharedFolder, SystemPath, path_within},
 };
 
 /// Facts about the computer to which the mounts of a stack refer.
@@ -24,6 +27,8 @@ pub struct ComputerFacts {
     pub mounts: BTreeMap<String, MountFacts>,
     /// Mounts of other stacks, and of all other containers of the engine.
     pub others: Vec<OtherMount>,
+    /// Settings of the bridge networks that the stack joins as external ones, by name.
+    pub networks: BTreeMap<String, ProjectNetwork>,
 }
 
 /// Facts about a folder, a file or a volume of the engine.
@@ -61,15 +66,29 @@ pub enum MountKind {
 }
 
 /// Mount of another stack or container.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct OtherMount {
     /// Name of the stack that has this mount, or of the container if it is not in a stack.
     pub user: String,
     /// Absolute path, or name of a volume in the engine.
     pub source: String,
-    /// `true` if the mount is read-only, as for a backup, or belongs to a tool that manages
-    /// containers or files. Such a mount doesn't count as using the folders nested in it.
-    pub is_caretaker: bool,
+    pub is_writable: bool,
+    /// `true` if the mount belongs to a tool that manages containers or files, and so has no claim
+    /// to the folders nested in it.
+    pub is_tool: bool,
+    /// Path in the data folder of the stack `user`; `None` unless the mount is data of that stack.
+    pub data_path: Option<String>,
+    /// Mount point of the file system with that data, unless that is `/`.
+    pub disk: Option<String>,
+}
+
+/// Source that a planned stack mounts, as other mounts are compared with it.
+#[derive(Clone, Copy, Debug)]
+pub struct OwnMount<'a> {
+    /// Path or volume name by which the container engine knows the source.
+    pub engine_source: &'a str,
+    pub facts: &'a MountFacts,
+    pub is_writable: bool,
 }
 
 impl ComputerFacts {
@@ -77,9 +96,10 @@ impl ComputerFacts {
     /// `mounted` are the paths that the stack mounts.
     pub(super) fn impediment(
         &self,
-        facts: &MountFacts,
+        own: OwnMount<'_>,
         mounted: &BTreeSet<&str>,
     ) -> Option<MountReason> {
+        let facts = own.facts;
         match &facts.kind {
             MountKind::Special => return Some(MountReason::System),
             MountKind::Share(_) => return Some(MountReason::Share),
@@ -96,6 +116,10 @@ impl ComputerFacts {
             return Some(MountReason::CoveyFolder);
         }
 
+        if let Some(reason) = self.used_by(|other| other.has_rival_copy(own)) {
+            return Some(reason);
+        }
+
         // Another disk mounted below the source would be missing from its snapshots. That is fine
         // only if the stack mounts that disk separately, because it then gets its own class.
         let disk = facts
@@ -106,9 +130,9 @@ impl ComputerFacts {
     }
 
     /// Returns the reason why a source gets no snapshots by default. The caller checks the size.
-    /// `engine_source` is the path or volume name by which the container engine knows the source.
     #[must_use]
-    pub fn objection(&self, engine_source: &str, facts: &MountFacts) -> Option<MountReason> {
+    pub fn objection(&self, own: OwnMount<'_>) -> Option<MountReason> {
+        let OwnMount { engine_source, facts, .. } = own;
         if facts.kind == MountKind::WholeDisk || facts.path == "/" {
             return Some(MountReason::WholeDisk);
         }
@@ -116,12 +140,27 @@ impl ComputerFacts {
             return Some(MountReason::HomeFolder);
         }
 
-        let users: BTreeSet<String> = self
-            .others
+        self.used_by(|other| other.is_writable && other.lies_within(own))
+    }
+
+    /// Returns the data of another stack that contains a read-only source.
+    pub(super) fn owner(&self, own: OwnMount<'_>) -> Option<SharedFolder> {
+        if own.is_writable {
+            return None;
+        }
+
+        self.others
             .iter()
-            .filter(|other| other.uses(engine_source) || other.uses(&facts.path))
-            .map(|other| other.user.clone())
-            .collect();
+            .filter(|other| other.is_writable)
+            .find_map(|other| {
+                let data_path = format!("{}{}", other.data_path.as_ref()?, other.path_to(own)?);
+                Some(SharedFolder { stack: Name::new(&other.user).ok()?, data_path })
+            })
+    }
+
+    fn used_by(&self, select: impl Fn(&OtherMount) -> bool) -> Option<MountReason> {
+        let selected = self.others.iter().filter(|other| select(other));
+        let users: BTreeSet<String> = selected.map(|other| other.user.clone()).collect();
         if users.is_empty() {
             return None;
         }
@@ -131,16 +170,38 @@ impl ComputerFacts {
 }
 
 impl OtherMount {
-    /// Returns `true` if this mount shares the files of a path or volume.
-    fn uses(&self, source: &str) -> bool {
-        if path_within(&self.source, source).is_some() {
-            return true;
+    /// Returns `true` if this mount is `own`, or a part of it.
+    fn lies_within(&self, own: OwnMount<'_>) -> bool {
+        [own.engine_source, &own.facts.path]
+            .into_iter()
+            .any(|source| path_within(&self.source, source).is_some())
+    }
+
+    /// Returns the path of `own` below this data mount, if the snapshots of this mount contain it.
+    fn path_to<'a>(&self, own: OwnMount<'a>) -> Option<&'a str> {
+        if self.source == own.engine_source {
+            return Some("");
         }
 
-        // Backup and monitoring tools mount enclosing folders without depending on their contents.
-        let is_monitor = self.source == "/" || SystemPath::of(&self.source).is_some();
-        let encloses = path_within(source, &self.source).is_some();
-        encloses && !self.is_caretaker && !is_monitor
+        let is_apart = self.is_tool || self.disk != own.facts.disk;
+        if is_apart || SystemPath::of(&self.source).is_some() {
+            return None;
+        }
+        path_within(&own.facts.path, &self.source)
+    }
+
+    /// Returns `true` if snapshots of `own` would be a second copy of files that a stack changes.
+    /// On another computer, the two copies would drift apart.
+    fn has_rival_copy(&self, own: OwnMount<'_>) -> bool {
+        if self.data_path.is_none() {
+            return false;
+        }
+
+        if self.lies_within(own) {
+            self.is_writable || own.is_writable
+        } else {
+            self.is_writable && self.path_to(own).is_some()
+        }
     }
 }
 

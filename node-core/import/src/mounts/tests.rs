@@ -3,7 +3,7 @@
 use covey_types::{
     Name, NodeId,
     agent::{
-        MountClass::{self, Data, NetworkShare, StaysHere, System},
+        MountClass::{self, Data, NetworkShare, Shared, StaysHere, System},
         Project, Requirement, Runtime,
     },
 };
@@ -21,6 +21,16 @@ fn each_mount_gets_a_class_with_its_reason() {
         ("/srv/key:/run/secrets/key:ro", Data, "unencrypted", false),
         ("/srv/films:/a:ro", StaysHere, "too large", true),
         ("/data/tv:/a", StaysHere, "also used by sonarr", true),
+        ("/data:/a:ro", StaysHere, "also used by sonarr", true),
+        ("/stacks/vault:/a", Data, "own files", false),
+        ("/subtitles:/a", Data, "own files", false),
+        ("/inbox:/a:ro", Shared, "data of scanner", false),
+        ("/inbox/new:/a:ro", Shared, "data of scanner", false),
+        ("/inbox:/a", StaysHere, "also used by scanner", true),
+        ("/inbox/new:/a", StaysHere, "also used by scanner", true),
+        ("/run/dbus:/a:ro", System, "its own", false),
+        ("/run/docker.sock:/a:ro", System, "wherever the stack runs", false),
+        ("/run/docker.sock:/a", StaysHere, "on this computer", true),
         ("/home/ann:/a", StaysHere, "home folder", true),
         ("/var/lib:/a", StaysHere, "Covey's own folder", true),
         ("/mnt/usb:/a", StaysHere, "whole disk", true),
@@ -70,6 +80,8 @@ fn choice_is_followed_or_refused() {
         ("/mnt", Data, false),
         ("/var/run/docker.sock", Data, false),
         ("cache", StaysHere, false),
+        ("/inbox", Data, false),
+        ("/inbox", Shared, false),
     ] {
         let agent = plan(&format!("/srv/db:/db {source}:/a"), &[(source, class)], None);
 
@@ -89,6 +101,48 @@ fn stored_class_outlasts_other_facts_and_other_computers() {
 
     assert_eq!(plan(mounts, &[], Some(&first)).spec, first.spec);
     assert_eq!(elsewhere.spec, first.spec);
+}
+
+#[test]
+fn reader_gets_the_copy_of_the_owner_and_never_its_own() {
+    let reader = plan("/inbox/new:/a:ro", &[], None);
+    let second_copy = plan("/inbox/new:/a:ro", &[("/inbox/new", Data)], None);
+
+    let owner = project(&reader).mounts["/inbox/new"].owner.clone().unwrap();
+    assert_eq!((owner.stack.as_str(), owner.data_path.as_str()), ("scanner", "mounts/inbox/new"));
+    assert!(reader.spec.data.is_none() && reader.mount_obstacles().is_empty());
+    assert!(second_copy.mount_obstacles()[0].contains("choose shared"));
+
+    // An edit on another computer cannot examine the folder.
+    let mut writer = unclassified("/inbox/new:/a");
+    writer.classify_mounts(Some(project(&reader)), &ComputerFacts::default());
+    assert!(writer.mount_obstacles()[0].contains("add `:ro`"));
+}
+
+#[test]
+fn socket_follows_the_kind_of_tool_unless_a_person_chooses() {
+    const SOCKET: &str = "/var/run/docker.sock";
+
+    for (image, suffix, choice, is_pinned) in [
+        ("traefik:3", "", None, false),
+        ("portainer/portainer-ce", ":ro", None, true),
+        ("nicolargo/glances", ":ro", None, true),
+        ("portainer/portainer-ce", "", Some(System), false),
+        ("traefik:3", ":ro", Some(StaysHere), true),
+    ] {
+        let mut agent = unclassified(&format!("{SOCKET}:/socket{suffix}"));
+        if let Runtime::Project(project) = &mut agent.spec.runtime {
+            project.services.get_mut("app").unwrap().image = image.to_owned();
+        }
+        agent
+            .mount_choices
+            .extend(choice.map(|class| (SOCKET.to_owned(), class)));
+
+        agent.classify_mounts(None, &ComputerFacts::default());
+
+        assert_eq!(agent.is_pinned(), is_pinned, "{image} {choice:?}");
+        assert!(agent.mount_obstacles().is_empty() && agent.spec.unprotected_places().is_empty());
+    }
 }
 
 #[test]
@@ -143,14 +197,24 @@ fn plan(
     let other = |user: &str, source: &str| OtherMount {
         user: user.to_owned(),
         source: source.to_owned(),
-        is_caretaker: user == "backup",
+        is_writable: !matches!(user, "backup" | "player"),
+        data_path: (user == "scanner").then(|| "mounts/inbox".to_owned()),
+        ..OtherMount::default()
     };
     let computer = ComputerFacts {
         node: Some(NodeId([7; 32])),
         room_bytes: 1_000,
         node_folder: Some("/var/lib/covey".to_owned()),
         mounts: paths.map(|path| (path.to_owned(), facts(path))).collect(),
-        others: vec![other("sonarr", "/data"), other("backup", "/srv"), other("monitor", "/")],
+        others: vec![
+            other("sonarr", "/data/tv"),
+            other("backup", "/srv"),
+            other("monitor", "/"),
+            other("files", "/stacks"),
+            other("player", "/subtitles"),
+            other("scanner", "/inbox"),
+        ],
+        ..ComputerFacts::default()
     };
 
     agent.classify_mounts(old.map(project), &computer);
@@ -173,7 +237,7 @@ fn facts(path: &str) -> MountFacts {
 
 fn unclassified(mounts: &str) -> ImportedAgent {
     let volumes: Vec<&str> = mounts.split(' ').collect();
-    let project = json!({ "services": { "app": { "image": "app", "volumes": volumes } } });
+    let project = json!({ "compose_name": "app", "services": { "app": { "image": "app", "volumes": volumes } } });
     let project: Project = serde_json::from_value(project).unwrap();
     ImportedAgent::new("app".to_owned(), project.into_spec(Name::new("app").unwrap(), Vec::new()))
 }

@@ -5,7 +5,10 @@ use covey_types::agent::{AgentSpec, Project, Requirement, Runtime};
 use super::Host;
 use crate::{
     requirement_check::{RequirementCheck, StartOccasion},
-    runtime::{container::bind_mounts, preflight},
+    runtime::{
+        container::{bind_mounts, project::network::preparation},
+        preflight,
+    },
 };
 
 impl Host {
@@ -13,6 +16,18 @@ impl Host {
     /// `None` if no cause is known. Changes nothing, and may be called while the agent runs.
     pub async fn find_obstacle(&self, spec: &AgentSpec, occasion: StartOccasion) -> Option<String> {
         preflight::find_obstacle(&self.inner.programs, spec, occasion).await
+    }
+
+    /// Creates the networks that the stack `spec` would need for a takeover. A failure is only
+    /// logged, because [`Self::find_obstacle`] names its cause.
+    pub async fn prepare_networks(&self, spec: &AgentSpec) {
+        let Some(project) = spec.compose_project().filter(|it| it.check(spec).is_ok()) else {
+            return;
+        };
+
+        if let Err(error) = preparation::prepare(project, self.inner.programs.node).await {
+            tracing::debug!(agent = %spec.name, %error, "could not prepare the networks");
+        }
     }
 }
 

@@ -168,6 +168,11 @@ impl DataFolders {
         self.agent_path(name).join(FILES)
     }
 
+    /// Returns the node that has these folders.
+    pub(crate) fn node(&self) -> NodeId {
+        self.node
+    }
+
     /// Returns the path of a temporary folder for the files of a program, beside its data folder.
     pub(crate) fn sent_path(&self, name: &Name) -> PathBuf {
         self.agent_path(name).join(SENT)

@@ -9,6 +9,7 @@ mod check;
 mod compose_container;
 mod document;
 mod engine_option;
+mod engine_socket;
 mod lease;
 mod mount;
 mod mount_class;
@@ -36,7 +37,7 @@ pub use compose_container::{ComposeContainer, ComposeMount, ComposeState};
 pub use document::{InlineFile, ProjectDocument};
 pub use lease::{LeaseTimes, StackLease};
 pub use mount::Mount;
-pub use mount_class::{DataRoot, MountClass, MountReason, MountRecord, path_within};
+pub use mount_class::{DataRoot, MountClass, MountReason, MountRecord, SharedFolder, path_within};
 pub use names::AdoptedContainer;
 pub use network::{NetworkEndpoint, NetworkSubnet, ProjectNetwork};
 pub use relayed_port::RelayedPort;
@@ -108,6 +109,11 @@ pub struct Project {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub updates: Option<UpdatePolicy>,
+    /// Settings of the external bridge networks, by their name in the engine, as a plan has found
+    /// them on the home computer. A computer that lacks such a network creates it from these.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(as = "Option<BTreeMap<String, ProjectNetwork>>", optional)]
+    pub external_networks: BTreeMap<String, ProjectNetwork>,
 }
 
 impl Project {
@@ -194,13 +200,57 @@ impl Project {
     }
 
     /// Returns the folders, files and devices that the services need on their node. Data mounts are
-    /// left out, because they move with the project.
+    /// left out, because they move with the project, and shared ones, which move with their owner.
     pub fn node_paths(&self) -> impl Iterator<Item = &str> {
         // Newer systems have no `/etc/timezone`, which many compose files mount without need.
         self.services
             .values()
             .flat_map(ProjectService::node_paths)
-            .filter(|path| self.mount_class(path) != MountClass::Data && *path != "/etc/timezone")
+            .filter(|path| !matches!(self.mount_class(path), MountClass::Data | MountClass::Shared))
+            .filter(|path| *path != "/etc/timezone")
+    }
+
+    /// Lists the system paths, devices and networks that exist on one computer only, as phrases
+    /// such as "a GPU". Ordinary folders and the engine's socket are judged by their mount records.
+    #[must_use]
+    pub fn computer_ties(&self) -> Vec<String> {
+        let mut ties = Vec::new();
+        for path in self.node_paths() {
+            let is_particular = SystemPath::of(path).is_some_and(|kind| kind != SystemPath::Common);
+            if is_particular && !SystemPath::is_engine_socket(path) {
+                ties.push(path.to_owned());
+            }
+        }
+
+        // Devices that have a path were covered above.
+        for service in self.services.values() {
+            let devices = &service.privileges.devices;
+            ties.extend(devices.iter().filter(|device| !device.starts_with('/')).cloned());
+        }
+        if self
+            .services
+            .values()
+            .any(|service| service.privileges.gpus.is_some())
+        {
+            ties.push("a GPU".to_owned());
+        }
+        ties.extend(self.network_ties());
+
+        // Remove duplicates without changing the order.
+        let mut seen = BTreeSet::new();
+        ties.retain(|tie| seen.insert(tie.clone()));
+        ties
+    }
+
+    /// Returns `true` if the project can start only beside another one: it joins a container of
+    /// that project, or reads its data.
+    #[must_use]
+    pub fn needs_neighbour(&self) -> bool {
+        self.mounts.values().any(|record| record.class == MountClass::Shared)
+            || self
+                .services
+                .values()
+                .any(|service| service.joined_containers().next().is_some())
     }
 
     /// Returns the service to which the agent's port `name` leads, and the port in that service.

@@ -56,7 +56,7 @@ pub enum Requirement {
     /// Right of the node to listen at this TCP port below 1024, in order to relay it.
     PrivilegedPort(u16),
     /// No container, network or listener is in the way of this stack. Checked only while the stack
-    /// runs on another node, and only if no hand-off would make that check before it stops.
+    /// does not run on this node.
     NoClash(Name),
 }
 

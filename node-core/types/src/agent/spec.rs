@@ -527,9 +527,10 @@ impl AgentSpec {
     /// state or the data folder directly to the next node.
     ///
     /// To hand off a data folder, the program must exit first, and must restart on its old node if
-    /// the hand-off then fails. Two kinds of agents therefore just stop, and continue elsewhere
+    /// the hand-off then fails. Three kinds of agents therefore just stop, and continue elsewhere
     /// from their last snapshot:
     /// - Exclusive agents, which give up their lease when they stop.
+    /// - Stacks that cannot start before another stack has arrived.
     /// - Agents that do not restart after every exit. The exception is a stack whose data lives in
     ///   the user's own folders, because a hand-off checks those for edits before the stack stops.
     #[must_use]
@@ -537,8 +538,10 @@ impl AgentSpec {
         let resumes =
             self.restart.policy == RestartPolicy::Permanent || self.home_of_data().is_some();
 
+        let needs_neighbour = self.compose_project().is_some_and(super::Project::needs_neighbour);
+
         match self.data {
-            Some(_) => resumes && self.class != PartitionClass::Exclusive,
+            Some(_) => resumes && self.class != PartitionClass::Exclusive && !needs_neighbour,
             None => self.handoff.state,
         }
     }

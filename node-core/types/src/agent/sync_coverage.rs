@@ -109,7 +109,8 @@ impl AgentSpec {
                 ServiceNetwork::Container(other) => Some(format!("the network of {other}")),
                 _ => service.endpoints().into_iter().find_map(|(key, _)| {
                     let network = project.networks.get(key)?;
-                    network.belongs_to_computer().then(|| format!("the network {key}"))
+                    let is_outside = network.external || network.belongs_to_computer();
+                    is_outside.then(|| format!("the network {key}"))
                 }),
             };
             if let Some(network) = outside_network {

@@ -141,7 +141,30 @@ impl AgentSpec {
     /// Returns `true` if the agent runs only on its chosen computer.
     #[must_use]
     pub fn is_pinned(&self) -> bool {
-        self.placement.strategy == PlacementStrategy::Pinned || !self.pinning_places().is_empty()
+        self.placement.strategy == PlacementStrategy::Pinned
+            || !self.pinning_places().is_empty()
+            || self.compose_project().and_then(Project::own_engine_socket).is_some()
+    }
+
+    /// Lists what keeps a stack on its computer, as in `/dev/ttyUSB0, the volume films`. Returns
+    /// `None` for other agents, and for a stack that only a person's choice keeps there.
+    #[must_use]
+    pub fn pinning_causes(&self) -> Option<String> {
+        let project = self.compose_project()?;
+
+        let mut causes = Vec::new();
+        if self.placement.strategy == PlacementStrategy::Pinned {
+            causes = project.computer_ties();
+        }
+        causes.extend(project.own_engine_socket().map(str::to_owned));
+        causes.extend(self.pinning_places().iter().map(ToString::to_string));
+        causes.dedup();
+
+        if causes.is_empty() {
+            None
+        } else {
+            Some(causes.join(", "))
+        }
     }
 }
 
@@ -155,7 +178,7 @@ impl Project {
                 mount.source.starts_with('/') || self.external_volumes.contains(mount.source)
             }
             MountClass::NetworkShare | MountClass::StaysHere => true,
-            MountClass::System => false,
+            MountClass::System | MountClass::Shared => false,
         };
 
         if belongs_to_computer && !mount.is_read_only {

@@ -32,8 +32,8 @@ fn key_that_is_not_honoured_refuses_the_file() {
 #[test]
 fn stack_stays_with_the_networks_and_addresses_of_its_computer() {
     for (service, rest, tie) in [
-        ("network_mode: 'container:vpn'", "", Some("the container vpn")),
-        ("networks: [proxy]", "networks: { proxy: { external: true } }", Some("the network proxy")),
+        ("network_mode: 'container:vpn'", "", None),
+        ("networks: [proxy]", "networks: { proxy: { external: true } }", None),
         ("", "networks: { default: { driver: macvlan } }", Some("the network shop_default")),
         ("ports: ['192.168.1.5:8086:80']", "", Some("the address 192.168.1.5")),
         ("ports: ['127.0.0.1:81:80', '80:80']", "networks: { default: { name: own } }", None),

@@ -138,14 +138,14 @@ impl Copies {
         let is_local = source.starts_with('/') || project.external_volumes.contains(source);
         let choices = match project.mounts.get(source) {
             Some(record) if is_root && (is_local || record.reason != MountReason::Unexamined) => {
-                record.class_choices()
+                record.class_choices(source)
             }
             _ => Vec::new(),
         };
 
         MountView {
             source: source.to_owned(),
-            class: project.mount_class(source),
+            class: project.shown_class(source),
             reason: project.mount_reason(source),
             choices,
             data_path: project.data_path(source),

@@ -17,7 +17,7 @@ mod health;
 pub(super) mod image_volumes;
 mod inline_files;
 mod mount_sources;
-mod network;
+pub(crate) mod network;
 pub(crate) mod obstacles;
 mod outage;
 mod proxies;

@@ -285,7 +285,7 @@ impl ListedContainer {
 
         exclusive_locations(project, scope)
             .into_iter()
-            .find(|location| self.can_write_to(location))
+            .find(|location| self.mounts_part_of(location))
             .map(Conflict::UnrelatedWriter)
     }
 
@@ -339,7 +339,7 @@ impl ListedContainer {
             return self.writable_mounts(&location).any(|mount| mount.source == path);
         }
 
-        self.can_write_to(&location)
+        self.mounts_part_of(&location)
     }
 
     /// If `docker compose up` started this container as a second copy of one of the agent's
@@ -377,8 +377,17 @@ impl ListedContainer {
         })
     }
 
-    fn can_write_to(&self, location: &UnprotectedLocation) -> bool {
-        self.writable_mounts(location).next().is_some()
+    /// Returns `true` if the container mounts `location`, or a part of it, with write access.
+    ///
+    /// An enclosing folder does not count. A file manager or an editor mounts one, and changes the
+    /// files in it only as a person on this computer would.
+    fn mounts_part_of(&self, location: &UnprotectedLocation) -> bool {
+        self.writable_mounts(location).any(|mount| match location {
+            UnprotectedLocation::Path(path) => contains(&resolve(path), &resolve(&mount.source)),
+            UnprotectedLocation::Volume(_)
+            | UnprotectedLocation::Excluded(_)
+            | UnprotectedLocation::Link(_) => true,
+        })
     }
 
     /// Iterates over the mounts through which the container can change files of `location`.
@@ -492,9 +501,13 @@ fn exclusive_locations(project: &Project, scope: WriterScope) -> Vec<Unprotected
 
 /// Returns `true` if one path contains the other, once links are resolved.
 fn overlaps(first: &str, second: &str) -> bool {
-    let first = fs::canonicalize(first).unwrap_or_else(|_| PathBuf::from(first));
-    let second = fs::canonicalize(second).unwrap_or_else(|_| PathBuf::from(second));
+    let (first, second) = (resolve(first), resolve(second));
     contains(&first, &second) || contains(&second, &first)
+}
+
+/// Resolves the links of a path, if the node may read them. Blocks.
+fn resolve(path: &str) -> PathBuf {
+    fs::canonicalize(path).unwrap_or_else(|_| PathBuf::from(path))
 }
 
 /// Returns `true` if `inner` lies in `outer`. The root does not count, because monitoring tools

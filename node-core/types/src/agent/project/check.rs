@@ -124,6 +124,13 @@ impl Project {
             "a volume name, or a path without `..` and, for the class data, a home computer",
         )?;
         require(
+            self.mounts
+                .iter()
+                .all(|(source, record)| self.has_valid_owner(source, record)),
+            "a mount of the class shared",
+            "read-only access, and a path in the data of the stack that owns its files",
+        )?;
+        require(
             spec.data.is_some() || self.data_roots().is_empty(),
             "a stack with named volumes",
             "a data folder (data), which holds them",
@@ -169,6 +176,19 @@ impl Project {
         let is_plain = path.starts_with('/') && path.split('/').all(|part| part != "..");
         let has_home = record.class != MountClass::Data || self.home.is_some();
         is_plain && has_home && record.volume.is_none()
+    }
+
+    /// Checks that exactly the shared mounts name an owner, and stay within that owner's data.
+    fn has_valid_owner(&self, source: &str, record: &MountRecord) -> bool {
+        let Some(owner) = &record.owner else {
+            return record.class != MountClass::Shared;
+        };
+
+        let is_inside = owner
+            .data_path
+            .split('/')
+            .all(|part| !matches!(part, "" | "." | ".."));
+        record.class == MountClass::Shared && is_inside && !self.writes_to(source)
     }
 
     fn check_service(

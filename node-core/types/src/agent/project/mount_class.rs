@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{Mount, Project, system_path::SystemPath};
+use crate::ids::Name;
 
 /// Treatment of the source of a mount.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -29,6 +30,8 @@ pub enum MountClass {
     StaysHere,
     /// Part of the operating system, so each computer uses its own; see [`SystemPath`].
     System,
+    /// Data of another stack, which this one only reads. It runs wherever that stack has its data.
+    Shared,
 }
 
 /// Why a mount got its class. The reason held at that time, and may no longer be true.
@@ -62,6 +65,8 @@ pub enum MountReason {
     Driver(String),
     /// The path belongs to the running system.
     System,
+    /// The path is the socket of the engine, and the stack must keep using that of its computer.
+    OwnEngine,
 }
 
 /// Stored class of a mount, with the location of its files on the home computer.
@@ -86,6 +91,18 @@ pub struct MountRecord {
     /// Address of the files on a network share, such as `nas:/export/films`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub share: Option<String>,
+    /// Location of the files in the data of their owner, for the class `Shared`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub owner: Option<SharedFolder>,
+}
+
+/// Folder or file within the data of a stack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct SharedFolder {
+    /// The stack that writes the files, and has them in its snapshots.
+    pub stack: Name,
+    /// Relative path in the data folder of that stack.
+    pub data_path: String,
 }
 
 /// Data mount that does not lie inside another one. Snapshots contain it as a whole.
@@ -243,7 +260,8 @@ impl Project {
 
 impl MountClass {
     /// All classes, in the order in which people see them.
-    pub const ALL: [Self; 4] = [Self::Data, Self::NetworkShare, Self::StaysHere, Self::System];
+    pub const ALL: [Self; 5] =
+        [Self::Data, Self::Shared, Self::NetworkShare, Self::StaysHere, Self::System];
 
     /// Returns the name of the class in `x-covey` and on the command line.
     #[must_use]
@@ -253,6 +271,7 @@ impl MountClass {
             Self::NetworkShare => "network_share",
             Self::StaysHere => "stays_here",
             Self::System => "system",
+            Self::Shared => "shared",
         }
     }
 }
@@ -264,7 +283,9 @@ impl FromStr for MountClass {
         let keyword = text.replace(['-', ' '], "_");
         let class = Self::ALL.into_iter().find(|class| class.keyword() == keyword);
         class.ok_or_else(|| {
-            format!("the class must be data, network_share, stays_here or system, not {text:?}")
+            format!(
+                "the class must be data, shared, network_share, stays_here or system, not {text:?}"
+            )
         })
     }
 }

@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeMap, fmt};
 
-use super::{MountClass, MountReason, MountRecord, Project, SystemPath};
+use super::{MountClass, MountReason, MountRecord, Project, SharedFolder, SystemPath};
 use crate::{
     agent::{AgentSpec, Requirement, Runtime},
     ids::NodeId,
@@ -56,10 +56,11 @@ impl Project {
         if uses_home_disk { self.home } else { None }
     }
 
-    /// Copies the home and the mount classes from `previous`, except where a plan has already set
-    /// them for this version.
+    /// Copies the home, the mount classes and the settings of external networks from `previous`,
+    /// except where a plan has already set them for this version.
     pub fn inherit_mounts(&mut self, previous: &Self) {
         self.home = self.home.or(previous.home);
+        self.inherit_external_networks(previous);
 
         for (source, old_record) in &previous.mounts {
             let is_mounted = self.service_mounts().any(|mount| mount.source == source);
@@ -72,6 +73,16 @@ impl Project {
                 self.mounts.insert(source.clone(), record);
             }
         }
+    }
+
+    fn inherit_external_networks(&mut self, previous: &Self) {
+        let names = self.external_network_names();
+        for (name, network) in &previous.external_networks {
+            self.external_networks
+                .entry(name.clone())
+                .or_insert_with(|| network.clone());
+        }
+        self.external_networks.retain(|name, _| names.contains(name));
     }
 
     /// Returns a source that requires the edit from `previous` to be made on the home computer.
@@ -131,7 +142,7 @@ impl Project {
 
         let Some(address) = record.share.clone() else {
             let point = record.disk.clone()?;
-            let only_on = if record.class == MountClass::StaysHere {
+            let only_on = if matches!(record.class, MountClass::StaysHere | MountClass::Shared) {
                 self.home
             } else {
                 None
@@ -155,13 +166,31 @@ impl Project {
             .any(|mount| mount.source == source && mount.target.starts_with("/run/secrets/"))
     }
 
+    /// Returns the class under which people see a source. A socket that keeps the stack on its
+    /// computer is listed with the other mounts that do.
+    #[must_use]
+    pub fn shown_class(&self, source: &str) -> MountClass {
+        if self
+            .mounts
+            .get(source)
+            .is_some_and(|record| record.reason == MountReason::OwnEngine)
+        {
+            MountClass::StaysHere
+        } else {
+            self.mount_class(source)
+        }
+    }
+
     /// Returns the reason for the class of a source, as a phrase for people.
     #[must_use]
     pub fn mount_reason(&self, source: &str) -> String {
         let record = self.mounts.get(source).cloned().unwrap_or_default();
         let class = self.mount_class(source);
         if class == MountClass::System {
-            return system_reason(source).to_owned();
+            return system_reason(source, &record.reason).to_owned();
+        }
+        if let Some(SharedFolder { stack, .. }) = &record.owner {
+            return format!("data of {stack}; both stacks run on the same computer");
         }
 
         if let Some(share) = &record.share {
@@ -196,10 +225,18 @@ impl Project {
 impl MountRecord {
     /// Returns the classes that a person can ask for. A plan checks whether the files permit them.
     #[must_use]
-    pub fn class_choices(&self) -> Vec<MountClass> {
+    pub fn class_choices(&self, source: &str) -> Vec<MountClass> {
+        if SystemPath::is_engine_socket(source) {
+            return vec![MountClass::StaysHere, MountClass::System];
+        }
+
         let is_remote = self.share.is_some() || matches!(self.reason, MountReason::Driver(_));
         match self.class {
             MountClass::System => vec![MountClass::System],
+            MountClass::Shared => vec![MountClass::Shared, MountClass::StaysHere],
+            MountClass::StaysHere if matches!(self.reason, MountReason::UsedBy(_)) => {
+                vec![MountClass::Data, MountClass::Shared, MountClass::StaysHere]
+            }
             MountClass::Data | MountClass::StaysHere if !is_remote => {
                 vec![MountClass::Data, MountClass::StaysHere]
             }
@@ -266,12 +303,20 @@ impl fmt::Display for MountReason {
             Self::OtherDisk(point) => write!(f, "another disk is mounted inside it, at {point}"),
             Self::CoveyFolder => f.write_str("overlaps Covey's own folder"),
             Self::Driver(name) => write!(f, "stored by {name}, not in an ordinary folder"),
-            Self::System => f.write_str("part of the system"),
+            Self::System | Self::OwnEngine => f.write_str("part of the system"),
         }
     }
 }
 
-fn system_reason(source: &str) -> &'static str {
+fn system_reason(source: &str, reason: &MountReason) -> &'static str {
+    if SystemPath::is_engine_socket(source) {
+        return if *reason == MountReason::OwnEngine {
+            "controls Docker on this computer: root access, even with :ro"
+        } else {
+            "controls Docker wherever the stack runs: root access, even with :ro"
+        };
+    }
+
     match SystemPath::of(source) {
         Some(SystemPath::Common) => "each computer has its own",
         Some(SystemPath::Engine) => "controls Docker: root access to this computer, even with :ro",

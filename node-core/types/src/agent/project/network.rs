@@ -1,8 +1,8 @@
 //! Networks of a project, and the ties to other projects that they create.
 //!
 //! A network has a *key*, by which the compose file refers to it, and a name in the engine. Covey
-//! can create most networks on any computer. A *tie* is a network, container or address that exists
-//! on one computer only, and so keeps the project there.
+//! can create most networks on any computer, also the external ones that a plan has recorded. A
+//! *tie* is a network or an address that exists on one computer only, and so keeps the project there.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -72,14 +72,13 @@ impl ProjectNetwork {
     /// Key of the network that a service joins if it lists no networks.
     pub const DEFAULT: &str = "default";
 
-    /// Returns `true` if the network cannot simply be created again on another computer.
+    /// Returns `true` if the definition cannot simply be used on another computer.
     ///
-    /// An external network was set up by someone else. Drivers such as `macvlan` use a particular
-    /// network card, and options such as `host_binding_ipv4` name one of the computer's addresses.
+    /// Drivers such as `macvlan` use a particular network card, and options such as
+    /// `host_binding_ipv4` name one of the computer's addresses.
     #[must_use]
     pub fn belongs_to_computer(&self) -> bool {
-        self.external
-            || self.driver.as_ref().is_some_and(|driver| driver != "bridge")
+        self.driver.as_ref().is_some_and(|driver| driver != "bridge")
             || self.driver_opts.keys().any(|option| option.contains("host_"))
     }
 }
@@ -121,6 +120,21 @@ impl ProjectService {
 }
 
 impl Project {
+    /// Takes the services out of the namespaces of the `containers` of other projects. A check uses
+    /// this for containers that will have arrived by the time the project starts.
+    pub fn leave_containers(&mut self, containers: &BTreeSet<String>) {
+        for service in self.services.values_mut() {
+            if matches!(&service.network, ServiceNetwork::Container(it) if containers.contains(it))
+            {
+                service.network = ServiceNetwork::None;
+            }
+            service.options.retain(|_, value| {
+                let joined = value.as_str().and_then(|mode| mode.strip_prefix("container:"));
+                joined.is_none_or(|name| !containers.contains(name))
+            });
+        }
+    }
+
     /// Returns the networks that the services are in, by key.
     #[must_use]
     pub fn used_networks(&self) -> BTreeMap<&str, ProjectNetwork> {
@@ -153,10 +167,6 @@ impl Project {
         }
 
         for service in self.services.values() {
-            for name in service.joined_containers() {
-                ties.insert(format!("the container {name}"));
-            }
-
             for binding in &service.bindings {
                 if let Some(ip) = binding.address
                     && !ip.is_unspecified()
@@ -168,6 +178,22 @@ impl Project {
         }
 
         ties.into_iter().collect()
+    }
+
+    /// Returns the names in the engine of the external networks that the services are in.
+    #[must_use]
+    pub fn external_network_names(&self) -> BTreeSet<String> {
+        let mut networks = self.used_networks();
+        networks.retain(|_, network| network.external);
+        networks.keys().map(|key| self.network_name(NO_PREFIX, key)).collect()
+    }
+
+    /// Returns `true` if a service has a fixed address in the network `key`, which then needs
+    /// exactly its subnets.
+    #[must_use]
+    pub fn has_fixed_address_in(&self, key: &str) -> bool {
+        let mut endpoints = self.services.values().filter_map(|service| service.networks.get(key));
+        endpoints.any(|it| it.ipv4_address.is_some() || it.ipv6_address.is_some())
     }
 
     /// Names a network or a container of this project that the project `other` uses too, if both

@@ -17,34 +17,36 @@ pub enum SystemPath {
 }
 
 /// Paths of the kind [`SystemPath::Common`], with all that they contain.
-const COMMON: [&str; 14] = [
+const COMMON: [&str; 18] = [
     "/dev/fuse",
     "/dev/net/tun",
     "/dev/null",
     "/dev/random",
     "/dev/urandom",
     "/etc/TZ",
+    "/etc/group",
     "/etc/localtime",
+    "/etc/passwd",
     "/etc/resolv.conf",
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/timezone",
     "/lib/modules",
+    "/run/dbus",
     "/usr/lib/modules",
     "/usr/share/fonts",
     "/usr/share/zoneinfo",
+    "/var/run/dbus",
 ];
 
 /// Paths of the kind [`SystemPath::Computer`], with all that they contain.
-const COMPUTER: [&str; 25] = [
+const COMPUTER: [&str; 23] = [
     "/bin",
     "/boot",
     "/dev",
-    "/etc/group",
     "/etc/hostname",
     "/etc/hosts",
     "/etc/machine-id",
     "/etc/os-release",
-    "/etc/passwd",
     "/etc/shadow",
     "/lib",
     "/opt/vc",
@@ -88,8 +90,7 @@ impl SystemPath {
         let name = path.strip_prefix('/')?.rsplit('/').next()?;
 
         // `/run` and `/var/run` contain the socket of the engine.
-        let is_engine_socket = matches!(name, "docker.sock" | "podman.sock" | "containerd.sock");
-        if is_engine_socket || matches!(path, "/run" | "/var/run") {
+        if Self::is_engine_socket(path) || matches!(path, "/run" | "/var/run") {
             return Some(Self::Engine);
         }
 
@@ -104,6 +105,13 @@ impl SystemPath {
         }
 
         None
+    }
+
+    /// Returns `true` for the socket of the engine itself, but not for a folder that contains it.
+    #[must_use]
+    pub fn is_engine_socket(path: &str) -> bool {
+        let name = path.rsplit_once('/').map(|(_, name)| name);
+        matches!(name, Some("docker.sock" | "podman.sock" | "containerd.sock"))
     }
 }
 

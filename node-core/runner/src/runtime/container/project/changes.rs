@@ -162,6 +162,8 @@ fn spec_for_service(spec: &AgentSpec, name: &str) -> AgentSpec {
     project
         .networks
         .retain(|key, _| alone.used_networks().into_iter().any(|(used, _)| used == key));
+    // These settings matter only when a missing network is created.
+    project.external_networks.clear();
     spec.ports.retain(|port| alone.target_of(&port.name).is_some());
 
     // These fields are blanked so that they compare as equal. Secrets are compared by their values

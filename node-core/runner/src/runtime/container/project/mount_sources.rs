@@ -14,7 +14,7 @@ use std::{
 use covey_blobs::PathKind;
 use covey_types::{
     Name,
-    agent::{Mount, Project},
+    agent::{Mount, Project, SharedFolder},
 };
 
 use crate::runtime::folders::{DataFolders, PlaceGrant};
@@ -24,7 +24,7 @@ use crate::runtime::folders::{DataFolders, PlaceGrant};
 pub(super) struct MountSources {
     /// The node's own data folder for the agent.
     pub(super) folder: PathBuf,
-    /// Path or engine volume of each source that lies in place.
+    /// Path or engine volume of each source that lies in place, or in the data of another stack.
     in_place: BTreeMap<String, String>,
 }
 
@@ -47,6 +47,16 @@ impl MountSources {
         folders.places(agent)?;
 
         for source in project.mount_sources() {
+            // At home, the mount itself leads to the owner's files.
+            if let Some(owner) = project.mounts.get(source).and_then(|it| it.owner.as_ref())
+                && project.home != Some(folders.node())
+            {
+                sources
+                    .in_place
+                    .insert(source.to_owned(), shared_path(folders, owner, source)?);
+                continue;
+            }
+
             // Mounts can nest. If `/srv/app` is data, the source `/srv/app/logs` has that root,
             // and the rest `/logs`. The `key` is the root's path within a snapshot.
             let (root, rest) = project.data_root_of(source);
@@ -99,6 +109,20 @@ impl MountSources {
             }
         }
     }
+}
+
+/// Returns the path of a shared folder in the node's own folder for its owner.
+fn shared_path(folders: &DataFolders, owner: &SharedFolder, source: &str) -> io::Result<String> {
+    let SharedFolder { stack, data_path } = owner;
+    let missing = || io::Error::other(format!("{stack} has no copy of {source} on this computer"));
+
+    let folder = fs::canonicalize(folders.path(stack)).map_err(|_no_folder| missing())?;
+    let path = folder.join(data_path);
+    if kind_without_links(folders, &path, source)? == PathKind::Missing {
+        return Err(missing());
+    }
+
+    Ok(path.display().to_string())
 }
 
 /// Checks that a mount outside the project's data still resolves to the same path as when the

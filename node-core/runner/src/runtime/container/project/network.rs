@@ -5,6 +5,7 @@
 
 mod attachment;
 mod definition;
+pub(crate) mod preparation;
 
 use std::{
     collections::BTreeMap,
@@ -73,6 +74,7 @@ pub(super) async fn ensure(
         let mut reservations = RESERVATIONS.lock().await;
         reservations.retain(|reservation| reservation.strong_count() > 0);
         reservations.push(Arc::downgrade(&name));
+        preparation::create_external(engine, project, key, &name).await?;
         let description = engine.ensure_network(&name, &network).await?;
         drop(reservations);
 
@@ -129,15 +131,7 @@ impl Engine {
         name: &str,
         network: &ProjectNetwork,
     ) -> Result<Value, EngineError> {
-        let path = format!("/networks/{name}");
-        let existing = match self.get::<Value>(&path).await {
-            // The engine also matches id prefixes, so a name like `db` can find another network.
-            Ok(found) if found.get("Name").and_then(Value::as_str) == Some(name) => Some(found),
-            Ok(_) | Err(EngineError::Missing(_)) => None,
-            Err(error) => return Err(error),
-        };
-
-        if let Some(existing) = existing {
+        if let Some(existing) = self.find_network(name).await? {
             let Some(key) = definition::difference(network, &existing) else {
                 return Ok(existing);
             };
@@ -147,14 +141,32 @@ impl Engine {
             return Err(EngineError::Missing(describe_missing(name)));
         }
 
+        self.create_network(name, network).await?;
+        self.get(&format!("/networks/{name}")).await
+    }
+
+    /// Returns the description of the network `name`, if it exists.
+    async fn find_network(&self, name: &str) -> Result<Option<Value>, EngineError> {
+        match self.get::<Value>(&format!("/networks/{name}")).await {
+            // The engine also matches id prefixes, so a name like `db` can find another network.
+            Ok(found) if network_name(&found) == name => Ok(Some(found)),
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn create_network(
+        &self,
+        name: &str,
+        network: &ProjectNetwork,
+    ) -> Result<(), EngineError> {
         let is_podman = self.podman_version().await?.is_some();
         let (creation_path, request) = match definition::for_podman(name, network) {
             Some(request) if is_podman => ("/v4.0.0/libpod/networks/create", request),
             _ => ("/networks/create", definition::for_docker(name, network)),
         };
 
-        self.call(Method::POST, creation_path, Some(&request)).await?;
-        self.get(&path).await
+        self.call(Method::POST, creation_path, Some(&request)).await.map(drop)
     }
 
     /// Removes a network whose setting `key` differs from the compose file. Fails if a container
@@ -222,9 +234,28 @@ pub(super) fn find_obstacle(
     for (key, network) in project.used_networks() {
         // A name with a prefix is new at each start, so any prefix will do.
         let name = project.network_name("covey", key);
-        let network = definition::with_labels(network, key, project, node);
+        let mut network = definition::with_labels(network, key, project, node);
+        let existing = networks.iter().find(|it| network_name(it) == name);
 
-        if let Some(existing) = networks.iter().find(|it| network_name(it) == name) {
+        // An external network may have any subnet, unless a service has a fixed address in it.
+        if let Some(recorded) = project.external_networks.get(&name) {
+            if !project.has_fixed_address_in(key) {
+                continue;
+            }
+            let subnets = recorded.subnets.clone();
+            network = ProjectNetwork { subnets, ..ProjectNetwork::default() };
+            if existing.is_some_and(|it| !definition::has_fixed_addresses(it, project, key)) {
+                return Some(format!(
+                    "the network {name} has another subnet here, and a service has a fixed address \
+                     in it: remove that network, and Covey creates the right one"
+                ));
+            }
+            if existing.is_some() {
+                continue;
+            }
+        }
+
+        if let Some(existing) = existing {
             let Some(key) = definition::difference(&network, existing) else {
                 continue;
             };

@@ -13,7 +13,7 @@ use std::{
 use covey_os::{folder, task::spawn_blocking};
 use covey_types::{
     Name, NodeId,
-    agent::{AgentSpec, Mount, MountRecord, Project, ProjectService},
+    agent::{AgentSpec, Mount, MountClass, MountRecord, Project, ProjectService},
 };
 use hyper::Method;
 use serde_json::json;
@@ -86,7 +86,10 @@ pub(super) async fn check_mounts(
             .get(source)
             .and_then(|record| record.driver_options.as_ref());
         let is_created = options.and_then(MountRecord::share_in).is_some();
-        if source.starts_with('/') || project.is_data_volume(source) || is_created {
+        let is_with_owner =
+            project.mount_class(source) == MountClass::Shared && project.home != Some(node);
+        if source.starts_with('/') || project.is_data_volume(source) || is_created || is_with_owner
+        {
             continue;
         }
 

@@ -8,7 +8,7 @@ use super::*;
 fn foreign_container_conflicts_wherever_it_can_write_the_same_files() {
     for (mount, expected) in [
         (json!({ "Source": "/srv/shop/db/", "RW": true }), true),
-        (json!({ "Source": "/srv/shop", "RW": true }), true),
+        (json!({ "Source": "/srv/shop", "RW": true }), false),
         (json!({ "Source": "/srv/shop/db/base", "RW": true }), true),
         (json!({ "Name": "media", "RW": true }), true),
         (json!({ "Name": "other", "RW": true }), false),

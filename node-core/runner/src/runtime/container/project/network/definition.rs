@@ -3,7 +3,7 @@
 //! This module translates a network of a compose file into a request for Docker or Podman, and
 //! compares it with the engine's description of a network that already exists.
 
-use std::net::IpAddr;
+use std::{collections::BTreeMap, net::IpAddr};
 
 use covey_types::{
     NodeId,
@@ -15,6 +15,8 @@ use crate::runtime::container::engine::NODE_LABEL;
 
 /// Driver of a network that states none.
 const DEFAULT_DRIVER: &str = "bridge";
+/// Label with the key under which a compose file defines a network.
+const KEY_LABEL: &str = "com.docker.compose.network";
 
 /// Adds the labels of Compose and of the node.
 ///
@@ -31,9 +33,7 @@ pub(super) fn with_labels(
     }
     if let Some(name) = &project.compose_name {
         network.labels.insert(Project::COMPOSE_LABEL.to_owned(), name.clone());
-        network
-            .labels
-            .insert("com.docker.compose.network".to_owned(), key.to_owned());
+        network.labels.insert(KEY_LABEL.to_owned(), key.to_owned());
     }
     network
 }
@@ -141,6 +141,66 @@ pub(super) fn overlap<'a>(network: &'a ProjectNetwork, existing: &Value) -> Opti
         .iter()
         .map(|subnet| subnet.subnet.as_str())
         .find(|own| taken.iter().any(|other| contains(own, other) || contains(other, own)))
+}
+
+/// Returns `true` if an existing network contains the addresses that the services of `project` have
+/// in their network `key`.
+pub(super) fn has_fixed_addresses(existing: &Value, project: &Project, key: &str) -> bool {
+    let subnets = from_engine(existing).subnets;
+
+    let mut addresses = Vec::new();
+    for endpoint in project
+        .services
+        .values()
+        .filter_map(|service| service.networks.get(key))
+    {
+        addresses.extend(endpoint.ipv4_address.map(|ip| format!("{ip}/32")));
+        addresses.extend(endpoint.ipv6_address.map(|ip| format!("{ip}/128")));
+    }
+    addresses
+        .iter()
+        .all(|address| subnets.iter().any(|it| contains(&it.subnet, address)))
+}
+
+/// Returns the settings with which another engine creates a network like an existing one.
+pub(super) fn from_engine(existing: &Value) -> ProjectNetwork {
+    let texts = |value: Option<&Value>| -> BTreeMap<String, String> {
+        value
+            .and_then(|it| serde_json::from_value(it.clone()).ok())
+            .unwrap_or_default()
+    };
+
+    let mut subnets = Vec::new();
+    let ranges = existing.pointer("/IPAM/Config").and_then(Value::as_array);
+    for range in ranges.into_iter().flatten() {
+        let text = |field| {
+            range
+                .get(field)?
+                .as_str()
+                .filter(|it| !it.is_empty())
+                .map(str::to_owned)
+        };
+        let Some(subnet) = text("Subnet") else { continue };
+
+        let aux_addresses = texts(range.get("AuxiliaryAddresses"));
+        let (ip_range, gateway) = (text("IPRange"), text("Gateway"));
+        subnets.push(NetworkSubnet { subnet, ip_range, gateway, aux_addresses });
+    }
+
+    // Compose refuses a network of its project that lacks these labels. Others may hold anything.
+    let mut labels = texts(existing.get("Labels"));
+    labels.retain(|label, _| [Project::COMPOSE_LABEL, KEY_LABEL].contains(&label.as_str()));
+
+    ProjectNetwork {
+        internal: is_on(existing, "Internal"),
+        attachable: is_on(existing, "Attachable"),
+        enable_ipv6: is_on(existing, "EnableIPv6"),
+        driver: existing.get("Driver").and_then(Value::as_str).map(str::to_owned),
+        driver_opts: texts(existing.get("Options")),
+        subnets,
+        labels,
+        ..ProjectNetwork::default()
+    }
 }
 
 /// Returns `true` if all addresses of the subnet `inner` are in the subnet `outer`.
