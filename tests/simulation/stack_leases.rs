@@ -100,7 +100,8 @@ fn stack_that_no_watchdog_stops_is_not_taken_over_while_its_computer_is_on() {
 fn standby_is_ready_only_while_it_has_the_images() {
     let (mut world, stack, holder) = cluster_with_stack(0);
     let images = world.node(holder).unwrap().spec(&stack).unwrap().runtime.images();
-    let is_ready = |world: &World| world.node(holder).unwrap().takeovers().contains_key(&stack);
+    let is_ready =
+        |world: &World| world.node(holder).unwrap().forecast().takeovers.contains_key(&stack);
     assert!(!is_ready(&world));
 
     let pruned = ImagePresence::Missing(Excerpt::new("the registry is down"));

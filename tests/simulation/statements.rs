@@ -25,7 +25,7 @@ fn data_is_not_called_safe_during_its_first_copy_or_a_later_one() {
         world.run_for(SOON);
 
         assert!(summary(&world, 0).ends_with("may not be copied yet."), "{}", summary(&world, 0));
-        assert_eq!(world.node(0).unwrap().takeovers().is_empty(), is_first);
+        assert_eq!(world.node(0).unwrap().forecast().takeovers.is_empty(), is_first);
         world.run_for(SOON * 2);
         assert!(summary(&world, 0).ends_with(ALL_COPIED), "{}", summary(&world, 0));
     }
@@ -84,7 +84,7 @@ fn damaged_copy_counts_on_no_computer_until_it_is_repaired() {
         assert!((0..2).all(|index| summary(&world, index).ends_with(ending)));
         assert_eq!(copy(&world).nodes.is_empty(), is_damaged);
         let node = world.node(primary).unwrap();
-        assert_eq!(node.takeovers().is_empty(), is_damaged);
+        assert_eq!(node.forecast().takeovers.is_empty(), is_damaged);
         assert_eq!(node.data_only_on(world.id(primary)).is_empty(), !is_damaged);
     }
 }

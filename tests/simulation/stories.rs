@@ -20,7 +20,7 @@ const SOON: Duration = Duration::from_secs(15);
 fn loss_is_recorded_once_by_the_predicted_node_for_every_seed() {
     each_seed("stories::loss_is_recorded_once", 0..10, |seed| {
         let mut home = Home::new(seed, 3, Gateway::Router);
-        let predictions = home.world.node(1).unwrap().takeovers();
+        let predictions = home.world.node(1).unwrap().forecast().takeovers;
         let lost_at = home.world.now();
 
         home.world.power_off(0);

@@ -701,6 +701,7 @@ fn print_placement(out: &Out, reply: &PlacementView) {
 
         let mut lines: Vec<_> = reply.waiting.iter().map(ToString::to_string).collect();
         lines.push(table(&["COMPUTER", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows));
+        lines.extend(reply.verdict.clone());
         lines.join("\n")
     });
 }

@@ -11,7 +11,7 @@ use covey_node_logic::node::{AgentView, NodeState, NodeView};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId,
-    agent::{AgentPhase, RuntimeKind},
+    agent::{AgentPhase, Runtime, RuntimeKind},
     event::EventKind,
 };
 use tokio::time::{Instant, sleep};
@@ -56,18 +56,23 @@ type WaitOutcome = ControlFlow<Result<(), String>, String>;
 
 /// Moves an agent, and waits until the agent runs on its new node.
 pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliResult<()> {
-    let MoveArgs { name, node, anywhere: _, force, wait } = args;
+    let MoveArgs { name, node, anywhere: _, group, force, wait } = args;
     let Some(node) = node else {
         // `--anywhere` only removes the agent's preferred node, so there is nothing to wait for.
         let text = format!("{name} runs on any eligible computer");
-        return client.change(out, &MoveAgent { name, to: None, force }, &text).await;
+        return client
+            .change(out, &MoveAgent { name, to: None, group, force }, &text)
+            .await;
     };
 
     let to = find_node::member(client, &node).await?;
     let position = newest_position(client).await?;
     client
-        .request(&MoveAgent { name: name.clone(), to: Some(to), force })
+        .request(&MoveAgent { name: name.clone(), to: Some(to), group, force })
         .await?;
+    if group {
+        return follow_group(client, out, GroupMove { name, to, node, position, wait }).await;
+    }
     if wait.is_zero() {
         out.done(&format!("moving {name} to {node}"));
         return Ok(());
@@ -89,6 +94,71 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
     }
 
     out.done(&format!("{name} is on {node}"));
+    Ok(())
+}
+
+/// Move of a failover group that the cluster has accepted.
+struct GroupMove {
+    /// The stack that the user has named.
+    name: Name,
+    to: NodeId,
+    /// Name of `to`.
+    node: String,
+    /// Position in the event log before the request.
+    position: String,
+    wait: Duration,
+}
+
+/// Names the stacks of a group that move and that stay, and waits until the former have arrived.
+async fn follow_group(client: &Client, out: &Out, request: GroupMove) -> CliResult<()> {
+    let GroupMove { name, to, node, position, wait } = request;
+    let home_of = |agent: &AgentView| match &agent.runtime {
+        Runtime::Project(project) => project.home,
+        Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Endpoint { .. } => None,
+    };
+
+    // The command has pinned exactly the stacks that can move.
+    let agents = client.request(&ListAgents {}).await?;
+    let home = agents.iter().find(|agent| agent.id == name).and_then(home_of);
+    let (moving, staying): (Vec<&AgentView>, Vec<&AgentView>) = agents
+        .iter()
+        .filter(|agent| agent.id == name || (home.is_some() && home_of(agent) == home))
+        .filter(|agent| agent.should_run)
+        .partition(|agent| agent.pin == Some(to) || home == Some(to));
+    let list = |agents: &[&AgentView]| {
+        agents
+            .iter()
+            .map(|agent| agent.id.as_str())
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+
+    if !staying.is_empty() {
+        out.note(&format!(
+            "Staying behind, without the stacks that move: {}. `covey agent why` says why.",
+            list(&staying)
+        ));
+    }
+    if wait.is_zero() {
+        out.done(&format!("moving to {node}: {}", list(&moving)));
+        return Ok(());
+    }
+
+    // A failure of any stack ends the wait, even while an earlier one is still on its way.
+    let check = |progress: &Progress| {
+        let mut outcome = ControlFlow::Break(Ok(()));
+        for agent in &moving {
+            match progress.check_move(&agent.id, to) {
+                ControlFlow::Break(Ok(())) => {}
+                failure @ ControlFlow::Break(Err(_)) => return failure,
+                pending @ ControlFlow::Continue(_) => outcome = pending,
+            }
+        }
+        outcome
+    };
+    poll_until(client, out, position, wait, check).await?;
+
+    out.done(&format!("on {node}: {}", list(&moving)));
     Ok(())
 }
 

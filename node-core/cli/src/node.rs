@@ -21,7 +21,7 @@ use covey_node::control::{
     ReplaceToken, RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
 };
 use covey_node_logic::{
-    node::{FreezeView, NetworkView, NodeView, StatusView},
+    node::{FreezeView, NetworkView, NodeView, StatusView, VerdictView},
     problems::{ProblemView, Remedy},
 };
 use covey_os::clock;
@@ -193,7 +193,16 @@ fn remedy_lines(problem: &ProblemView) -> Vec<String> {
 /// Formats the status: first everything that needs a person, then the figures of the cluster.
 pub(super) fn status_text(status: &StatusView) -> String {
     let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
-    let mut lines = vec![status.headline.clone(), status.summary.clone(), String::new()];
+    let mut lines = vec![status.headline.clone(), status.summary.clone()];
+    if let Some(VerdictView { text, is_complete, .. }) = &status.verdict {
+        let hint = if *is_complete {
+            ""
+        } else {
+            " `covey node what-if COMPUTER` says why."
+        };
+        lines.push(format!("{text}{hint}"));
+    }
+    lines.push(String::new());
 
     lines.extend(status.problems.iter().flat_map(problem_lines));
     for question in &status.questions {
@@ -474,9 +483,11 @@ async fn what_if(client: &Client, out: &Out, member: &str) -> CliResult<()> {
         let mut rows = Vec::new();
         for target in &targets {
             let to = text::or_dash(target.to.map(|node| names.of(node)));
-            rows.push(vec![target.agent.to_string(), to, target.waiting.join("; ")]);
+            let address = text::or_dash(target.address.map(|ip| ip.to_string()));
+            let loss = text::or_dash(target.max_loss_s.map(|seconds| format!("{seconds} s")));
+            rows.push(vec![target.agent.to_string(), to, address, loss, target.waiting.join("; ")]);
         }
-        table(&["AGENT", "NEW COMPUTER", "REASON"], &rows)
+        table(&["AGENT", "NEW COMPUTER", "FLOATING IP", "CAN LOSE", "REASON"], &rows)
     });
     Ok(())
 }

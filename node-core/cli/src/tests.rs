@@ -81,6 +81,7 @@ fn status_begins_with_the_headline_and_the_problems() {
         witness: covey_types::uplink::Witness::Router,
         headline: "1 agent is not healthy".to_owned(),
         summary: "1 computer is on.".to_owned(),
+        verdict: None,
         problems: vec![problem.clone().remedy(Remedy::view_logs(&name)), problem.quiet()],
         frozen: None,
         questions: Vec::new(),

@@ -80,10 +80,11 @@ pub use restore::{Machine, Restore, StoredState};
 pub use service_addresses::{ServiceAccessError, ServiceAddressView};
 pub use succession::SuccessionView;
 pub use sync_replication::{SyncReplicationState, SyncReplicationView};
+pub use takeovers::Forecast;
 pub use versions::{SpecVersionState, SpecVersionView};
 pub use view::{
     AgentHealth, AgentTraffic, AgentView, CandidateView, DataView, FailoverTargetView, FreezeView,
     GpuView, LinkView, NetworkView, NodeState, NodeView, PeerOpinionView, PlacementView,
-    SlowdownView, StatusView, TakeoverView,
+    SlowdownView, StatusView, TakeoverView, VerdictView,
 };
 pub use waits::AgentWaitView;

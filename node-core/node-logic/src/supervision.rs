@@ -66,6 +66,10 @@
 //!   even if their computer refuses connections. A node that returns in time keeps its stacks.
 //! - **S18 Move undone.** If a move that a user requested fails, the agent gets its former
 //!   preferred node back, and runs where it did.
+//! - **S19 Together.** Once faults end, stacks with a visible tie run on one node, except those that
+//!   cannot run there.
+//! - **S20 One copy.** A stack that mounts the data of another stack runs only on the node where
+//!   that data is current.
 //!
 //! # Not here
 //!
@@ -79,6 +83,7 @@ mod decision_inputs;
 mod desired;
 mod exec;
 mod explain;
+mod failover_groups;
 mod freeze;
 mod groups;
 mod hosted_agent;
@@ -96,7 +101,6 @@ mod reporting_nodes;
 mod requirements;
 mod rollout;
 mod run_conditions;
-mod shared_networks;
 mod stack_lease;
 mod start_failure;
 mod steward;
@@ -118,6 +122,7 @@ pub use desired::{
 };
 pub(crate) use exec::check_exec;
 pub use explain::{Explanation, FailoverTarget};
+pub use failover_groups::FailoverGroups;
 pub(crate) use freeze::freeze_of;
 pub use hosted_agent::{HostedAgent, MigrationStage, Successor, SuccessorStage};
 pub(crate) use learned_answers::{has_route_worked, learn_route, learned_answers};

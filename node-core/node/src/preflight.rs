@@ -38,6 +38,8 @@ const CONCURRENCY: usize = 16;
 /// Validity of a check for clashes, which lists all containers and networks. It is shorter than the
 /// time after which a stack returns to a computer that is back.
 const CLASH_TTL: Duration = Duration::from_mins(1);
+/// Validity of a check that has found a clash. A takeover may be waiting for its end.
+const FOUND_CLASH_TTL: Duration = Duration::from_secs(10);
 
 /// Parts of this node that the check of a whole agent needs.
 #[derive(Clone, Debug)]
@@ -135,11 +137,21 @@ async fn check_one(local: Option<&LocalParts>, requirement: &Requirement) -> Req
     };
 
     let name = name.clone();
-    let unmet = match local.requests.read(move |node| node.spec(&name).cloned()).await {
-        Ok(Some(spec)) => local.host.find_obstacle(&spec, StartOccasion::Move).await,
-        Ok(None) | Err(_) => None,
+    let lookup = local
+        .requests
+        .read(move |node| Some((node.spec_for_arrival(node.spec(&name)?), node.is_portable())));
+    let Ok(Some((spec, is_portable))) = lookup.await else {
+        return RequirementCheck { unmet: None, valid_for: CLASH_TTL };
     };
-    RequirementCheck { unmet, valid_for: CLASH_TTL }
+
+    // A laptop is the last choice for a takeover, and a subnet could be in its way in other networks.
+    if !is_portable {
+        local.host.prepare_networks(&spec).await;
+    }
+
+    let unmet = local.host.find_obstacle(&spec, StartOccasion::Move).await;
+    let valid_for = if unmet.is_some() { FOUND_CLASH_TTL } else { CLASH_TTL };
+    RequirementCheck { unmet, valid_for }
 }
 
 impl CheckResults {

@@ -133,7 +133,7 @@ pub fn register_name(name: &str) -> Register {
 /// Move of an agent; `None` only removes the preference for a node.
 #[must_use]
 pub fn move_agent(agent: &str, to: Option<&Node>) -> MoveAgent {
-    MoveAgent { name: named(agent), to: to.map(Node::id), force: false }
+    MoveAgent { name: named(agent), to: to.map(Node::id), group: false, force: false }
 }
 
 /// Event of an application, without a body.

@@ -75,20 +75,29 @@ fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
 }
 
 #[test]
-fn stacks_that_share_a_network_or_a_container_stay_together() {
+fn stacks_that_share_a_network_a_container_or_a_folder_move_together() {
     let Some((home, desk)) = Household::new(EngineKind::Docker) else {
         return;
     };
     home.registry.publish("web:1", Image::Busybox);
-    let vpn = "services: { vpn: { image: 'REGISTRY/web:1', container_name: tunnel } }";
+    let vpn = "
+services:
+  vpn:
+    { image: 'REGISTRY/web:1', container_name: tunnel, init: true, volumes: ['../inbox:/inbox'] }";
     let client = "
 services:
   inside: { image: 'REGISTRY/web:1', command: sleep 1000, init: true, network_mode: 'container:tunnel' }
-  beside: { image: 'REGISTRY/web:1', networks: [vpn_default] }
+  beside:
+    { image: 'REGISTRY/web:1', init: true, networks: [vpn_default], volumes: ['../inbox:/inbox:ro'] }
 networks: { vpn_default: { external: true } }";
-    let reach_vpn = || {
+    let reach_vpn = |computer: &Computer| {
         for (container, host) in [("client-inside-1", "127.0.0.1"), ("client-beside-1", "vpn")] {
-            let request = || desk.engine.try_run(&["exec", container, "wget", "-qO-", host]).ok();
+            let request = || {
+                computer
+                    .engine
+                    .try_run(&["exec", container, "wget", "-qO-", host])
+                    .ok()
+            };
             await_eq("the other stack answers", request, Some("1".to_owned()));
         }
     };
@@ -97,16 +106,37 @@ networks: { vpn_default: { external: true } }";
         .cli_ok(&["apply", &home.write("vpn/compose.yaml", vpn), "--yes"]);
     desk.node
         .cli_ok(&["apply", &home.write("client/compose.yaml", client), "--yes"]);
-    reach_vpn();
+    reach_vpn(&desk);
     desk.node.cli_ok(&["restart", "vpn"]);
-    reach_vpn();
+    reach_vpn(&desk);
 
-    let _attic = home.pair_second(&desk);
-    let refusal = format!("{:?}", desk.node.cli(&["move", "vpn", "attic"]));
-    assert!(refusal.contains("client uses the network vpn_default"), "{refusal}");
-    let refusal = format!("{:?}", desk.node.cli(&["move", "client", "attic"]));
-    assert!(refusal.contains("would not start on attic: there is no network"), "{refusal}");
-    reach_vpn();
+    let attic = home.pair_second(&desk);
+    for stack in ["vpn", "client"] {
+        let refusal = format!("{:?}", desk.node.cli(&["move", stack, "attic"]));
+        assert!(refusal.contains("--group"), "{refusal}");
+    }
+    reach_vpn(&desk);
+
+    // The reader of the folder must see what its owner writes, on either computer.
+    let passes_file = |computer: &Computer, file: &str| {
+        let path = format!("/inbox/{file}");
+        computer.engine.run(&["exec", "tunnel", "touch", &path]);
+        computer.engine.run(&["exec", "client-beside-1", "test", "-e", &path]);
+    };
+    passes_file(&desk, "first");
+    for stack in ["vpn", "client"] {
+        desk.node
+            .await_agent(stack, "has a standby", |agent| agent.takeover.is_some());
+    }
+    let status = desk.node.cli_ok(&["status"]);
+    assert!(status.contains("If desk fails, both of its agents continue."), "{status}");
+
+    desk.node.cli_ok(&["move", "client", "attic", "--group"]);
+    reach_vpn(&attic);
+    passes_file(&attic, "second");
+    attic
+        .engine
+        .run(&["exec", "client-beside-1", "test", "-e", "/inbox/first"]);
 }
 
 #[test]

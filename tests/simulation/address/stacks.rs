@@ -69,6 +69,23 @@ fn stack_avoids_a_computer_that_cannot_hold_its_address() {
 }
 
 #[test]
+fn cluster_address_follows_the_stacks_of_a_home_computer() {
+    let mut home = Home::new(0);
+    home.set_address(AddressUse::Cluster);
+    let server = 1 - home.holder();
+    let mut spec = stack(None);
+    spec.set_home(home.world.id(server));
+
+    start_agent(&mut home.world, server, spec);
+    home.run_for(SOON);
+    assert_eq!(home.holder(), server);
+
+    home.world.power_off(server);
+    home.run_for(SOON * 4);
+    assert_eq!(home.holder(), machine_of(&home.world, &name("dns")));
+}
+
+#[test]
 fn computer_without_an_engine_is_no_stand_in() {
     let (mut home, host) = home_with_stack(1);
     home.set_address(usage());

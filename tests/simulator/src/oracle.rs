@@ -194,6 +194,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::RestartAgent { name }
         | Command::ResumeAgent { name }
         | Command::MoveAgent { name, .. }
+        | Command::MoveGroup { name, .. }
         | Command::RemoveAgent { name } => vec![SharedKey::Intent(name.clone())],
         Command::Accept { node, .. } | Command::SetRole { node, .. } => {
             vec![SharedKey::Member(*node)]

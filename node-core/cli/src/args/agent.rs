@@ -487,6 +487,9 @@ pub(crate) struct MoveArgs {
     /// Let Covey choose the computer
     #[arg(long, conflicts_with_all = ["node", "force", "wait"])]
     pub(crate) anywhere: bool,
+    /// Move all stacks that were set up on the same computer, except those that must stay there
+    #[arg(long, conflicts_with = "anywhere")]
+    pub(crate) group: bool,
     /// Try even if files stay behind, snapshots are failing, or the agent is waiting for its data
     #[arg(long)]
     pub(crate) force: bool,

@@ -82,7 +82,7 @@ pub(super) fn keepers(
             is_pinned: desired.intent.pin == Some(candidate.node),
             is_suitable,
             is_stationary: candidate.summary.is_some_and(|summary| !summary.portable),
-            score: placement::score(desired.name.as_str(), candidate.node, candidate.weight()),
+            score: candidate.score_for(&desired.name, desired.spec),
             node: candidate.node,
         })
     });

@@ -131,6 +131,12 @@ pub(super) fn obstacle(desired: &DesiredState<'_>) -> Option<&'static str> {
 
     if desired.intent.pin.is_some() {
         Some("pinned to this computer")
+    } else if desired
+        .spec
+        .compose_project()
+        .is_some_and(|project| project.home.is_some())
+    {
+        Some("a stack, which stays with the others of its computer")
     } else if !placement.near.is_empty() || !placement.apart.is_empty() {
         Some("placed near or apart from other agents")
     } else if restarts && desired.spec.class == PartitionClass::Exclusive {

@@ -3,6 +3,9 @@
 //! This node may run agents that belong on another member, because that member was down or started
 //! later. Once the member has been up for a while, this node looks for such agents periodically and
 //! moves them back. A return that fails is repeated with growing pauses.
+//!
+//! Stacks that are tied to each other don't wait that long once one of them has gone ahead, because
+//! they don't work apart. This is called *gathering*.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -24,7 +27,8 @@ use crate::{
     },
     outbox::{InternalEvent, Outbox, StopReason},
     supervision::{
-        DesiredState, LocalView, desired_state, freeze_of, moves_by_hand_off, status_of,
+        DesiredState, FailoverGroups, LocalView, desired_state, freeze_of, moves_by_hand_off,
+        status_of,
     },
 };
 
@@ -42,6 +46,10 @@ pub(super) struct Returns {
     returned: BTreeMap<NodeId, ReturnedNode>,
     /// Agents that are still to be moved, each with its target node.
     waiting: VecDeque<(Name, NodeId)>,
+    /// Next look for stacks that are apart from those that they are tied to; `None` without ties.
+    gathers_at: Option<Instant>,
+    /// Stacks that the last look has found apart, each with the node of the others.
+    parted: BTreeSet<(Name, NodeId)>,
 }
 
 #[derive(Debug, Default)]
@@ -64,6 +72,14 @@ struct Attempt {
     pause: Duration,
 }
 
+impl ReturnedNode {
+    fn is_paused(&self, name: &Name, now: Instant) -> bool {
+        self.attempts
+            .get(name)
+            .is_some_and(|attempt| now.since(attempt.at) < attempt.pause)
+    }
+}
+
 impl Returns {
     /// Interval at which the agents of this node are compared with the nodes where they belong.
     const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -72,9 +88,21 @@ impl Returns {
     const MAX_PAUSE: Duration = Duration::from_hours(6);
     /// Maximum number of concurrent hand-offs, each of which may transfer a folder.
     const MAX_CONCURRENT: usize = 2;
+    /// Like [`Self::MAX_CONCURRENT`], for stacks of a group, which are down while they are apart.
+    const MAX_CONCURRENT_IN_GROUP: usize = 8;
+    /// Interval of the looks for parted stacks. Two looks in a row must agree, so that a record that
+    /// is a few gossip rounds late moves nothing.
+    const GATHER_INTERVAL: Duration = Duration::from_secs(3);
 
     pub(super) fn new(me: NodeId) -> Self {
-        Self { me, unheard: BTreeSet::new(), returned: BTreeMap::new(), waiting: VecDeque::new() }
+        Self {
+            me,
+            unheard: BTreeSet::new(),
+            returned: BTreeMap::new(),
+            waiting: VecDeque::new(),
+            gathers_at: None,
+            parted: BTreeSet::new(),
+        }
     }
 
     /// Notes, when this node starts, that it has not heard from any member yet.
@@ -109,7 +137,11 @@ impl Returns {
 
     /// Returns the time at which [`Self::advance`] is due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        self.returned.values().map(|returned| returned.due).min()
+        self.returned
+            .values()
+            .map(|returned| returned.due)
+            .chain(self.gathers_at)
+            .min()
     }
 
     /// Moves agents back to the nodes whose waiting time has ended. A move that is not possible
@@ -123,15 +155,25 @@ impl Returns {
     ) {
         let me = self.me;
         let view = context.view;
-        self.queue_displaced_agents(view);
+        let groups = context.supervision.failover_groups();
+        self.queue_displaced_agents(view, groups);
+        self.queue_parted_stacks(context);
 
-        let is_busy = outgoing.count(HandOffCause::Returned) >= Self::MAX_CONCURRENT;
-        if self.waiting.is_empty() || is_busy {
+        let limit = if self
+            .waiting
+            .iter()
+            .any(|(name, _)| groups.shared_home(name).is_some())
+        {
+            Self::MAX_CONCURRENT_IN_GROUP
+        } else {
+            Self::MAX_CONCURRENT
+        };
+        if self.waiting.is_empty() || outgoing.count(HandOffCause::Returned) >= limit {
             return;
         }
 
         let candidates = context.candidates();
-        while outgoing.count(HandOffCause::Returned) < Self::MAX_CONCURRENT
+        while outgoing.count(HandOffCause::Returned) < limit
             && let Some((name, to)) = self.waiting.pop_front()
         {
             let Some(returned) = self.returned.get_mut(&to) else {
@@ -169,8 +211,41 @@ impl Returns {
         }
     }
 
+    /// Queues the stacks that two looks in a row have found apart from those they are tied to.
+    fn queue_parted_stacks(&mut self, context: MigrationContext<'_>) {
+        let view = context.view;
+        let now = view.now.at;
+        if !context.supervision.failover_groups().has_ties() {
+            self.gathers_at = None;
+            return;
+        }
+        if self.gathers_at.is_some_and(|at| at > now) {
+            return;
+        }
+        self.gathers_at = Some(now + Self::GATHER_INTERVAL);
+
+        let before = std::mem::take(&mut self.parted);
+        if !context.supervision.may_place(view) {
+            return;
+        }
+
+        let candidates = context.candidates();
+        let inputs = context.supervision.decision_inputs(view, &candidates);
+        for (name, _) in view.gossip.agents_of(self.me) {
+            self.parted
+                .extend(inputs.gathering_site(name).map(|site| (name.clone(), site)));
+        }
+
+        for entry @ (name, site) in self.parted.intersection(&before) {
+            let is_paused = self.returned.get(site).is_none_or(|it| it.is_paused(name, now));
+            if !is_paused && !self.waiting.contains(entry) {
+                self.waiting.push_back(entry.clone());
+            }
+        }
+    }
+
     /// Queues the agents that belong on a node whose check is due.
-    fn queue_displaced_agents(&mut self, view: LocalView<'_>) {
+    fn queue_displaced_agents(&mut self, view: LocalView<'_>, groups: &FailoverGroups) {
         let now = view.now.at;
         if self.returned.values().all(|returned| returned.due > now) {
             return;
@@ -195,11 +270,12 @@ impl Returns {
             };
 
             for (node, returned) in self.returned.iter().filter(|(_, node)| node.is_stable) {
-                let is_paused = returned
-                    .attempts
-                    .get(name)
-                    .is_some_and(|attempt| now.since(attempt.at) < attempt.pause);
-                if !is_paused && is_displaced(&desired, *node, returned) {
+                // A stack without data has no pin, and would otherwise be left behind by its group.
+                let returns_with_group =
+                    desired.intent.pin.is_none() && groups.shared_home(name) == Some(*node);
+                if (returns_with_group || is_displaced(&desired, *node, returned))
+                    && !returned.is_paused(name, now)
+                {
                     self.waiting.push_back((name.clone(), *node));
                 }
             }
@@ -217,7 +293,8 @@ fn is_displaced(desired: &DesiredState<'_>, node: NodeId, returned: &ReturnedNod
         return true;
     }
 
+    let is_stack = desired.spec.compose_project().is_some() && desired.intent.pin.is_none();
     returned.early_agents.contains(&desired.name)
         && desired.spec.data.is_none()
-        && obstacle(desired).is_none()
+        && (is_stack || obstacle(desired).is_none())
 }

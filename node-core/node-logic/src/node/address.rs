@@ -7,8 +7,8 @@
 //! # Invariants
 //!
 //! - **A1 One holder.** Once faults end, exactly one computer holds each address that any can hold.
-//! - **A2 No needless move.** A healthy holder keeps the cluster's address, unless it leaves, or
-//!   cannot serve the domain while another admin can.
+//! - **A2 No needless move.** A healthy holder keeps the cluster's address, unless it leaves,
+//!   cannot serve the domain while another admin can, or another admin runs the stacks.
 //! - **A3 With the containers.** A stack's address lasts as long as its containers may run.
 //! - **A4 At home.** No address is raised in another network.
 //!

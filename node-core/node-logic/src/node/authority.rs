@@ -50,6 +50,7 @@ impl Command {
             | Self::RestartAgent { .. }
             | Self::ResumeAgent { .. }
             | Self::MoveAgent { .. }
+            | Self::MoveGroup { .. }
             | Self::RemoveAgent { .. }
             | Self::AcceptDataLoss { .. }
             | Self::DiscardSnapshot { .. }
@@ -275,6 +276,10 @@ impl Node {
             Command::MoveAgent { name, to } => {
                 self.supervision
                     .move_agent(actor, name, to, local_view!(self), &mut self.out)?;
+            }
+            Command::MoveGroup { name, to } => {
+                self.supervision
+                    .move_group(actor, &name, to, local_view!(self), &mut self.out)?;
             }
 
             // A node that has just woken up may not know yet which names were taken while it slept.

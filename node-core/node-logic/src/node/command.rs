@@ -87,6 +87,9 @@ pub enum Command {
     DecideUpdate { name: Name, decision: UpdateDecision },
     /// Moves an agent to a node; `None` leaves the choice to the placement strategy.
     MoveAgent { name: Name, to: Option<NodeId> },
+    /// Moves all stacks that have the same home computer as `name`, except those that must stay;
+    /// `None` moves them home.
+    MoveGroup { name: Name, to: Option<NodeId> },
     /// Stops an agent and deletes its specification.
     RemoveAgent { name: Name },
     /// Lets an agent that waits for its absent node continue from the newest reachable snapshot.

@@ -73,7 +73,8 @@ impl Whereabouts {
 
 impl Node {
     /// Returns `true` if this computer has a battery, unless its owner decided otherwise.
-    pub(super) fn is_portable(&self) -> bool {
+    #[must_use]
+    pub fn is_portable(&self) -> bool {
         self.profile.whereabouts.portable.unwrap_or(self.machine.battery)
     }
 

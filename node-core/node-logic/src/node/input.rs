@@ -207,6 +207,8 @@ pub enum Input {
     Images { name: Name, finding: ImageFinding },
     /// Health of the services of a project on this node; reported with every sample.
     ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
+    /// Working sets of the instances on this node, in MiB.
+    AgentMemory(Vec<(Name, Epoch, u32)>),
     /// Probes of an instance on this node, reported about once a second.
     Probes { name: Name, epoch: Epoch, probes: Vec<ProbeStatus> },
     /// Progress of an instance on this node that is not ready yet; reported with every sample.

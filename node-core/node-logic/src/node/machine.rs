@@ -302,6 +302,7 @@ impl Node {
                 self.supervision
                     .on_project_health(now, &name, epoch, health, &mut self.out);
             }
+            Input::AgentMemory(usage) => self.supervision.on_memory(&usage, &mut self.out),
             Input::StartProgress { name, epoch, progress } => {
                 self.supervision.on_start_progress(&name, epoch, progress);
             }

@@ -33,17 +33,15 @@ use crate::{
     },
     name_registry::{NamespaceView, Registry},
     node::{
-        AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, Node,
-        NodeState, NodeView, PeerOpinionView, People, PlacementView, SlowdownView, StatusView,
-        machine::local_view, problems::fold_incidents,
+        AgentView, CandidateView, DataView, FreezeView, LinkView, Node, NodeState, NodeView,
+        PeerOpinionView, People, PlacementView, SlowdownView, StatusView, machine::local_view,
+        problems::fold_incidents,
     },
     pairing::PairingView,
-    problems::{DataAtStake, Operation},
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        DecisionInputs, DesiredState, FailoverTarget, Lineage, LocalView, NodeRating,
-        desired_state, freeze_of, intent_of, placement::PlacementCandidate, stopped_services,
-        stored_agent, summary_of,
+        DecisionInputs, DesiredState, Lineage, LocalView, NodeRating, desired_state, freeze_of,
+        intent_of, placement::PlacementCandidate, stopped_services, stored_agent, summary_of,
     },
 };
 
@@ -214,6 +212,7 @@ impl Node {
             witness: self.membership.witness(),
             headline: self.headline(agents, &problems),
             summary,
+            verdict: None,
             problems,
             frozen: freeze_of(&self.gossip).map(|(stamp, _)| FreezeView {
                 by: stamp.node,
@@ -479,6 +478,12 @@ impl Node {
                 .map(super::health::probe_line)
                 .collect(),
             takeover: None,
+            tied_to: inputs
+                .groups()
+                .neighbours_of(name, &self.gossip)
+                .into_iter()
+                .map(|(other, _)| other.clone())
+                .collect(),
             phase,
             since: status.map(|status| status.since).or(failed_at),
             node: host,
@@ -514,7 +519,7 @@ impl Node {
     }
 
     /// Returns the newest snapshot that a node other than `host` stores, or else the newest one.
-    fn data_view(&self, name: &Name, host: Option<NodeId>) -> Option<DataView> {
+    pub(super) fn data_view(&self, name: &Name, host: Option<NodeId>) -> Option<DataView> {
         let lineage = Lineage::of(name, self.local_view());
         let head = lineage.head()?;
 
@@ -611,7 +616,8 @@ impl Node {
     /// Explains the placement of an agent; returns `None` if the agent is unknown.
     #[must_use]
     pub fn explain(&self, name: &Name) -> Option<PlacementView> {
-        Some(self.placement_view(&desired_state(&self.gossip, name)?))
+        let placement = self.placement_view(&desired_state(&self.gossip, name)?);
+        Some(PlacementView { verdict: self.verdict_sentence(name), ..placement })
     }
 
     /// Explains the placement that an agent would get if this node's user started the agent now.
@@ -662,45 +668,8 @@ impl Node {
                 .map(|hold| inputs.sentence(hold))
                 .collect(),
             sync_coverage: None,
+            verdict: None,
         }
-    }
-
-    /// Returns the fail-over targets of a node's agents, ordered by name. An agent has no target if
-    /// only that node has its data, even if it is stopped. `None` if the node is not a member.
-    #[must_use]
-    pub fn failover_targets(&self, node: NodeId) -> Option<Vec<FailoverTargetView>> {
-        self.roster.role(node)?;
-        let candidates = self.supervision.candidates(self.local_view());
-        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-
-        let mut targets = Vec::new();
-        for FailoverTarget { name, mut to, hold_reasons, .. } in inputs.failover_targets(node) {
-            let mut waiting: Vec<String> =
-                hold_reasons.iter().map(|reason| inputs.sentence(reason)).collect();
-
-            // The node that placement picks is of no use without the data and the images.
-            if let Some(target) = to {
-                if !self.has_copy(&name, node) {
-                    to = None;
-                    waiting = vec!["no other computer that is on has its data yet".to_owned()];
-                } else if !self.has_images(&name, target) {
-                    to = None;
-                    waiting = vec!["the next computer does not have its images yet".to_owned()];
-                }
-            }
-
-            targets.push(FailoverTargetView { agent: name, to, waiting });
-        }
-
-        // Data at risk overrides whatever was found above.
-        for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {
-            targets.retain(|target| target.agent != agent);
-            let waiting = vec![format!("Data at risk. {text}")];
-            targets.push(FailoverTargetView { agent, to: None, waiting });
-        }
-
-        targets.sort_by(|a, b| a.agent.cmp(&b.agent));
-        Some(targets)
     }
 
     /// Plans the moves that would balance the cluster.

@@ -81,16 +81,40 @@ impl Node {
         requirements
     }
 
-    /// Returns the requirement of a stack that a drain or a return would stop on another node,
-    /// without a hand-off, before it starts here.
+    /// Returns the requirement that nothing here is in the way of a stack that runs elsewhere, or
+    /// waits for a takeover.
     fn clash_requirement(&self, spec: &AgentSpec) -> Option<Requirement> {
-        spec.compose_project()?;
-        if spec.is_pinned() || spec.hands_over_state() || spec.may_overlap() {
+        let project = spec.compose_project()?;
+        if spec.is_pinned() || spec.may_overlap() {
             return None;
         }
 
-        let (host, _) = self.supervision.host_of(&spec.name, self.local_view())?;
-        (host != self.me).then(|| Requirement::NoClash(spec.name.clone()))
+        // At home, a stack that is about to start finds out by itself.
+        let is_elsewhere = match self.supervision.host_of(&spec.name, self.local_view()) {
+            Some((host, _)) => host != self.me,
+            None => project.home.is_some_and(|home| home != self.me),
+        };
+        is_elsewhere.then(|| Requirement::NoClash(spec.name.clone()))
+    }
+
+    /// Returns a specification as it is checked before a move: without the containers of other
+    /// stacks, which will have arrived first.
+    #[must_use]
+    pub fn spec_for_arrival(&self, spec: &AgentSpec) -> AgentSpec {
+        let mut spec = spec.clone();
+        if let Runtime::Project(project) = &mut spec.runtime {
+            project.leave_containers(
+                &self.supervision.failover_groups().provided_containers(&spec.name),
+            );
+        }
+        spec
+    }
+
+    /// Returns the stacks that a move of the whole group of `name` takes along, and the running ones
+    /// that stay behind. Both are empty unless `name` is a stack.
+    #[must_use]
+    pub fn group_move(&self, name: &Name) -> (Vec<Name>, Vec<Name>) {
+        self.supervision.failover_groups().split_for_move(name, &self.gossip)
     }
 
     /// Returns the requirements that an agent would have here after an edit by `editor`; `None` if

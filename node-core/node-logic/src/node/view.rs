@@ -56,6 +56,11 @@ pub struct StatusView {
     pub headline: String,
     /// State of the computers and of the data, in whole sentences.
     pub summary: String,
+    /// What would continue if the computer with the most agents failed; `None` without a second
+    /// computer or without agents. `covey-node` fills this in from [`Node::forecast`](super::Node::forecast).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub verdict: Option<VerdictView>,
     /// Open problems and notices, most severe first. Consequences are inside their causes.
     pub problems: Vec<ProblemView>,
     /// Freeze of placement: agents stay on their nodes; `None` if placement is not frozen.
@@ -85,6 +90,16 @@ impl StatusView {
     pub fn all_problems(&self) -> impl Iterator<Item = &ProblemView> {
         self.problems.iter().flat_map(ProblemView::with_consequences)
     }
+}
+
+/// Answer to "what happens if this computer fails now?", in one line.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct VerdictView {
+    pub node: NodeId,
+    /// Sentence such as "If kitchen fails, 22 of 27 agents continue."
+    pub text: String,
+    /// `true` if all agents of the computer continue.
+    pub is_complete: bool,
 }
 
 /// Local network of a computer.
@@ -311,10 +326,15 @@ pub struct AgentView {
     #[ts(optional, as = "Option<Vec<String>>")]
     pub probes: Vec<String>,
     /// Node that would take over after the loss of the hosting node; `None` without a definite
-    /// one. `covey-node` fills this in from [`Node::takeovers`](super::Node::takeovers).
+    /// one. `covey-node` fills this in from [`Node::forecast`](super::Node::forecast).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub takeover: Option<TakeoverView>,
+    /// Running stacks with which this one shares a network, a container or a folder. It then moves
+    /// only with its whole group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub tied_to: Vec<Name>,
     /// Phase on the hosting node; `None` if no live node hosts the agent.
     pub phase: Option<AgentPhase>,
     /// Start of the phase.
@@ -483,6 +503,10 @@ pub struct PlacementView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub sync_coverage: Option<SyncCoverage>,
+    /// What would become of the agent if its computer failed, as a sentence; `None` unless it runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub verdict: Option<String>,
 }
 
 /// Fail-over target of an agent.
@@ -493,4 +517,17 @@ pub struct FailoverTargetView {
     pub to: Option<NodeId>,
     /// Reasons why no node qualifies, as sentences.
     pub waiting: Vec<String>,
+    /// `true` if the agent continues on a node that is drawn at random.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub is_random: bool,
+    /// Floating IP at which clients would reach the agent on the target; `None` without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, as = "Option<String>")]
+    pub address: Option<std::net::Ipv4Addr>,
+    /// Maximum age of the changes that the takeover may lose, in seconds; `None` without data, and 0
+    /// with synchronous replication.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, as = "Option<u32>")]
+    pub max_loss_s: Option<u64>,
 }

@@ -61,6 +61,9 @@ pub enum CommandError {
     /// The chosen node cannot run the agent.
     #[error("{node:?} cannot run {name}: {}", reasons.join("; "))]
     CannotPlace { name: Name, node: NodeId, reasons: Vec<String> },
+    /// The stack would be parted from `other`, with which it shares `part`: move the whole group.
+    #[error("{name} shares {part} with {other}, which does not run on {node:?}")]
+    Tied { name: Name, node: NodeId, other: Name, part: String },
     /// Too few reachable voters to rule out that a different node runs an exclusive agent or holds
     /// a name.
     #[error("too few computers are reachable: the cluster needs {need} and has {have}")]

@@ -79,6 +79,8 @@ pub enum StopReason {
     Away,
     /// This dependency does not run.
     DependencyLost(Name),
+    /// This stack no longer has a container, or current data, that the agent uses.
+    ProviderLost(Name),
     /// This dependency has restarted.
     DependencyRestarted(Name),
     /// Another agent of the supervision group has exited.
@@ -98,6 +100,8 @@ pub enum PlacementRule {
     Data,
     /// Placement is frozen, and the agent ran on the node.
     Frozen,
+    /// The stack shares a network, a container or a folder with stacks that belong on the node.
+    Tied,
     /// The agent is pinned to the node.
     Preferred,
     /// A start has failed, and the agent last ran well on the node.

@@ -8,6 +8,7 @@
 //! The replicas of an agent share one intent. A command for a single replica gives it a separate
 //! intent, and the replica's serial number is then the sum of the two.
 
+mod failover_groups;
 mod image_volumes;
 mod local_files;
 mod replacement;
@@ -24,6 +25,7 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
+use self::failover_groups::check_ties;
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
@@ -115,6 +117,7 @@ impl Supervision {
             local_files::inherit_new_home(&mut spec, &previous.spec, view);
         }
         let pin = self.pin_to_files(actor, &spec, pin, previous.as_ref(), view)?;
+        self.check_ties_of_order(&spec, pin, previous.as_ref(), gossip)?;
         choose_numbers(&mut spec, previous.as_ref().map(|previous| &*previous.spec), gossip)?;
 
         if let Some(path) = cycle(&spec, &self.relations, gossip) {
@@ -257,56 +260,57 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        // Other requirements are settled by an attempt, but a stack starts without its address.
-        if let Some(node) = to
-            && self.host_of(&name, view).is_none_or(|(host, _)| host != node)
-            && let Some(unmet) = unmet_of(view.gossip, node)
-            && let Some(cause) = unmet.get(&Requirement::Address(name.clone()))
-        {
-            return Err(CommandError::CannotPlace { name, node, reasons: vec![cause.clone()] });
+        if let Some(node) = to {
+            check_ties(self.failover_groups(), &name, node, view.gossip)?;
         }
 
-        self.pin(name.clone(), to, view, out)?;
-
-        if let Some(to) = to {
-            out.event_by(actor, EventKind::AgentMoveRequested { name, to });
-        }
+        let moved = self.pin(&name, to, view)?;
+        write_move(actor, name, &moved, out);
         Ok(())
     }
 
-    /// Pins an agent to `to`, which moves it there. With `None`, the pin is removed and the agent
-    /// stays where it is.
+    /// Returns an agent with the intent that pins it to `to`, which moves it there. With `None`, the
+    /// pin is removed and the agent stays where it is.
     fn pin(
         &self,
-        name: Name,
+        name: &Name,
         to: Option<NodeId>,
         view: LocalView<'_>,
-        out: &mut Outbox,
-    ) -> Result<(), CommandError> {
-        let target = resolve_target(&name, view.gossip)?;
+    ) -> Result<NamedTarget, CommandError> {
+        // Other requirements are settled by an attempt, but a stack starts without its address.
+        if let Some(node) = to
+            && self.host_of(name, view).is_none_or(|(host, _)| host != node)
+            && let Some(unmet) = unmet_of(view.gossip, node)
+            && let Some(cause) = unmet.get(&Requirement::Address(name.clone()))
+        {
+            let (name, reasons) = (name.clone(), vec![cause.clone()]);
+            return Err(CommandError::CannotPlace { name, node, reasons });
+        }
 
-        let is_moved = |instance: &Name| name == target.spec.name || name == *instance;
+        let target = resolve_target(name, view.gossip)?;
+
+        let is_moved = |instance: &Name| *name == target.spec.name || name == instance;
         let instances = target.spec.instances().filter(is_moved);
         synchronous::check_keeps_waiting(&target.spec, to, instances, view)?;
 
         // In a hand-off, the current host passes the running agent on by itself. If that is not
         // possible, we have to force a restart on the new node.
-        let needs_restart = match (self.host_of(&name, view), to) {
-            (Some((from, _)), Some(to)) => !moves_by_hand_off(&name, from, to, view),
+        let needs_restart = match (self.host_of(name, view), to) {
+            // A stack that needs another one stops by itself when that stack leaves.
+            (Some(_), Some(_)) if self.failover_groups().providers(name).next().is_some() => false,
+            (Some((from, _)), Some(to)) => !moves_by_hand_off(name, from, to, view),
             (None, Some(_)) => true,
             (_, None) => false,
         };
-        let moved_from = to.and_then(|to| self.move_origin(&name, to, view));
+        let moved_from = to.and_then(|to| self.move_origin(name, to, view));
         let mut intent = Intent { pin: to, moved_from, ..target.intent };
         if needs_restart {
             intent.serial += 1;
             intent.moves += 1;
         }
 
-        self.check_pin(&target.spec, &name, &Intent { pin: to, ..target.effective }, view)?;
-        delete_replica_intents(&target.replicas_with_intent, out);
-        write_intent(name, intent, out);
-        Ok(())
+        self.check_pin(&target.spec, name, &Intent { pin: to, ..target.effective }, view)?;
+        Ok(NamedTarget { intent, ..target })
     }
 
     /// Moves an agent of this node to `to` on the node's own initiative, by a temporary pin that
@@ -523,6 +527,16 @@ fn delete_existing(keys: impl Iterator<Item = SharedKey>, gossip: &GossipState, 
         if gossip.shared().get(&key).is_some() {
             out.write_shared(key, SharedValue::Deleted);
         }
+    }
+}
+
+/// Writes the result of [`Supervision::pin`].
+fn write_move(actor: NodeId, name: Name, moved: &NamedTarget, out: &mut Outbox) {
+    delete_replica_intents(&moved.replicas_with_intent, out);
+    write_intent(name.clone(), moved.intent, out);
+
+    if let Some(to) = moved.intent.pin {
+        out.event_by(actor, EventKind::AgentMoveRequested { name, to });
     }
 }
 

@@ -12,7 +12,7 @@ use covey_types::{
 
 use crate::supervision::{
     DesiredState, HoldReason, NodeRating, TargetChoice, decision::with_lost_node,
-    decision_inputs::DecisionInputs,
+    decision_inputs::DecisionInputs, placement::Exclusion,
 };
 
 /// Candidate nodes of an agent, and the reasons why it does not run.
@@ -38,7 +38,13 @@ impl DecisionInputs<'_> {
     /// Explains the placement of an agent. For `settled`, see [`Self::waiting_reasons`].
     #[must_use]
     pub fn explain(&self, desired: &DesiredState<'_>, settled: bool) -> Explanation {
+        // A tie doesn't keep a person from choosing a node, since the whole group then moves.
         let mut ratings = self.rate_nodes(desired);
+        for rating in &mut ratings {
+            rating
+                .excluded
+                .retain(|exclusion| !matches!(exclusion, Exclusion::Tied(..)));
+        }
         ratings.sort_by_key(|candidate| {
             let is_excluded = !candidate.excluded.is_empty();
             (
@@ -78,7 +84,11 @@ impl DecisionInputs<'_> {
         let mut holds = self.hold_reasons(desired);
         let as_steward = false;
         match self.choose(desired, as_steward) {
-            TargetChoice::Nowhere(hold) => holds.push(hold),
+            TargetChoice::Nowhere(hold) => {
+                let cause = pinning_cause(desired, &hold);
+                holds.push(hold);
+                holds.extend(cause);
+            }
             // The target is of no interest while something else holds the agent back.
             _ if !holds.is_empty() => {}
             TargetChoice::Node(node) => {
@@ -161,7 +171,7 @@ impl DecisionInputs<'_> {
             TargetChoice::Nowhere(HoldReason::Nowhere) => {
                 Err(self.only_host(desired, lost).unwrap_or(HoldReason::Nowhere))
             }
-            TargetChoice::Nowhere(hold) => Err(hold),
+            TargetChoice::Nowhere(hold) => Err(pinning_cause(desired, &hold).unwrap_or(hold)),
         }
     }
 
@@ -183,6 +193,13 @@ impl DecisionInputs<'_> {
             HoldReason::Affinity(name) => {
                 format!("waits for {name}, which must run on the same computer")
             }
+            HoldReason::Provider(name) => {
+                format!("waits for {name}, whose folder or container it uses")
+            }
+            HoldReason::NoMemory { node, needed_mib } => format!(
+                "{} has too little memory for its {needed_mib} MiB, beside the other stacks",
+                title(node)
+            ),
             HoldReason::Earlier(name) => {
                 format!("waits for {name}, which starts first in its group")
             }
@@ -255,4 +272,11 @@ impl DecisionInputs<'_> {
             }
         }
     }
+}
+
+/// Says what keeps a stack on the node for which it waits.
+fn pinning_cause(desired: &DesiredState<'_>, hold: &HoldReason) -> Option<HoldReason> {
+    let HoldReason::PinAway(node) = hold else { return None };
+    let causes = format!("it needs {} there", desired.spec.pinning_causes()?);
+    Some(HoldReason::OnlyOn { node: *node, causes })
 }

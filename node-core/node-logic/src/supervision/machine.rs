@@ -40,8 +40,8 @@ use crate::{
     outbox::{Effect, InternalEvent, LogEntry, Outbox, StopReason},
     records::{AgentAssignment, NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
     supervision::{
-        AgentLeases, DecisionInputs, HoldReason, HostedAgent, PartitionTracker, PendingAssignments,
-        Relations, ReportingNodes,
+        AgentLeases, DecisionInputs, FailoverGroups, HoldReason, HostedAgent, PartitionTracker,
+        PendingAssignments, Relations, ReportingNodes,
         decision::Decision,
         desired::amend,
         is_leaving, learned_answers, move_trial,
@@ -262,6 +262,19 @@ impl Supervision {
             assignments,
             agent_leases,
         }
+    }
+
+    /// Returns the stacks by their home computer, with their ties.
+    #[must_use]
+    pub fn failover_groups(&self) -> &FailoverGroups {
+        &self.relations.failover_groups
+    }
+
+    /// Returns the node that runs most stacks of the largest failover group.
+    #[must_use]
+    pub fn main_site(&self, view: LocalView<'_>) -> Option<NodeId> {
+        let no_candidates = [];
+        self.decision_inputs(view, &no_candidates).main_site()
     }
 
     /// Returns the reachable voters of the Raft group.

@@ -79,6 +79,16 @@ impl PlacementCandidate<'_> {
         intent.owner != self.node && self.summary.is_some_and(|summary| summary.portable)
     }
 
+    /// Returns the rendezvous score of the node for the instance `name` of an agent. The stacks of
+    /// one home computer all get the same score, so that they choose the same standby.
+    #[must_use]
+    pub fn score_for(&self, name: &Name, spec: &AgentSpec) -> u32 {
+        match spec.compose_project().and_then(|project| project.home) {
+            Some(home) => group_score(home, self),
+            None => score(name.as_str(), self.node, self.weight()),
+        }
+    }
+
     /// Describes the first program, folder, image or address that the node lacks for the agent.
     #[must_use]
     pub fn lacks(&self, spec: &AgentSpec) -> Option<&str> {
@@ -110,6 +120,12 @@ impl PlacementCandidate<'_> {
     }
 }
 
+/// Returns the rendezvous score of `candidate` for the stacks whose home computer is `home`.
+#[must_use]
+pub fn group_score(home: NodeId, candidate: &PlacementCandidate<'_>) -> u32 {
+    score(&home.to_string(), candidate.node, candidate.weight())
+}
+
 /// Returns the permitted node with the highest score for `name`. Other users' laptops are chosen
 /// only if no other node is permitted.
 #[must_use]
@@ -125,7 +141,7 @@ pub fn best_node<'a>(
 
     // The node id breaks ties, so that every node arrives at the same choice.
     let best = eligible.max_by_key(|candidate| {
-        let score = score(name.as_str(), candidate.node, candidate.weight());
+        let score = candidate.score_for(name, spec);
         (!candidate.is_last_choice(intent), score, candidate.node)
     })?;
     Some(best.node)

@@ -11,7 +11,10 @@ use covey_types::{
     ids::Name,
 };
 
-use crate::{gossip::GossipState, supervision::spec_of};
+use crate::{
+    gossip::GossipState,
+    supervision::{FailoverGroups, spec_of},
+};
 
 /// Index of the relations between specifications; without relations it is empty and costs nothing.
 #[derive(Clone, Debug, Default)]
@@ -26,6 +29,8 @@ pub struct Relations {
     groups: BTreeMap<Name, BTreeSet<Name>>,
     /// Agents that run only in a partition with a majority.
     majority: BTreeSet<Name>,
+    /// Stacks by their home computer, with their ties.
+    pub(super) failover_groups: FailoverGroups,
 }
 
 /// Relations that one specification declares.
@@ -40,6 +45,8 @@ struct DeclaredRelations {
 impl Relations {
     /// Records a specification, or its removal.
     pub fn record_spec(&mut self, name: &Name, spec: Option<&AgentSpec>) {
+        self.failover_groups.record_spec(name, spec);
+
         if spec.is_some_and(|spec| spec.class == PartitionClass::MajorityOnly) {
             self.majority.insert(name.clone());
         } else {
@@ -88,14 +95,15 @@ impl Relations {
         {
             affected.extend(self.members(group).cloned());
         }
+        affected.extend(self.failover_groups.dependents_of(name).cloned());
 
         affected
     }
 
-    /// Returns `true` if no specification declares a relation.
+    /// Returns `true` if no specification declares a relation, and no stacks are tied.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.declared.is_empty()
+        self.declared.is_empty() && !self.failover_groups.has_ties()
     }
 
     /// Returns `true` if any agent requires a majority.

@@ -6,7 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{agent::UnmetRequirements, ids::NodeId};
+use covey_types::{
+    agent::{Requirement, UnmetRequirements},
+    ids::NodeId,
+};
 
 use crate::{
     gossip::GossipState,
@@ -14,7 +17,6 @@ use crate::{
     supervision::{
         DecisionInputs, DesiredState, HoldReason, TargetChoice,
         placement::{self, Exclusion, PlacementCandidate},
-        shared_networks,
         start_failure::data_exclusion,
         summary_of,
     },
@@ -53,10 +55,16 @@ impl DecisionInputs<'_> {
             return choice;
         }
 
+        // A clash is checked every few seconds while it lasts, so an attempt would tell nothing new.
+        // It would only take the data over, without the latest changes.
+        let clash = Requirement::NoClash(desired.name.clone());
         let candidates: Vec<_> = self
             .candidates
             .iter()
-            .map(|candidate| PlacementCandidate { unmet: None, ..*candidate })
+            .map(|candidate| {
+                let unmet = candidate.unmet.filter(|unmet| unmet.contains_key(&clash));
+                PlacementCandidate { unmet, ..*candidate }
+            })
             .collect();
         DecisionInputs { candidates: &candidates, ..*self }.choose_capable(desired, as_steward)
     }
@@ -76,7 +84,6 @@ impl DecisionInputs<'_> {
         let host_os = summary_of(gossip, host).map(|summary| &summary.os);
         let all_are_like_host = others.clone().all(|candidate| {
             candidate.unmet.is_none()
-                && shared_networks::exclusion(gossip, desired.spec, candidate.node).is_none()
                 && candidate.summary.is_none_or(|summary| Some(&summary.os) == host_os)
         });
         if all_are_like_host {

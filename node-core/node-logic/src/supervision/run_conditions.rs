@@ -31,6 +31,10 @@ pub enum HoldReason {
     Unknown(Name),
     /// An agent that must run on the same node does not run.
     Affinity(Name),
+    /// The stack needs a container or a folder of this stack, which has not arrived.
+    Provider(Name),
+    /// The standby has too little memory for the stack, beside more important ones.
+    NoMemory { node: NodeId, needed_mib: u32 },
     /// Another agent in the same supervision group has to start first.
     Earlier(Name),
     /// Another agent in the same supervision group has exceeded its restart limit.
@@ -123,6 +127,7 @@ impl DecisionInputs<'_> {
         if self.host_of(&desired.name).is_none() {
             holds.extend(self.wait_for_containers(desired));
             holds.extend(self.wait_for_state(desired));
+            holds.extend(self.awaited_provider(desired).map(HoldReason::Provider));
             if desired.spec.data.is_some() {
                 holds.extend(self.missing_data(desired));
             } else if desired.spec.class == PartitionClass::Witnessed {
@@ -207,6 +212,9 @@ impl DecisionInputs<'_> {
 
         // A dependency has restarted if all its running instances are newer than this instance.
         let epoch = hosted.status.epoch;
+        if let Some(owner) = self.restarted_owner(&desired.name, epoch) {
+            return HostedDecision::Restart(StopReason::DependencyRestarted(owner));
+        }
         for dependency in &desired.spec.depends_on {
             if dependency.loss != OnLoss::Restart {
                 continue;
@@ -254,6 +262,9 @@ impl DecisionInputs<'_> {
             return Some(StopReason::DataSuperseded);
         }
 
+        if let Some(provider) = self.lost_provider(&desired.name) {
+            return Some(StopReason::ProviderLost(provider));
+        }
         for dependency in &desired.spec.depends_on {
             if dependency.loss == OnLoss::Stop && self.running(&dependency.on).next().is_none() {
                 return Some(StopReason::DependencyLost(dependency.on.clone()));

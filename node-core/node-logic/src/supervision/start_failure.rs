@@ -74,18 +74,13 @@ pub fn exclusions_of(
     violations
 }
 
-/// Returns the reason why an agent's data, or a network that it shares, keeps it off `candidate`.
+/// Returns the reason why an agent's data keeps it off `candidate`.
 pub(super) fn data_exclusion(
     view: LocalView<'_>,
     name: &Name,
     spec: &AgentSpec,
     candidate: &PlacementCandidate<'_>,
 ) -> Option<Exclusion> {
-    if let Some(exclusion) = super::shared_networks::exclusion(view.gossip, spec, candidate.node) {
-        return Some(exclusion);
-    }
-
-    // The remaining exclusions apply only to agents with a data folder.
     spec.data.as_ref()?;
     let lineage = Lineage::of(name, view);
     lineage

@@ -21,7 +21,7 @@ use crate::{
     supervision::{
         DataGate, DesiredState, HoldReason, Lineage,
         decision_inputs::DecisionInputs,
-        placement::{self, Exclusion, MemberReachability, PlacementCandidate, score},
+        placement::{self, Exclusion, MemberReachability, PlacementCandidate},
         proven_host::{fallback_host, previous_host},
         start_failure::{data_exclusion, excluding_failure, exclusions_of},
     },
@@ -175,6 +175,7 @@ impl DecisionInputs<'_> {
         }
         let anti_affine = self.anti_affine_agents(desired);
         let replica_counts = self.replicas_by_zone(desired);
+        let tie = self.tie_exclusion(desired);
 
         let mut ratings = Vec::with_capacity(self.candidates.len());
         for candidate in self.candidates {
@@ -189,6 +190,11 @@ impl DecisionInputs<'_> {
                     excluded.push(Exclusion::AntiAffinity(name.clone()));
                 }
             }
+            if let Some((exclusion, permitted)) = &tie
+                && !permitted.contains(&candidate.node)
+            {
+                excluded.push(exclusion.clone());
+            }
 
             let zone = self.zone_of(desired.spec, candidate);
             ratings.push(NodeRating {
@@ -197,7 +203,7 @@ impl DecisionInputs<'_> {
                 replicas: replica_counts.get(&zone).copied().unwrap_or(0),
                 is_last_choice: candidate.is_last_choice(&desired.intent),
                 rating: self.rating(desired, candidate),
-                score: score(desired.name.as_str(), candidate.node, candidate.weight()),
+                score: candidate.score_for(&desired.name, desired.spec),
             });
         }
 
@@ -272,7 +278,7 @@ impl DecisionInputs<'_> {
         let node = candidate.node;
         match desired.spec.placement.strategy {
             PlacementStrategy::Rendezvous | PlacementStrategy::Pinned => {
-                i64::from(score(desired.name.as_str(), node, candidate.weight()))
+                i64::from(candidate.score_for(&desired.name, desired.spec))
             }
             PlacementStrategy::LeastLoaded => {
                 i64::from(candidate.idle_percent())
@@ -341,7 +347,24 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn choose_capable(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
         let (target, _rule) = self.choose_by_rule(desired, as_steward);
-        target
+        let TargetChoice::Node(node) = target else {
+            return target;
+        };
+        let Some(shortage) = self.memory_shortage(desired, node) else {
+            return target;
+        };
+
+        // A stack without a tie can use another standby, if that of its group is too small.
+        if !self.is_tied(&desired.name) {
+            let mut others = self.candidates.to_vec();
+            others.retain(|candidate| candidate.node != node);
+            let inputs = DecisionInputs { candidates: &others, ..*self };
+            if let other @ TargetChoice::Node(_) = inputs.choose_capable(desired, as_steward) {
+                return other;
+            }
+        }
+
+        TargetChoice::Nowhere(shortage)
     }
 
     /// Returns the rule by which this node has become the target of an agent.
@@ -375,6 +398,9 @@ impl DecisionInputs<'_> {
         }
         if let Some(target) = self.frozen_target(desired) {
             return (target, PlacementRule::Frozen);
+        }
+        if let Some(target) = self.target_by_ties(desired) {
+            return (target, PlacementRule::Tied);
         }
         if let Some(target) = self.target_by_preference(desired) {
             let rule = match desired.intent.pin {

@@ -18,6 +18,7 @@ use covey_types::{
     agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass, Placement},
     certificate::Role,
 };
+use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, sleep_until};
 use ts_rs::TS;
@@ -116,6 +117,11 @@ pub struct MoveAgent {
     pub name: Name,
     /// Preferred node while the node is up; `None` lets the cluster choose.
     pub to: Option<NodeId>,
+    /// `true` moves all stacks that have the same home computer as this one, except those that must
+    /// stay there; default `false`. Without `to`, they move home.
+    #[serde(default)]
+    #[ts(as = "Option<bool>", optional)]
+    pub group: bool,
     /// `true` proceeds even if data would be lost or stranded; default `false`.
     #[serde(default)]
     #[ts(as = "Option<bool>", optional)]
@@ -272,22 +278,39 @@ async fn await_last_snapshot(control: &Control, name: &Name, deadline: Instant) 
 }
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
-    let MoveAgent { name, to, force } = request;
+    let MoveAgent { name, to, group, force } = request;
 
     if let Some(node) = to {
-        // Check that the target is not reserved and can run the agent, and that neither the move
-        // nor pinning the agent there would lose data or leave it behind.
-        let no_constraints = Placement::default();
-        check_unreserved(control, &name, Some(node), &no_constraints).await?;
-        precondition::check(&control.node, Operation::Move(name.clone()), force).await?;
-        control
-            .node
-            .check_start(PreflightQuery::new(&name, StartOccasion::Move), to)
-            .await?;
-        precondition::check(&control.node, Operation::Pin(name.clone(), node), force).await?;
+        let first = name.clone();
+        let (mut stacks, _) = control.node.read(move |node| node.group_move(&first)).await?;
+        if !group || stacks.is_empty() {
+            stacks = vec![name.clone()];
+        }
+
+        // The checks run side by side, because each may wait seconds for the target.
+        try_join_all(stacks.iter().map(|stack| check_move(control, stack, node, force))).await?;
     }
 
-    control.execute(Command::MoveAgent { name, to }).await
+    let command = if group {
+        Command::MoveGroup { name, to }
+    } else {
+        Command::MoveAgent { name, to }
+    };
+    control.execute(command).await
+}
+
+/// Checks that the target is not reserved and can run the agent, and that neither the move nor
+/// pinning the agent there would lose data or leave it behind.
+async fn check_move(control: &Control, name: &Name, to: NodeId, force: bool) -> ApiResult<()> {
+    let no_constraints = Placement::default();
+    check_unreserved(control, name, Some(to), &no_constraints).await?;
+    precondition::check(&control.node, Operation::Move(name.clone()), force).await?;
+    control
+        .node
+        .check_start(PreflightQuery::new(name, StartOccasion::Move), Some(to))
+        .await?;
+    precondition::check(&control.node, Operation::Pin(name.clone(), to), force).await?;
+    Ok(())
 }
 
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {

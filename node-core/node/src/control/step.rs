@@ -30,7 +30,7 @@ pub fn start_agent(control: &Control, spec: AgentSpec, pin: Option<NodeId>) -> S
 
 /// Moves an agent, unless that endangers its data.
 pub fn move_agent(control: &Control, name: Name, to: Option<NodeId>) -> StepFuture<'_> {
-    step(agent::relocate(control, MoveAgent { name, to, force: false }))
+    step(agent::relocate(control, MoveAgent { name, to, group: false, force: false }))
 }
 
 /// Restarts an agent, unless it could not start again.

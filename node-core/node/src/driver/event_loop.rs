@@ -408,6 +408,7 @@ impl Driver {
             Input::Message { message: Message::Detector(_), .. }
             | Input::Sampled(_)
             | Input::Sensors(_)
+            | Input::AgentMemory(_)
             | Input::Data { .. }
             | Input::Uplink(_)
             | Input::Networks(_)
@@ -574,6 +575,10 @@ impl Driver {
         }
         for HealthReport { name, epoch, health } in self.parts.host.project_health() {
             self.handle(Input::ProjectHealth { name, epoch, health }).await;
+        }
+        let memory = self.parts.host.stack_memory();
+        if !memory.is_empty() {
+            self.handle(Input::AgentMemory(memory)).await;
         }
         for (name, epoch, progress) in self.parts.host.start_progress() {
             self.parts.host.hold_start(&name, epoch, self.node.holds_start(&name));

@@ -4,7 +4,6 @@
 //! compute for each view, so the result is kept until an important input changes or it expires.
 
 use std::{
-    collections::BTreeMap,
     hash::{DefaultHasher, Hash as _, Hasher as _},
     mem::discriminant,
     time::Duration,
@@ -12,17 +11,15 @@ use std::{
 
 use covey_node_logic::{
     Node,
-    node::{AgentView, NodeView},
+    node::{AgentView, Forecast, NodeView, VerdictView},
 };
-use covey_types::{Name, NodeId};
 use tokio::time::Instant;
 
-/// Latest result of [`Node::takeovers`].
+/// Latest result of [`Node::forecast`].
 #[derive(Debug, Default)]
 pub(super) struct TakeoverCache {
-    /// Node that would take over each agent.
-    targets: BTreeMap<Name, NodeId>,
-    /// Hash of the inputs from which `targets` was computed, and the time at which it expires.
+    forecast: Forecast,
+    /// Hash of the inputs from which `forecast` was computed, and the time at which it expires.
     validity: Option<(u64, Instant)>,
 }
 
@@ -43,7 +40,7 @@ impl TakeoverCache {
             .validity
             .is_some_and(|(known_hash, until)| known_hash == hash && now < until);
         if !is_valid {
-            self.targets = node.takeovers();
+            self.forecast = node.forecast();
 
             let lifetime = Self::MIN_LIFETIME.max(now.elapsed() * Self::LIFETIME_PER_COST);
             self.validity = Some((hash, now + lifetime));
@@ -51,10 +48,16 @@ impl TakeoverCache {
 
         for agent in agents {
             agent.takeover = self
-                .targets
+                .forecast
+                .takeovers
                 .get(&agent.id)
                 .map(|to| node.takeover_view(&agent.id, *to));
         }
+    }
+
+    /// Returns the verdict as of the last call of [`Self::fill`].
+    pub(super) fn verdict(&self) -> Option<VerdictView> {
+        self.forecast.verdict.clone()
     }
 }
 

@@ -146,6 +146,7 @@ impl ViewPublisher {
     fn status(&self, node: &Node, nodes: &[NodeView], agents: &[AgentView]) -> StatusView {
         let mut status = node.status_with(nodes, agents);
         status.questions = self.open_questions(&status);
+        status.verdict = self.takeovers.verdict();
         status
     }
 

@@ -210,7 +210,12 @@ impl PreflightQuery {
 
         // Stopped stacks that depend on each other may be moved in any order.
         if current.instances().any(|instance| node.should_check_agent(&instance)) {
-            checklist.starting = Some(AgentSpec { name: self.agent.clone(), ..spec.clone() });
+            let starting = if self.occasion == StartOccasion::Move {
+                node.spec_for_arrival(spec)
+            } else {
+                spec.clone()
+            };
+            checklist.starting = Some(AgentSpec { name: self.agent.clone(), ..starting });
             if !self.has_own_secrets
                 && let Err(missing) = node.open_secrets(&spec.secrets)
             {

@@ -153,6 +153,23 @@ impl Host {
         projects
     }
 
+    /// Returns the working set of each stack on this node that has been measured, in MiB.
+    #[must_use]
+    pub fn stack_memory(&self) -> Vec<(Name, Epoch, u32)> {
+        let mut stacks = Vec::new();
+        for agent in self.table.all() {
+            let instance = &agent.instance;
+            if instance.project_health().is_some()
+                && let Some(kib) = instance.meter.memory_kib()
+            {
+                let mib = u32::try_from(kib / 1_024).unwrap_or(u32::MAX);
+                stacks.push((instance.name.clone(), instance.epoch, mib));
+            }
+        }
+
+        stacks
+    }
+
     /// Returns the progress of each instance whose start timeout is running.
     #[must_use]
     pub fn start_progress(&self) -> Vec<(Name, Epoch, StartProgress)> {

@@ -59,6 +59,9 @@ pub struct AgentStatus {
     /// Wait for this instance, or for the new version that starts beside it.
     #[serde(default)]
     pub wait: Option<Box<AgentWait>>,
+    /// Approximate working set of a stack, in MiB; zero for other agents, and until it is measured.
+    #[serde(default)]
+    pub memory_mib: u32,
 }
 
 impl AgentStatus {

@@ -12,7 +12,7 @@ use crate::{node::Node, records::AddressRecord, supervision::summary_of};
 
 /// Reason why a computer cannot hold an address. The text follows the computer's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Obstacle {
+pub(in crate::node) enum Obstacle {
     #[error("needs the admin role")]
     NoAdmin,
     #[error("is portable")]
@@ -61,7 +61,7 @@ pub(super) enum Reach {
 
 impl Node {
     /// Returns the reason why a member cannot hold an address.
-    pub(super) fn address_obstacle(
+    pub(in crate::node) fn address_obstacle(
         &self,
         node: NodeId,
         usage: &AddressUse,

@@ -18,9 +18,9 @@ use crate::{migration::scheduling_of, node::Node, records::PeerState, supervisio
 /// Head start of each candidate over the next: time for a probe of 250 ms, and for its result to
 /// spread.
 const HEAD_START: Duration = Duration::from_secs(1);
-/// Time for which a holder may be unable to serve the domain. A move ends all connections, and a
-/// renewed certificate reaches the admins a few gossip rounds apart.
-const DOMAIN_GRACE: Duration = Duration::from_secs(5);
+/// Time for which a holder may be less fit than another candidate. A move ends all connections, a
+/// renewed certificate reaches the admins a few gossip rounds apart, and a stack may only restart.
+const FITNESS_GRACE: Duration = Duration::from_secs(5);
 /// Lease of the only candidate. Nobody could take over, so a node that stalls under load keeps the
 /// address.
 const SOLE_LEASE: Duration = Duration::from_secs(30);
@@ -32,6 +32,9 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 struct Fitness {
     is_staying: bool,
     serves_domain: bool,
+    /// Ports below 1024 and services in the host's network answer only on the computer that runs
+    /// them, so the address follows the stacks.
+    runs_stacks: bool,
 }
 
 /// Admin that is alive, and can hold the address.
@@ -112,7 +115,7 @@ impl Node {
 
         let grace = match rival {
             Some(rival) if rival.fitness >= own.fitness => return None,
-            Some(rival) if rival.fitness.is_staying => DOMAIN_GRACE,
+            Some(rival) if rival.fitness.is_staying => FITNESS_GRACE,
             _ => Duration::ZERO,
         };
         let head_starts: Duration = contenders
@@ -129,6 +132,8 @@ impl Node {
 
     /// Returns the candidates. A suspect is none, so a takeover does not wait until it is down.
     fn contenders(&self, ip: Ipv4Addr) -> Vec<Contender> {
+        let site = self.supervision.main_site(self.local_view());
+
         let mut contenders = Vec::new();
         for node in self.admins() {
             if self.membership.state(node) == PeerState::Alive
@@ -137,7 +142,11 @@ impl Node {
             {
                 let serves_domain =
                     !record.report.is_web_port_taken && self.has_domain_certificate(node);
-                let fitness = Fitness { is_staying: !record.is_leaving, serves_domain };
+                let fitness = Fitness {
+                    is_staying: !record.is_leaving,
+                    serves_domain,
+                    runs_stacks: site == Some(node),
+                };
                 let term = record.term.filter(|_| record.holds(ip));
                 contenders.push(Contender { node, fitness, term });
             }

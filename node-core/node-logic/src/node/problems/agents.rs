@@ -139,7 +139,10 @@ impl Node {
         reason: &HoldReason,
         inputs: DecisionInputs<'_>,
     ) -> Option<ProblemView> {
-        let (HoldReason::Dependency(other) | HoldReason::Affinity(other)) = reason else {
+        let (HoldReason::Dependency(other)
+        | HoldReason::Affinity(other)
+        | HoldReason::Provider(other)) = reason
+        else {
             return None;
         };
 
@@ -286,7 +289,9 @@ fn is_lasting(reason: &HoldReason) -> bool {
     matches!(
         reason,
         HoldReason::Nowhere
+            | HoldReason::NoMemory { .. }
             | HoldReason::NoPin
+            | HoldReason::OnlyOn { .. }
             | HoldReason::PinAway(_)
             | HoldReason::Unknown(_)
             | HoldReason::Frozen(_)

@@ -93,7 +93,9 @@ impl Supervision {
             delete_replica_intents(&dropped, out);
         } else if keeps_instances && is_unchanged {
             // Only the pin changes, which is an ordinary move.
-            self.pin(name.clone(), pin, view, out)?;
+            let moved = self.pin(&name, pin, view)?;
+            delete_replica_intents(&moved.replicas_with_intent, out);
+            write_intent(name.clone(), moved.intent, out);
         }
 
         if !is_unchanged && (is_guarded || !restart.run) {

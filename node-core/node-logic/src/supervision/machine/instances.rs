@@ -424,6 +424,7 @@ impl Supervision {
             needs_data_folder: false,
             lease: StackLease::Unlimited,
             probes: Vec::new(),
+            memory_mib: 0,
         };
 
         if let Some(ended) = self.ended_agents.get(name)

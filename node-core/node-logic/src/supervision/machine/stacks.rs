@@ -121,6 +121,28 @@ impl Supervision {
         }
     }
 
+    /// Publishes the working sets of the stacks, so that a standby knows which of them fit.
+    pub(crate) fn on_memory(&mut self, usage: &[(Name, Epoch, u32)], out: &mut Outbox) {
+        /// Smallest change that is worth a message to all members, in MiB.
+        const MIN_CHANGE_MIB: u32 = 32;
+
+        for (name, epoch, mib) in usage {
+            let Some(hosted) = self.hosted.get_mut(name) else {
+                continue;
+            };
+            let status = &mut hosted.status;
+
+            let threshold = MIN_CHANGE_MIB.max(status.memory_mib / 4);
+            if status.epoch == *epoch
+                && hosted.spec.compose_project().is_some()
+                && status.memory_mib.abs_diff(*mib) >= threshold
+            {
+                status.memory_mib = *mib;
+                publish_status(name, Some(status), out);
+            }
+        }
+    }
+
     /// Returns [`StackLeases::is_decided`].
     pub(crate) fn has_decided_leases(&self) -> bool {
         self.stacks.is_decided

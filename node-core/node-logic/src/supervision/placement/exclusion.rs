@@ -114,10 +114,10 @@ pub enum Exclusion {
     /// An agent that must not share the node is there.
     #[error("{0}, which must run on a different computer, runs there")]
     AntiAffinity(Name),
-    /// Another stack on the agent's home computer uses one of the agent's networks or containers.
-    /// The fields name that stack and what it uses.
-    #[error("{0} uses {1} too, so both stay on their computer")]
-    SharedWith(Name, String),
+    /// The stack shares a network, a container or a folder with a stack that runs elsewhere. The
+    /// fields name that stack and what they share.
+    #[error("shares {1} with {0}, so both move together")]
+    Tied(Name, String),
 }
 
 /// Returns the constraints that exclude `candidate` regardless of other agents; empty if the node

@@ -74,6 +74,15 @@ impl From<CommandError> for ApiError {
             CommandError::CannotPlace { name, node, reasons } => {
                 ErrorCode::CannotPlace { name, node, reasons }
             }
+            CommandError::Tied { name, node, other, part } => {
+                let why = format!("{name} shares {part} with {other}, so it can't move alone.");
+                let next = format!(
+                    "Move all stacks of its computer together, with `covey move {name} COMPUTER \
+                     --group`."
+                );
+                let code = ErrorCode::CannotPlace { name, node, reasons: vec![why.clone()] };
+                return Self { why: why.into(), next: next.into(), ..code.into() };
+            }
             CommandError::NoQuorum { have, need } => ErrorCode::NoQuorum { have, need },
             CommandError::NameTaken { name, owner } => ErrorCode::NameTaken { name, owner },
             CommandError::NotRegistered { name } => ErrorCode::NotRegistered { name },

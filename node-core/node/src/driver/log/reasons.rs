@@ -30,6 +30,9 @@ pub(super) fn stop(reason: &StopReason, node: &Node) -> String {
         StopReason::Duplicate(winner) => {
             return format!("it also runs on {}, which keeps it", name_of(node, *winner));
         }
+        StopReason::ProviderLost(name) => {
+            return format!("{name}, whose folder or container it uses, no longer has it here");
+        }
         StopReason::DependencyLost(name) => return format!("its dependency {name} does not run"),
         StopReason::DependencyRestarted(name) => {
             return format!("its dependency {name} has restarted");
@@ -70,6 +73,7 @@ pub(super) fn placement(rule: PlacementRule) -> &'static str {
         PlacementRule::Preferred => "this is its preferred computer",
         PlacementRule::ProvenHost => "a start has failed, and it last ran well on this computer",
         PlacementRule::Steward => "its placement strategy has selected this computer",
+        PlacementRule::Tied => "the stacks that it is tied to belong on this computer",
         PlacementRule::Origin => "its compose file was applied on this computer",
         PlacementRule::Hashing => {
             "of the online computers that can run it, this one ranks first for its name"

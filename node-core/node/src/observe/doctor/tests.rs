@@ -663,6 +663,7 @@ fn status() -> StatusView {
         witness: covey_types::uplink::Witness::Router,
         headline: String::new(),
         summary: String::new(),
+        verdict: None,
         problems: Vec::new(),
         frozen: None,
         questions: Vec::new(),

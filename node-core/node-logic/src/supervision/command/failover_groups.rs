@@ -1,0 +1,125 @@
+//! Moves of stacks that are tied to each other.
+//!
+//! A stack that shares a network, a container or a folder would lose it on another computer. A move
+//! of that stack alone is therefore refused, and its whole failover group moves by one command.
+
+use covey_types::{
+    agent::AgentSpec,
+    ids::{Name, NodeId},
+};
+
+use super::{NamedTarget, write_move};
+use crate::{
+    gossip::GossipState,
+    outbox::{CommandError, Outbox},
+    supervision::{FailoverGroups, LocalView, Supervision, intent_of},
+};
+
+impl Supervision {
+    /// Requests that all stacks with the home computer of `name` run on `to`, except those that have
+    /// to stay on their computer. With `None`, they prefer their home again.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Self::move_agent`], for any of the stacks. None of them moves then.
+    pub fn move_group(
+        &self,
+        actor: NodeId,
+        name: &Name,
+        to: Option<NodeId>,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        let groups = self.failover_groups();
+        let Some(home) = groups.home_of(name) else {
+            return self.move_agent(actor, name.clone(), to, view, out);
+        };
+        let node = to.unwrap_or(home);
+
+        let (stacks, _) = groups.split_for_move(name, view.gossip);
+        if !stacks.contains(name) && node != home {
+            let reason = "it stays on its computer; name a stack that can move".to_owned();
+            return Err(CommandError::CannotPlace {
+                name: name.clone(),
+                node,
+                reasons: vec![reason],
+            });
+        }
+
+        let mut moves = Vec::new();
+        for stack in stacks {
+            let Some(intent) = intent_of(view.gossip, &stack) else {
+                continue;
+            };
+
+            // A stack that is in place already must not be restarted.
+            let is_there = self.host_of(&stack, view).is_some_and(|(host, _)| host == node);
+            let mut moved = self.pin(&stack, Some(node), view)?;
+            if is_there {
+                moved.intent.serial = intent.serial;
+                moved.intent.moves = intent.moves;
+            }
+            moves.push((stack, moved));
+        }
+
+        for (stack, moved) in moves {
+            write_move(actor, stack, &moved, out);
+        }
+        Ok(())
+    }
+
+    /// Refuses a new pin in a start or an edit, if the ties of the stack would overrule it. Its home
+    /// is always accepted, because a stack has to start there to take its files along.
+    pub(super) fn check_ties_of_order(
+        &self,
+        spec: &AgentSpec,
+        pin: Option<NodeId>,
+        previous: Option<&NamedTarget>,
+        gossip: &GossipState,
+    ) -> Result<(), CommandError> {
+        let (Some(node), Some(project)) = (pin, spec.compose_project()) else {
+            return Ok(());
+        };
+        if project.home == pin || previous.is_some_and(|previous| previous.intent.pin == pin) {
+            return Ok(());
+        }
+
+        let mut groups = self.failover_groups().clone();
+        groups.record_spec(&spec.name, Some(spec));
+        refuse_parting(&groups, &spec.name, node, gossip)
+    }
+}
+
+/// Refuses the move of a running stack to `to`, unless the stacks that it is tied to belong there.
+pub(super) fn check_ties(
+    groups: &FailoverGroups,
+    name: &Name,
+    to: NodeId,
+    gossip: &GossipState,
+) -> Result<(), CommandError> {
+    // A stopped stack joins its neighbours when it starts.
+    if intent_of(gossip, name).is_some_and(|intent| intent.run) {
+        refuse_parting(groups, name, to, gossip)
+    } else {
+        Ok(())
+    }
+}
+
+fn refuse_parting(
+    groups: &FailoverGroups,
+    name: &Name,
+    to: NodeId,
+    gossip: &GossipState,
+) -> Result<(), CommandError> {
+    for (other, part) in groups.neighbours_of(name, gossip) {
+        let belongs_on = intent_of(gossip, other)
+            .and_then(|it| it.pin)
+            .or(groups.home_of(other));
+        if belongs_on != Some(to) {
+            let (name, other, part) = (name.clone(), other.clone(), part.to_owned());
+            return Err(CommandError::Tied { name, node: to, other, part });
+        }
+    }
+
+    Ok(())
+}

@@ -1,0 +1,182 @@
+//! Stacks of one home computer, machine 0, fail over and return together (S19 and S20).
+
+mod generated;
+mod household;
+
+use std::time::Duration;
+
+use covey_node_logic::{Command, CommandError, Input};
+use covey_types::agent::Requirement;
+
+use self::household::{Household, LATER, MOVABLE, SOON, TIED_TO_PROXY};
+use crate::harness::{each_seed, name, starts};
+
+#[test]
+fn group_continues_as_the_verdict_says_and_returns_for_every_seed() {
+    each_seed("failover_groups::group_continues", 0..8, |seed| {
+        let mut home = Household::new(seed);
+        let forecast = home.world.node(1).unwrap().forecast();
+        assert!(
+            forecast
+                .verdict
+                .unwrap()
+                .text
+                .ends_with("fails, 9 of 12 agents continue.")
+        );
+        assert!(home.reason("zigbee").contains("it needs /dev/ttyUSB0 there"));
+        assert!(home.reason("dongle").contains("waits for zigbee"));
+        let standby = home.world.index(forecast.takeovers[&name("wiki")]).unwrap();
+
+        home.world.power_off(0);
+        home.run_for(LATER)?;
+        home.assert_on(&MOVABLE, Some(standby));
+        home.assert_on(&["zigbee", "dongle", "files"], None);
+
+        home.world.boot(0);
+        home.run_for(SOON)?;
+        home.assert_on(&["zigbee", "dongle"], Some(0));
+        home.assert_on(&["files"], None);
+
+        home.run_for(LATER)?;
+        home.assert_all_at_home();
+        Ok(())
+    });
+}
+
+#[test]
+fn stack_that_lacks_something_waits_only_with_those_that_need_it() {
+    let mut home = Household::new(0);
+    let clash = |stack| (Requirement::NoClash(name(stack)), "port 80 is in use".to_owned());
+    home.world
+        .send_input(1, Input::Unmet([clash("scanner"), clash("edge")].into()));
+    home.run_for(SOON).unwrap();
+    assert!(home.reason("edge").contains("port 80 is in use"));
+    assert!(home.reason("wiki").contains("without its reverse proxy edge"));
+    assert!(home.reason("archive").contains("waits for scanner"));
+
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+
+    home.assert_on(&["scanner", "archive", "edge"], None);
+    home.assert_on(&["db", "vpn", "torrent", "clock"], Some(1));
+}
+
+#[test]
+fn small_standby_runs_the_most_important_stacks_that_fit() {
+    let mut home = Household::new(0);
+    let standby_mib = home.world.node_view(1, 1).unwrap().memory_mib;
+    let usage = [("edge", 30), ("db", 30), ("blog", 10), ("wiki", 25), ("clock", 5)].map(
+        |(stack, percent)| {
+            let (_, epoch) = home.world.instances(&name(stack))[0];
+            (name(stack), epoch, standby_mib / 100 * percent)
+        },
+    );
+    home.world.send_input(0, Input::AgentMemory(usage.into()));
+    home.run_for(SOON).unwrap();
+    assert!(home.reason("wiki").contains("too little memory"));
+
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+    home.assert_on(&["edge", "db", "blog", "clock"], Some(1));
+    home.assert_on(&["wiki"], None);
+
+    home.world.boot(0);
+    home.run_for(LATER).unwrap();
+    home.assert_all_at_home();
+}
+
+#[test]
+fn tied_stacks_choose_the_standby_that_suits_most_of_them() {
+    let mut home = Household::new(1);
+    let first_choice = home.world.node(1).unwrap().forecast().takeovers[&name("wiki")];
+    let lacking = home.world.index(first_choice).unwrap();
+    let clash = (Requirement::NoClash(name("edge")), "port 80 is in use".to_owned());
+    home.world.send_input(lacking, Input::Unmet([clash].into()));
+    home.run_for(SOON).unwrap();
+
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+
+    home.assert_on(&TIED_TO_PROXY, Some(3 - lacking));
+}
+
+#[test]
+fn tied_stack_moves_only_with_its_group_for_every_seed() {
+    each_seed("failover_groups::tied_stack_moves", 0..4, |seed| {
+        let mut home = Household::new(seed);
+        let to = Some(home.world.id(1));
+
+        for stack in ["wiki", "scanner", "archive", "vpn"] {
+            let refusal = home.world.ask(0, Command::MoveAgent { name: name(stack), to });
+            assert!(matches!(refusal, Some(Err(CommandError::Tied { .. }))), "{refusal:?}");
+        }
+        home.execute(Command::MoveGroup { name: name("wiki"), to });
+        home.run_for(LATER)?;
+        home.assert_on(&MOVABLE, Some(1));
+        home.assert_on(&["zigbee", "files"], Some(0));
+        assert_eq!(starts(&home.world, &name("archive")), 2);
+
+        home.execute(Command::MoveGroup { name: name("wiki"), to: None });
+        home.run_for(SOON)?;
+        home.assert_all_at_home();
+        Ok(())
+    });
+}
+
+#[test]
+fn edit_at_home_holds_back_only_the_tied_stacks() {
+    let mut home = Household::new(0);
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+
+    home.world.edit_original(0, &name("wiki")).unwrap();
+    home.world.boot(0);
+    home.run_for(LATER).unwrap();
+
+    home.assert_on(&TIED_TO_PROXY, Some(1));
+    home.assert_on(&["scanner", "archive", "vpn", "torrent", "clock", "files"], Some(0));
+}
+
+#[test]
+fn stack_that_goes_home_early_is_followed_at_once() {
+    let mut home = Household::new(0);
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+    home.world.boot(0);
+    home.run_for(SOON).unwrap();
+
+    home.execute(Command::RestartAgent { name: name("wiki") });
+    home.run_for(SOON).unwrap();
+
+    home.assert_on(&TIED_TO_PROXY, Some(0));
+}
+
+#[test]
+fn drain_takes_the_group_to_one_computer_for_every_seed() {
+    each_seed("failover_groups::drain_takes", 0..4, |seed| {
+        let mut home = Household::new(seed);
+        let (node, deadline) = (home.world.id(0), Duration::from_mins(10));
+
+        home.execute(Command::Drain { node, deadline });
+        home.run_for(SOON * 2)?;
+
+        let standby = home.machine_of("wiki").filter(|machine| *machine != 0);
+        assert!(standby.is_some());
+        home.assert_on(&MOVABLE, standby);
+        Ok(())
+    });
+}
+
+#[test]
+fn reader_stays_at_home_once_its_folder_has_no_owner() {
+    let mut home = Household::new(0);
+
+    home.execute(Command::RemoveAgent { name: name("scanner") });
+    home.run_for(SOON).unwrap();
+
+    home.assert_on(&["archive"], Some(0));
+    assert!(home.reason("archive").contains("no stack has /srv/scanner as data"));
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+    home.assert_on(&["archive"], None);
+}
