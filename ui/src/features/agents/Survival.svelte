@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { describeVolumes } from "$lib/format/volumes";
+  import { describeVolumes, groupWarning } from "$lib/format/volumes";
   import type {
     AgentView,
     CandidateView,
@@ -76,6 +76,8 @@
       candidates.some((candidate) => !candidate.hosts && candidate.score !== null),
   );
   const hasTarget = $derived(target?.to !== null || isRandom);
+  /** The node names the device or the socket that keeps a stack on its computer. */
+  const hasCause = $derived(target?.waiting.some((text) => text.includes(": it needs ")) === true);
   const localVolumes = $derived(describeVolumes(agent));
   const remedy = $derived(remedyOf(agent, strategy, candidates, nodes));
   const test = $derived(failoverTest());
@@ -117,7 +119,9 @@
         {@const targetName = nodeName(to)}
         <Confirm
           action="Test on {targetName}"
-          sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address doesn't change. Keep this panel open."
+          sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address doesn't change. Keep this panel open. {groupWarning(
+            agent,
+          )}"
           reason={test ? "Another test is in progress." : reason}
           onconfirm={() => testFailover(name, to)}>Test the takeover</Confirm
         >
@@ -134,7 +138,7 @@
           {remedy.node.name} takes no new agents
         {:else if strategy === "pinned" && localVolumes !== ""}
           it stays with {localVolumes}
-        {:else if strategy === "pinned" && agent.pin === host}
+        {:else if strategy === "pinned" && agent.pin === host && !hasCause}
           it is set to run only there
         {:else}
           {target.waiting.join("; ")}

@@ -3,7 +3,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import { pluralize } from "$lib/format/number";
   import type { StatusView } from "$lib/ipc/bindings";
-  import { pageHref } from "$lib/state/route.svelte";
+  import { nodeHref, pageHref } from "$lib/state/route.svelte";
 
   type Props = {
     status: StatusView;
@@ -22,6 +22,12 @@
   {#if view === "home"}
     <h1>{status.headline}</h1>
     <p class="quiet">{status.summary}</p>
+    {#if status.verdict}
+      {@const { node, text, is_complete: isComplete } = status.verdict}
+      <a class="verdict" href={nodeHref(node)}>
+        <StatusMark tone={isComplete ? "ok" : "warn"} label={text} />
+      </a>
+    {/if}
   {:else if view === "link"}
     <a href={pageHref("home")}>
       <StatusMark
@@ -62,6 +68,11 @@
     display: inline-flex;
     flex: none;
     color: var(--color-text-soft);
+  }
+
+  .verdict {
+    justify-self: start;
+    text-decoration: underline;
   }
 
   @media (width < 640px) {

@@ -4,7 +4,7 @@
   import Modal from "$design/Modal.svelte";
   import SelectField from "$design/SelectField.svelte";
   import { pinSentence } from "$lib/format/agent";
-  import { strategyOf } from "$lib/format/volumes";
+  import { groupWarning, strategyOf } from "$lib/format/volumes";
   import type { PlacementStrategy, PlacementView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
   import { explainAgent, moveAgent, readAgentSpec } from "$lib/state/commands";
@@ -27,6 +27,7 @@
         .map((node) => [node.id, { label: node.name }]),
     ),
   );
+  const agent = $derived(cluster.agent(name));
   const targetName = $derived(cluster.nodeName(target));
   const exclusions = $derived(candidates.find(({ node }) => node === target)?.excluded ?? []);
 
@@ -53,7 +54,7 @@
     label="Run {name} on"
     bind:value={target}
     {options}
-    hint={pinSentence(targetName, strategy)}
+    hint={`${pinSentence(targetName, strategy)} ${agent ? groupWarning(agent) : ""}`.trim()}
     fault={exclusions.length > 0
       ? `${targetName} is excluded now: ${exclusions.join("; ")}.`
       : undefined}

@@ -41,7 +41,14 @@
   });
 
   const groups = $derived(groupByTarget(targets ?? []));
-  const strandedCount = $derived((targets ?? []).filter((failover) => failover.to === null).length);
+  const strandedCount = $derived(
+    (targets ?? []).filter(({ to, is_random: isRandom }) => to === null && !isRandom).length,
+  );
+  const addresses = $derived([...new Set((targets ?? []).flatMap(({ address }) => address ?? []))]);
+  /** Longest span of changes that any agent can lose; undefined if none can lose any. */
+  const maxLossS = $derived(
+    Math.max(0, ...(targets ?? []).map(({ max_loss_s: seconds }) => seconds ?? 0)) || undefined,
+  );
 </script>
 
 {#if fault}
@@ -59,6 +66,12 @@
       {count(strandedCount)} of {pluralize(targets.length, "agent")} could not move.
     {/if}
   </p>
+  {#if addresses.length > 0 || maxLossS !== undefined}
+    <p class="sum quiet">
+      {#if addresses.length > 0}Devices keep reaching them at {addresses.join(", ")}.{/if}
+      {#if maxLossS !== undefined}Changes of the last {pluralize(maxLossS, "second")} can be lost.{/if}
+    </p>
+  {/if}
   <ul class="groups">
     {#each groups as group (group.key)}
       {@const showsAll = expandedGroups.has(group.key) || group.agents.length <= MAX_NAMES}

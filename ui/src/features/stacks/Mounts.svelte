@@ -19,6 +19,7 @@
   const POLL_MS = 15_000;
   const ACTIONS = {
     data: "Protect",
+    shared: "Follow its owner",
     network_share: "Allow failover",
     stays_here: "Keep here",
     system: "Use each computer's own",
@@ -62,6 +63,8 @@
     <ul>
       {#each systemLast(result.value) as mount (mount.source)}
         {@const { source, snapshot, backup } = mount}
+        <!-- A socket has no files, and a shared folder is protected by the stack that owns it. -->
+        {@const hasOwnFiles = mount.class !== "shared" && !mount.choices.includes("system")}
         <li aria-label={source}>
           <div class="what">
             <code>{source}</code>
@@ -71,10 +74,10 @@
           {#if mount.class === "data"}
             {@render mark(snapshot !== null && "Snapshots", "No snapshot yet")}
             {@render mark(mount.has_second_copy && "Second computer", "No current copy elsewhere")}
-          {:else if mount.class !== "system"}
+          {:else if hasOwnFiles && mount.class !== "system"}
             <StatusMark tone="warn" label="No snapshots or copy" />
           {/if}
-          {#if mount.class !== "system"}
+          {#if hasOwnFiles && mount.class !== "system"}
             {@render mark(backup !== null && `Backed up ${ago(backup, now())}`, "No backup")}
           {/if}
           {#each mount.choices.filter((choice) => choice !== mount.class) as choice (choice)}

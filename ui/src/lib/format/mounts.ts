@@ -4,6 +4,10 @@ import type { MountClass } from "$lib/ipc/bindings";
 
 export const MOUNT_CLASSES = {
   data: { label: "Data", hint: "Gets snapshots, and follows the stack to another computer." },
+  shared: {
+    label: "Shared",
+    hint: "The other stack's snapshots have these files, and both stacks fail over together.",
+  },
   network_share: {
     label: "Network share",
     hint: "No snapshots. The stack can fail over to a computer with the same share. If the network splits, both may write there.",

@@ -10,13 +10,16 @@ import type {
 
 import { localVolumes } from "./project";
 
-type Agent = Pick<AgentView, "id" | "runtime" | "node" | "pin" | "unprotected">;
+type Agent = Pick<AgentView, "id" | "runtime" | "node" | "pin" | "unprotected" | "tied_to">;
 
 /** Container with volumes. `isCertain` is false if it is not known to have used the computer. */
 export type LeftVolumes = { agent: string; volumes: string; isCertain: boolean };
 
 /** Files that every computer has. */
 const COMMON_FILES = ["/etc/localtime", "/etc/timezone"];
+
+/** Maximum number of tied stacks that a warning names. */
+const MAX_NAMES = 3;
 
 const PLACE_NOUNS = {
   path: "the folder",
@@ -41,6 +44,8 @@ export function strategyOf(
     runtime?.kind === "project" && runtime.mounts
       ? localVolumes(runtime).length > 0
       : places.some(({ kind }) => kind === "path" || kind === "volume");
+  const mounts = runtime?.kind === "project" ? Object.values(runtime.mounts ?? {}) : [];
+  if (mounts.some(({ reason }) => reason === "own_engine")) return "pinned";
   return placement.shared_folders !== true && isBound ? "pinned" : placement.strategy;
 }
 
@@ -53,13 +58,21 @@ export function describeVolumes({ runtime, unprotected = [] }: Agent): string {
     .join(", ");
 }
 
-/** Returns the warning for a move of `agents`; an empty text if none of them has volumes. */
+/** Says that a stack takes its group along; an empty text if it can move alone. */
+export function groupWarning({ id, tied_to: others = [] }: Agent): string {
+  if (others.length === 0) return "";
+  const names = others.length > MAX_NAMES ? `${String(others.length)} stacks` : others.join(", ");
+  return `${id} shares a network or a folder with ${names}, so all stacks of its computer move with it, and restart. Stacks that can't move stay behind.`;
+}
+
+/** Returns the warning for a move of `agents`; an empty text if none has volumes or a tie. */
 export function moveWarning(agents: readonly Agent[]): string {
-  return agents
+  const group = agents.map(groupWarning).find((text) => text !== "");
+  const volumes = agents
     .filter((agent) => describeVolumes(agent) !== "")
     .map((agent) => `${agent.id} moves without the data in ${describeVolumes(agent)}.`)
-    .map((text) => `${text} That data stays behind.`)
-    .join(" ");
+    .map((text) => `${text} That data stays behind.`);
+  return [...(group ? [group] : []), ...volumes].join(" ");
 }
 
 /** Returns every container with volumes, because the events may not show all that ran on `node`. */

@@ -2,7 +2,7 @@
 
 import { pluralize } from "$lib/format/number";
 
-import { tryCommand, pinOf, type Result } from "./commands";
+import { moveArguments, tryCommand, pinOf, type Result } from "./commands";
 import { notify } from "./notices.svelte";
 import {
   abandon,
@@ -45,7 +45,7 @@ const RESUME: BulkAction = {
 
 const moveAction = (targetOf: (name: string) => string | null): BulkAction => ({
   verb: "Move",
-  send: (name) => tryCommand("agent.move", { name, to: targetOf(name) }),
+  send: (name) => tryCommand("agent.move", moveArguments(name, targetOf(name))),
   follow: (name) => {
     const to = targetOf(name);
     return to === null ? undefined : moving(name, to);

@@ -185,9 +185,18 @@ export function pinOf(name: string): string | null | undefined {
 export const moveWarningOf = (name: string): string =>
   moveWarning(cluster.agents.filter(({ id, replica_of }) => id === name || replica_of === name));
 
+/** Returns the arguments of a move. A stack that is tied to others takes its group along. */
+export function moveArguments(name: string, to: string | null) {
+  const isTied = to !== null && cluster.agent(name)?.tied_to !== undefined;
+  return { name, to, ...(isTied ? { group: true } : {}) };
+}
+
 export function moveAgent(name: string, to: string | null): Promise<boolean> {
   const pin = pinOf(name);
-  const undo = pin === undefined ? undefined : () => moveAgent(name, pin);
+  const request = moveArguments(name, to);
+  // Removing the pin of one stack would leave the others of its group where they are.
+  const former = request.group ? (pin ?? cluster.agent(name)?.node) : pin;
+  const undo = former === undefined ? undefined : () => moveAgent(name, former);
   if (to === null) {
     abandon(name);
     return runCommand(`${name} can run on any suitable computer`, "agent.move", { name, to }, undo);
@@ -195,7 +204,7 @@ export function moveAgent(name: string, to: string | null): Promise<boolean> {
 
   const move = moving(name, to);
   const progress = [moveWarningOf(name), move.progress].filter(Boolean).join(" ");
-  return runCommand({ ...move, progress }, "agent.move", { name, to }, undo);
+  return runCommand({ ...move, progress }, "agent.move", request, undo);
 }
 
 export const readAgentSpec = (name: string) => tryCommand("agent.spec", { name });
