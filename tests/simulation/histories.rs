@@ -1,5 +1,6 @@
 //! Random histories of a home cluster, which the model of `covey-history-checker` judges.
 
+mod compose;
 mod driver;
 mod operation;
 mod regressions;

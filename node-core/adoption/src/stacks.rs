@@ -10,20 +10,22 @@
 //!
 //! # Not here
 //!
-//! Planning a hand-over, and its steps up to the commit:
-//! [`apply::stacks`](crate::apply::stacks).
+//! - The order of the steps, and the decisions between them: [`covey_node_logic::procedures`].
+//! - Planning a hand-over, and its actions up to the commit:
+//!   [`apply::stacks`](crate::apply::stacks).
 
 pub(crate) mod found;
-pub(crate) mod journal;
+mod journal;
 mod operation;
 mod recovery;
 mod watch;
 
 use std::path::PathBuf;
 
+pub use self::operation::StackProgress;
 pub(crate) use self::operation::{StackOperation, Stacks};
-pub use self::operation::{StackProgress, StackStep};
 use covey_node::{base::Base, rpc::NodeRpc};
+pub use covey_node_logic::procedures::StackStep;
 
 /// Starts to answer queries for Compose projects, and to finish the operations that are recorded in
 /// the `journal` folder.

@@ -43,6 +43,7 @@ pub mod node;
 pub mod outbox;
 pub mod pairing;
 pub mod problems;
+pub mod procedures;
 pub mod records;
 pub mod routes;
 pub mod secrets;

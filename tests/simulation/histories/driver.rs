@@ -22,7 +22,10 @@ use covey_types::{
     network::NetworkId,
 };
 
-use super::operation::{Operation, version_of};
+use super::{
+    compose::{Compose, ComposeDisk, HOME},
+    operation::{Operation, version_of},
+};
 use crate::harness::{name, setup};
 
 /// Interval between two writes.
@@ -42,7 +45,11 @@ pub(super) struct SimulatedHome {
     world: World,
     home: Home,
     cluster: ClusterId,
+    /// Last command of a person; `None` if `compose` has it.
     operation: Option<Operation>,
+    compose: Compose,
+    /// Part of the home's image that the world does not have.
+    compose_image: ComposeDisk,
     images: BTreeMap<Computer, DiskImage>,
     destroyed: BTreeSet<Computer>,
     /// Computer that was told to leave, and keeps its disk.
@@ -71,6 +78,8 @@ impl SimulatedHome {
             world,
             home: home.clone(),
             operation: None,
+            compose: Compose::default(),
+            compose_image: ComposeDisk::default(),
             images: BTreeMap::new(),
             destroyed: BTreeSet::new(),
             leaver: None,
@@ -126,6 +135,9 @@ impl SimulatedHome {
         if self.destroyed.remove(&computer) || !is_listed && self.is_awake_member(computer) {
             drop(self.world.ask(admin, Command::Revoke { node }));
             self.world.replace_machine(computer);
+            if computer == HOME {
+                self.compose = Compose::default();
+            }
         }
         if !self.is_awake_member(computer) {
             self.pair(computer, admin);
@@ -208,11 +220,13 @@ impl Driver for SimulatedHome {
             .operation
             .as_ref()
             .is_some_and(|operation| operation.outcome.is_none());
+        let is_busy = is_busy || self.compose.is_busy();
         self.world
             .run_for(if is_busy { duration.min(POLL_INTERVAL) } else { duration });
         if let Some(operation) = &mut self.operation {
             operation.advance(&mut self.world);
         }
+        self.compose.advance(&mut self.world);
 
         if self.home.has_stack && self.next_scan_at <= self.now() {
             self.next_scan_at = self.now() + SCAN_INTERVAL;
@@ -237,12 +251,20 @@ impl Driver for SimulatedHome {
         if *command == covey_history_checker::Command::Leave {
             self.leaver = Some(from);
         }
+        if self.home.has_stack && from == HOME && self.compose.begin(&self.world, command) {
+            self.operation = None;
+            return;
+        }
+
         let operation = Operation::new(&mut self.world, &self.home, from, command);
         self.operation.insert(operation).advance(&mut self.world);
     }
 
     fn outcome(&mut self) -> Option<Outcome> {
-        self.operation.as_ref()?.outcome.clone()
+        match &self.operation {
+            Some(operation) => operation.outcome.clone(),
+            None => self.compose.outcome.clone(),
+        }
     }
 
     fn inject(&mut self, computer: Computer, event: Event) -> bool {
@@ -267,10 +289,17 @@ impl Driver for SimulatedHome {
             Event::Join => self.join(computer),
         }
 
+        if computer == HOME && event == Event::SaveImage {
+            self.compose_image = self.compose.disk.clone();
+        } else if computer == HOME && event == Event::RestoreImage {
+            self.compose.disk = self.compose_image.clone();
+        }
+
         // An operation ends with its process, even if the computer starts again at once.
         if let Some(operation) = &mut self.operation {
             operation.advance(&mut self.world);
         }
+        self.compose.notice_exit(&self.world);
         true
     }
 

@@ -1,7 +1,8 @@
 //! Commands of a history as the steps that the shell of a node takes for them.
 //!
 //! The steps are in the memory of one process, and end with it. They follow `control` and
-//! `operations` of `covey-node`, which the simulator cannot run.
+//! `operations` of `covey-node`, which the simulator cannot run. Adoptions are in
+//! `compose`.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -67,6 +68,17 @@ impl Operation {
         let stages = stages(world, home, from, command);
         let outcome = stages.is_none().then(|| Outcome::Failed("not possible".to_owned()));
         Self { from, stages: stages.unwrap_or_default().into(), since: world.now(), outcome }
+    }
+
+    /// Returns the operation that gives a command, unless one of `checks` finds data at stake.
+    pub(super) fn checked(
+        world: &World,
+        from: Computer,
+        checks: Vec<problems::Operation>,
+        command: Command,
+    ) -> Self {
+        let stages = checks.into_iter().map(Stage::Check).chain([Stage::Send(command)]);
+        Self { from, stages: stages.collect(), since: world.now(), outcome: None }
     }
 
     /// Takes all steps that need no more time.
@@ -193,12 +205,8 @@ fn stages(
                 Stage::Send(Command::RemoveAgent { name }),
             ]
         }
-        UserCommand::Agent(Agent::Notes, Action::Start) if is_unadopted => {
-            world.grant_folder(0, &name);
-            let pin = Some(world.id(0));
-            let spec = Box::new(stack(pin.filter(|_| from == 0)?, "serve", 0));
-            vec![Stage::Send(Command::StartAgent { spec, pin, replace: false })]
-        }
+        // Only the home of a stack can adopt it.
+        UserCommand::Agent(Agent::Notes, Action::Start) if is_unadopted => return None,
         UserCommand::Agent(agent, action) => agent_stages(world, home, from, *agent, *action)?,
         UserCommand::Shutdown => {
             vec![

@@ -72,6 +72,25 @@ fn last_writes_of_a_primary_that_slept_through_an_update_are_a_way_back() {
     super::run(7_245, &History::generate(7_245)).unwrap_or_else(|report| panic!("{report}"));
 }
 
+/// The actions of a hand-over are 50 ms apart, and the wait for the first start takes 5 seconds.
+#[test]
+fn adoption_survives_a_power_loss_after_each_action() {
+    let start = Command::Agent(Agent::Notes, Action::Start);
+    for after_ms in (150..=650).step_by(50).chain([3_000]) {
+        let release = Step::Command(Target::Founder, Command::Release);
+        assert_stack_passes(vec![wait(3), release, power_loss_in(start.clone(), after_ms)]);
+    }
+}
+
+fn power_loss_in(command: Command, after_ms: u64) -> Step {
+    let after = Duration::from_millis(after_ms);
+    Step::Interrupted { from: Target::Founder, command, victim: Target::Founder, after }
+}
+
+fn assert_stack_passes(steps: Vec<Step>) {
+    assert_passes(Home { has_stack: true, ..home(2) }, steps);
+}
+
 fn home(computers: usize) -> Home {
     Home {
         computers,

@@ -6,31 +6,10 @@
 
 use std::{fs, io, path::PathBuf};
 
+use covey_node_logic::procedures::JournalEntry;
 use covey_os::{folder, task::spawn_blocking, volume};
 use covey_runner::OldContainer;
 use covey_types::Name;
-use serde::{Deserialize, Serialize};
-
-/// Stage that a hand-over has reached. An adoption goes through `Copy` and `Switch`, and ends with
-/// either `Park` or `Undo`. A release has a single stage.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum JournalEntry {
-    /// The data is being copied; the containers of Compose are untouched.
-    Copy,
-    /// The stack is switching to Covey: Compose's containers may be stopped already, and the agent
-    /// may have been created.
-    Switch(Vec<OldContainer>),
-    /// The stack runs under Covey, and the old containers have to be replaced by stopped copies.
-    Park(Vec<OldContainer>),
-    /// The adoption has failed for `reason`, and Compose's containers have to be restored.
-    Undo { containers: Vec<OldContainer>, reason: String },
-    /// A release is under way, and the stack may be stopped already. We may also have created
-    /// `new_volumes` for the Compose project, and *placeholders*: dummy containers from which
-    /// Compose inherits anonymous volumes. `was_running` tells an undo whether to start the stack
-    /// again.
-    Release { project: String, new_volumes: Vec<String>, was_running: bool },
-}
 
 /// Folder with the entries.
 #[derive(Clone, Debug)]
@@ -58,7 +37,7 @@ impl Journal {
     }
 
     /// Returns the entry of a stack, if it has one.
-    pub(super) async fn read(&self, name: &Name) -> io::Result<Option<JournalEntry>> {
+    pub(super) async fn read(&self, name: &Name) -> io::Result<Option<JournalEntry<OldContainer>>> {
         match tokio::fs::read(self.path(name)).await {
             Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
@@ -67,7 +46,11 @@ impl Journal {
     }
 
     /// Replaces the entry of a stack durably.
-    pub(super) async fn write(&self, name: &Name, entry: &JournalEntry) -> io::Result<()> {
+    pub(super) async fn write(
+        &self,
+        name: &Name,
+        entry: &JournalEntry<OldContainer>,
+    ) -> io::Result<()> {
         let journal_folder = self.folder.clone();
         let path = self.path(name);
         let bytes = serde_json::to_vec(entry)?;

@@ -16,40 +16,22 @@ use covey_node_logic::{
     Command, Node,
     node::AgentView,
     problems::{ProblemKind, ProblemView},
+    procedures::{JournalEntry, Next, Procedure, StackStep},
 };
-use covey_runner::{ComposeEngine, CopyProgress};
+use covey_os::clock::Clock;
+use covey_runner::{ComposeEngine, CopyProgress, OldContainer};
 use covey_types::{Name, alert::Subject};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 use ts_rs::TS;
 
-use super::journal::{Journal, JournalEntry};
+use super::journal::Journal;
 
-/// Interval at which an agent is polled; short compared with the start of a container.
+/// Interval at which a waiting procedure is polled; short compared with the start of a container.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for which a failure is listed, unless another attempt begins.
 const FAILURE_TTL: Duration = Duration::from_hours(24);
-
-/// Step of an adoption or a release.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum StackStep {
-    /// The data is copied while the stack runs.
-    Copying,
-    /// The stack moves back to this computer.
-    Returning,
-    /// The containers stop.
-    Stopping,
-    /// Covey takes a snapshot, and starts its containers.
-    Starting,
-    /// The containers of Compose are replaced by stopped copies.
-    Parking,
-    /// Volumes, tags and files are prepared for Compose.
-    HandingOver,
-    /// A step has failed, and the earlier ones are undone.
-    Undoing,
-}
 
 /// Progress of an adoption or a release.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -98,20 +80,8 @@ pub(crate) struct StackOperation {
     pub(super) stacks: Stacks,
     pub(crate) name: Name,
     copy: Arc<CopyProgress>,
-}
-
-impl StackStep {
-    fn text(self) -> &'static str {
-        match self {
-            Self::Copying => "Copying the data into a first snapshot",
-            Self::Returning => "Bringing the stack back to this computer",
-            Self::Stopping => "Stopping the containers",
-            Self::Starting => "Starting the stack under Covey",
-            Self::Parking => "Setting the old containers aside",
-            Self::HandingOver => "Preparing volumes, images and files for Compose",
-            Self::Undoing => "Undoing the steps so far",
-        }
-    }
+    /// Clock for the timeouts of procedures.
+    clock: Clock,
 }
 
 impl Stacks {
@@ -185,7 +155,12 @@ impl Stacks {
         state
             .running
             .insert(name.clone(), RunningOperation { step, copy: Arc::clone(&copy) });
-        Some(StackOperation { stacks: self.clone(), name: name.clone(), copy })
+        Some(StackOperation {
+            stacks: self.clone(),
+            name: name.clone(),
+            copy,
+            clock: Clock::start(),
+        })
     }
 
     pub(super) fn set_foreign_containers(&self, problems: Vec<ProblemView>) {
@@ -233,7 +208,7 @@ impl StackOperation {
     }
 
     /// Replaces the journal entry durably.
-    pub(crate) async fn record(&self, entry: &JournalEntry) -> io::Result<()> {
+    pub(crate) async fn record(&self, entry: &JournalEntry<OldContainer>) -> io::Result<()> {
         self.stacks.journal.write(&self.name, entry).await
     }
 
@@ -245,6 +220,34 @@ impl StackOperation {
             .await
             .map(drop)
             .map_err(io::Error::other)
+    }
+
+    /// Returns the next actions of a procedure as soon as it has any; `None` at its end.
+    pub(crate) async fn next_actions<P>(
+        &self,
+        procedure: &mut P,
+    ) -> io::Result<Option<Vec<P::Action>>>
+    where
+        P: Procedure + Clone + Send + 'static,
+        P::Action: Send,
+    {
+        loop {
+            // Only the event loop can read the node, so the procedure takes its step there.
+            let mut stepped = procedure.clone();
+            let now = self.clock.now().at;
+            let step = self.stacks.base.requests.read(move |node| {
+                let next = stepped.step(node, now);
+                (stepped, next)
+            });
+            let (stepped, next) = step.await.map_err(io::Error::other)?;
+            *procedure = stepped;
+
+            match next.map_err(io::Error::other)? {
+                Next::Act(actions) => return Ok(Some(actions)),
+                Next::Wait => sleep(CHECK_INTERVAL).await,
+                Next::Done => return Ok(None),
+            }
+        }
     }
 
     /// Calls `read` with the node's state machine and the stack's name, and returns its result.
@@ -293,12 +296,31 @@ impl StackOperation {
             .await?
             .is_some();
 
+        let total = self.await_containers().await?;
+        if !has_stopped {
+            return Err(io::Error::other("its containers do not stop"));
+        }
+
+        Ok(total)
+    }
+
+    /// Starts the agent, if it is stopped.
+    pub(crate) async fn resume(&self) -> io::Result<()> {
+        if self.read(Node::agent).await?.is_some_and(|agent| !agent.should_run) {
+            self.execute(Command::ResumeAgent { name: self.name.clone() }).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until this computer runs none of the containers of the stopped agent. Returns the
+    /// number of its stopped containers that were not removed.
+    pub(crate) async fn await_containers(&self) -> io::Result<usize> {
         // A timeout is no error here, because the remaining containers are counted below.
         let removal = self.stacks.base.host.await_removed_containers(&self.name);
         let _ = timeout(ImportedAgent::START_TIMEOUT, removal).await;
 
         let (running, total) = ComposeEngine::find().await?.count_own(&self.name).await?;
-        if !has_stopped || running > 0 {
+        if running > 0 {
             return Err(io::Error::other("its containers do not stop"));
         }
 

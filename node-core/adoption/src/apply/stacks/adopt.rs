@@ -1,11 +1,10 @@
 //! Adopts a running Compose project, and grants stacks the use of their folders.
 //!
-//! An *adoption* turns a project that Compose runs into an agent. The data is copied while the old
-//! containers still run, so that the project is down only briefly. Each phase is written to a
-//! journal first, so that it can be undone after a failure or a crash. A *grant* permits a stack to
-//! use a folder or volume of this computer as its data.
+//! An *adoption* turns a project that Compose runs into an agent. [`AdoptionProcedure`] decides on
+//! its steps, and this module takes their actions. A *grant* permits a stack to use a folder or
+//! volume of this computer as its data.
 
-use std::io;
+use std::{io, sync::Arc};
 
 use covey_import::Adoption;
 use covey_node::{
@@ -13,10 +12,11 @@ use covey_node::{
     control::{Control, step},
     data_folders::offers::with_sources,
 };
+use covey_node_logic::procedures::{AdoptionAction, AdoptionProcedure};
 use covey_runner::{ComposeEngine, OldContainer, StartOccasion};
 use covey_types::agent::{AgentSpec, Project};
 
-use crate::stacks::{StackOperation, StackStep, Stacks, journal::JournalEntry};
+use crate::stacks::{StackOperation, StackStep, Stacks};
 
 /// Adopts a project as the new agent `spec`. The caller must have set the agent's secrets.
 ///
@@ -38,65 +38,55 @@ pub(crate) async fn adopt(
     operation.finish(result).await
 }
 
-/// Copies the data of the project, stops its containers, and starts the agent in their place.
+/// Takes the actions of an adoption up to the creation of the agent, or to the first failure.
 async fn switch(
     control: &Control,
     operation: &StackOperation,
     spec: &AgentSpec,
     adoption: &Adoption,
 ) -> io::Result<()> {
-    let node = control.node();
-    let project = spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
-    check_placement(node, spec).await?;
-
-    operation.record(&JournalEntry::Copy).await?;
-    operation.enter(StackStep::Copying);
-    node.host().grant(&spec.name, project).await?;
-    let step_after_copy = StackStep::Stopping;
-    operation.precopy(step_after_copy).await?;
-
-    // The copy may have taken hours, in which a cron job may have updated the stack.
-    let engine = ComposeEngine::find().await?;
-    let containers = engine
-        .containers(project.compose_name.as_deref().unwrap_or(""))
-        .await?;
-    let is_as_planned = containers
-        .iter()
-        .map(|container| &container.id)
-        .eq(&adoption.containers);
-    if !is_as_planned {
-        return Err(io::Error::other("its containers have changed since the plan; try again"));
-    }
-    if operation.read(covey_node_logic::Node::agent).await?.is_some() {
-        return Err(io::Error::other("an agent of this name was started meanwhile"));
+    let mut procedure = AdoptionProcedure::new(Arc::new(spec.clone()), adoption.containers.clone());
+    while let Some(actions) = operation.next_actions(&mut procedure).await? {
+        for action in actions {
+            take_action(control, operation, spec, &mut procedure, action).await?;
+        }
     }
 
-    // The downtime begins here: `make_way` stops the old containers and frees their names.
-    let old_containers = OldContainer::list(&containers, project);
-    operation
-        .record(&JournalEntry::Switch(old_containers.clone()))
-        .await?;
-    engine.make_way(&old_containers).await?;
-    step::start_agent(control, spec.clone(), Some(node.id()))
-        .await
-        .map_err(io::Error::other)
+    Ok(())
 }
 
-/// Checks that this node would run the stack and could start it, before any container stops.
-async fn check_placement(node: &NodeHandle, spec: &AgentSpec) -> io::Result<()> {
-    if let Some(cause) = node.host().find_obstacle(spec, StartOccasion::Adoption).await {
-        return Err(io::Error::other(cause));
-    }
+async fn take_action(
+    control: &Control,
+    operation: &StackOperation,
+    spec: &AgentSpec,
+    procedure: &mut AdoptionProcedure<OldContainer>,
+    action: AdoptionAction<OldContainer>,
+) -> io::Result<()> {
+    let host = control.node().host();
+    let project = spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
 
-    let me = node.id();
-    let spec = spec.clone();
-    let placement = node.read(move |node| node.preview_agent(spec, Some(me))).await;
-    let candidates = placement.map_err(io::Error::other)?.candidates;
-
-    for candidate in &candidates {
-        if candidate.node == me && !candidate.excluded.is_empty() {
-            let reasons = candidate.excluded.join("; ");
-            return Err(io::Error::other(format!("{}: {reasons}", candidate.name)));
+    match action {
+        AdoptionAction::Show(step) => operation.enter(step),
+        AdoptionAction::Record(entry) => operation.record(&entry).await?,
+        AdoptionAction::CheckStart => {
+            if let Some(cause) = host.find_obstacle(spec, StartOccasion::Adoption).await {
+                return Err(io::Error::other(cause));
+            }
+        }
+        AdoptionAction::Grant => host.grant(&spec.name, project).await?,
+        AdoptionAction::Precopy { next } => operation.precopy(next).await?,
+        AdoptionAction::ListContainers => {
+            let compose_name = project.compose_name.as_deref().unwrap_or("");
+            let containers = ComposeEngine::find().await?.containers(compose_name).await?;
+            let ids = containers.iter().map(|container| container.id.clone()).collect();
+            procedure.report_containers(ids, OldContainer::list(&containers, project));
+        }
+        AdoptionAction::StopContainers(containers) => {
+            ComposeEngine::find().await?.make_way(&containers).await?;
+        }
+        AdoptionAction::StartAgent { pin } => {
+            let start = step::start_agent(control, spec.clone(), Some(pin));
+            start.await.map_err(io::Error::other)?;
         }
     }
 

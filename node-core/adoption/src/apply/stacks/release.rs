@@ -12,7 +12,11 @@ use covey_node::{
     control::{Control, step},
     data_folders::offers::with_sources,
 };
-use covey_node_logic::{Command, Node, node::AgentView};
+use covey_node_logic::{
+    Command, Node,
+    node::AgentView,
+    procedures::{JournalEntry, ReleaseEntry},
+};
 use covey_os::clock;
 use covey_runner::ComposeEngine;
 use covey_types::{
@@ -23,7 +27,7 @@ use covey_types::{
 use super::{ReleasePlan, adopt::own_volumes, release_plan::obstacles};
 use crate::{
     apply::stack_text,
-    stacks::{StackOperation, StackStep, Stacks, journal::JournalEntry},
+    stacks::{StackOperation, StackStep, Stacks},
 };
 
 /// Stops a stack, and leaves it ready for `docker compose up`.
@@ -70,10 +74,9 @@ async fn hand_over(
         .read(Node::agent)
         .await?
         .is_some_and(|agent| agent.should_run);
-    let journal_entry = |new_volumes| JournalEntry::Release {
-        project: compose_name.clone(),
-        new_volumes,
-        was_running,
+    let journal_entry = |new_volumes| {
+        let project = compose_name.clone();
+        JournalEntry::Release(ReleaseEntry { project, new_volumes, was_running })
     };
 
     let no_volumes_yet = Vec::new();

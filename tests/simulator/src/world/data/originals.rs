@@ -6,6 +6,7 @@ use covey_types::{
     agent::{Capture, CrashWindow, DataOutcome, DataReport, DataStart, ExitReason, SnapshotCause},
 };
 
+use super::FULL_STORE_ERROR;
 use crate::world::{World, shell::SimEvent};
 
 /// Reason of every failure of a folder whose disk is not mounted.
@@ -23,6 +24,19 @@ impl World {
     /// Makes the folder of a stack on a machine its original one.
     pub fn grant_folder(&mut self, machine: usize, name: &Name) {
         self.stored_agent_mut(machine, name).original.get_or_insert_default();
+    }
+
+    /// Copies an original folder to the store ahead of its first snapshot.
+    ///
+    /// # Errors
+    ///
+    /// The disk of the folder is not mounted, or the store is full.
+    pub fn precopy_original(&mut self, machine: usize, name: &Name) -> Result<(), String> {
+        self.check_mounted(machine, name)?;
+        if self.full_disks.contains(&machine) {
+            return Err(FULL_STORE_ERROR.to_owned());
+        }
+        Ok(())
     }
 
     /// Returns the indices of the writes in an original folder, the last first.
@@ -124,6 +138,14 @@ impl World {
             }
         });
         DataOutcome::Verified
+    }
+
+    fn check_mounted(&mut self, machine: usize, name: &Name) -> Result<(), String> {
+        let original = self.stored_agent_mut(machine, name).original;
+        if original.is_some_and(|folder| folder.is_unmounted) {
+            return Err(MISSING_DISK_ERROR.to_owned());
+        }
+        Ok(())
     }
 
     fn unused_original(&mut self, machine: usize, name: &Name) -> Option<&mut OriginalFolder> {
