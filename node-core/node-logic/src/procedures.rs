@@ -15,6 +15,7 @@ mod adoption;
 mod first_start;
 mod journal;
 mod recovery;
+mod release;
 mod stack;
 
 use covey_types::Instant;
@@ -23,6 +24,7 @@ pub use self::{
     adoption::{AdoptionAction, AdoptionProcedure},
     journal::{JournalEntry, ReleaseEntry},
     recovery::{RecoveryAction, RecoveryProcedure},
+    release::{ReleaseAction, ReleaseProcedure, VolumeSurvey},
     stack::StackStep,
 };
 use crate::Node;

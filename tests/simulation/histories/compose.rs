@@ -1,4 +1,4 @@
-//! Shell for the real procedures that adopt the stack of a history.
+//! Shell for the real procedures that adopt and release the stack of a history.
 //!
 //! The shell runs on the stack's home, and takes one action at a time, so that a power loss can
 //! fall between any two. It models the journal and the project's single container under Compose,
@@ -12,13 +12,13 @@ use covey_node_logic::{
     problems::Operation as Risk,
     procedures::{
         AdoptionAction, AdoptionProcedure, JournalEntry, Next, Procedure, RecoveryAction,
-        RecoveryProcedure,
+        RecoveryProcedure, ReleaseAction, ReleaseProcedure, VolumeSurvey,
     },
 };
 use covey_simulator::World;
 use covey_types::{
     Instant, Name,
-    agent::{ServicePhase, ServiceStatus},
+    agent::{Runtime, ServicePhase, ServiceStatus},
 };
 
 use super::operation::Operation;
@@ -31,7 +31,7 @@ const AGENT_TIMEOUT: Duration = Duration::from_mins(2);
 /// Interval between two attempts at an unfinished journal entry.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Adoptions on the home of the stack.
+/// Adoptions and releases on the home of the stack.
 #[derive(Default)]
 pub(super) struct Compose {
     pub(super) disk: ComposeDisk,
@@ -60,6 +60,7 @@ struct Container;
 
 enum Task {
     Adoption(Run<AdoptionProcedure<Container>>),
+    Release(Run<ReleaseProcedure>),
     Recovery(Box<Run<RecoveryProcedure<Container>>>),
 }
 
@@ -97,11 +98,12 @@ impl<P: Procedure> Run<P> {
 }
 
 impl Compose {
-    /// Begins a command at the home and returns `true`, if it is an adoption.
+    /// Begins a command at the home and returns `true`, if it is an adoption or a release.
     pub(super) fn begin(&mut self, world: &World, command: &UserCommand) -> bool {
         let is_unadopted = world.node(HOME).is_some_and(|node| node.spec(&notes()).is_none());
-        let is_hand_over = *command == UserCommand::Agent(Agent::Notes, Action::Start)
-            && (is_unadopted || self.disk.journal.is_some());
+        let is_hand_over = *command == UserCommand::Release
+            || *command == UserCommand::Agent(Agent::Notes, Action::Start)
+                && (is_unadopted || self.disk.journal.is_some());
 
         self.queued = is_hand_over.then(|| command.clone());
         self.outcome = None;
@@ -161,6 +163,22 @@ impl Compose {
 
         let name = notes();
         match (self.queued.take()?, node.spec(&name)) {
+            (UserCommand::Release, Some(spec)) => {
+                let is_at_home = spec.home_of_data() == Some(node.id());
+                let obstacles = ReleaseProcedure::obstacles(node, &name);
+                if !is_at_home || !obstacles.is_empty() {
+                    self.outcome = Some(Outcome::Failed(format!("refused: {obstacles:?}")));
+                    return None;
+                }
+
+                let is_away = ReleaseProcedure::is_away(node, &name);
+                let release = ReleaseProcedure::new(Arc::clone(spec), is_away, AGENT_TIMEOUT);
+                Some(Task::Release(Run::new(release)))
+            }
+            (UserCommand::Release, None) => {
+                self.outcome = Some(Outcome::Failed("not possible".to_owned()));
+                None
+            }
             // The earlier hand-over has left the stack to Covey, so a start only resumes it.
             (_, Some(_)) => {
                 let reply = world.ask(HOME, Command::ResumeAgent { name });
@@ -200,6 +218,9 @@ impl Compose {
             Task::Adoption(run) => {
                 run.advance(world, |world, adoption, action| self.adopt(world, adoption, action))
             }
+            Task::Release(run) => {
+                run.advance(world, |world, release, action| self.release(world, release, action))
+            }
             Task::Recovery(run) => {
                 run.advance(world, |world, recovery, action| self.recover(world, recovery, action))
             }
@@ -227,6 +248,43 @@ impl Compose {
                 self.execute(world, Vec::new(), start);
             }
             AdoptionAction::Show(_) | AdoptionAction::CheckStart => {}
+        }
+        Ok(())
+    }
+
+    fn release(
+        &mut self,
+        world: &mut World,
+        release: &mut ReleaseProcedure,
+        action: ReleaseAction,
+    ) -> Result<(), String> {
+        let name = notes();
+        match action {
+            ReleaseAction::Record(entry) => self.disk.journal = Some(JournalEntry::Release(entry)),
+            ReleaseAction::Execute(command) => self.execute(world, Vec::new(), *command),
+            ReleaseAction::MoveAgent { to } => {
+                let risks = vec![Risk::Move(name.clone()), Risk::Pin(name.clone(), to)];
+                self.execute(world, risks, Command::MoveAgent { name, to: Some(to) });
+            }
+            ReleaseAction::AwaitContainers => check_no_instance(world)?,
+            ReleaseAction::SurveyVolumes(spec) => {
+                let Runtime::Project(project) = spec.runtime.clone() else {
+                    panic!("{name} is no stack")
+                };
+                let survey = VolumeSurvey { project, own: Vec::new(), existing: [].into() };
+                release.report_volumes(spec, survey);
+            }
+            ReleaseAction::WriteData { .. } => world.write_back(HOME, &name)?,
+            ReleaseAction::RemoveAgent => {
+                self.execute(
+                    world,
+                    vec![Risk::Remove(name.clone())],
+                    Command::RemoveAgent { name },
+                );
+            }
+            ReleaseAction::Show(_)
+            | ReleaseAction::CheckInPlace
+            | ReleaseAction::PrepareCompose(_) => {}
         }
         Ok(())
     }

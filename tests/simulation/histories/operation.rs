@@ -1,7 +1,7 @@
 //! Commands of a history as the steps that the shell of a node takes for them.
 //!
 //! The steps are in the memory of one process, and end with it. They follow `control` and
-//! `operations` of `covey-node`, which the simulator cannot run. Adoptions are in
+//! `operations` of `covey-node`, which the simulator cannot run. Adoptions and releases are in
 //! `compose`.
 
 use std::{collections::VecDeque, time::Duration};
@@ -19,7 +19,7 @@ use covey_node_logic::{
 use covey_simulator::World;
 use covey_types::{
     Name, Ticket,
-    agent::{AgentPhase, AgentSpec, DataFolder, Program, Runtime},
+    agent::{AgentSpec, DataFolder, Program, Runtime},
 };
 
 use super::driver::find_snapshot;
@@ -46,8 +46,6 @@ enum Stage {
     AwaitReply(Ticket),
     /// Waits for the verdict on the latest version of an agent.
     AwaitTrial(Name),
-    /// Waits until an agent runs on this computer.
-    AwaitArrival(Name),
     /// Waits until a computer has no agents.
     AwaitDrain(Computer),
     /// Copies all snapshots of a computer to the one that runs the operation.
@@ -126,9 +124,6 @@ impl Operation {
                     .map_err(|error| error.to_string())
             }
             Stage::AwaitTrial(name) => has_passed_trial(node, name),
-            Stage::AwaitArrival(name) => Ok(node.agent(name).is_some_and(|agent| {
-                agent.node == Some(world.id(self.from)) && agent.phase == Some(AgentPhase::Running)
-            })),
             Stage::AwaitDrain(computer) => {
                 let member = Some(world.id(*computer));
                 let mut agents = node.agents().into_iter().filter(|agent| agent.should_run);
@@ -197,15 +192,8 @@ fn stages(
             vec![Stage::Send(Command::DiscardSnapshot { name, id: id.parse().ok()? })]
         }
         UserCommand::AcceptLoss => vec![Stage::Send(Command::AcceptDataLoss { name })],
-        UserCommand::Release => {
-            let home = world.node(from)?.spec(&name)?.home_of_data();
-            vec![
-                Stage::Send(Command::MoveAgent { name: name.clone(), to: home }),
-                Stage::AwaitArrival(name.clone()),
-                Stage::Send(Command::RemoveAgent { name }),
-            ]
-        }
-        // Only the home of a stack can adopt it.
+        // Only the home of a stack can release or adopt it.
+        UserCommand::Release => return None,
         UserCommand::Agent(Agent::Notes, Action::Start) if is_unadopted => return None,
         UserCommand::Agent(agent, action) => agent_stages(world, home, from, *agent, *action)?,
         UserCommand::Shutdown => {

@@ -82,6 +82,14 @@ fn adoption_survives_a_power_loss_after_each_action() {
     }
 }
 
+#[test]
+fn release_of_a_stack_that_is_away_survives_a_power_loss() {
+    for after_ms in (250..=2_000).step_by(250) {
+        let away = notes(SERVER, Action::Move(1));
+        assert_stack_passes(vec![away, wait(5), power_loss_in(Command::Release, after_ms)]);
+    }
+}
+
 fn power_loss_in(command: Command, after_ms: u64) -> Step {
     let after = Duration::from_millis(after_ms);
     Step::Interrupted { from: Target::Founder, command, victim: Target::Founder, after }

@@ -13,8 +13,7 @@ use covey_node::{
     driver::ProblemSource,
 };
 use covey_node_logic::{
-    Command, Node,
-    node::AgentView,
+    Command,
     problems::{ProblemKind, ProblemView},
     procedures::{JournalEntry, Next, Procedure, StackStep},
 };
@@ -248,68 +247,6 @@ impl StackOperation {
                 Next::Done => return Ok(None),
             }
         }
-    }
-
-    /// Calls `read` with the node's state machine and the stack's name, and returns its result.
-    pub(crate) async fn read<T: Send + 'static>(
-        &self,
-        read: fn(&Node, &Name) -> T,
-    ) -> io::Result<T> {
-        let name = self.name.clone();
-        self.stacks
-            .base
-            .requests
-            .read(move |node| read(node, &name))
-            .await
-            .map_err(io::Error::other)
-    }
-
-    /// Polls the agent until `verdict` returns a value; `None` if the start timeout passes first.
-    pub(crate) async fn await_agent<T: Send>(
-        &self,
-        verdict: impl Fn(Option<AgentView>) -> Option<T> + Send,
-    ) -> io::Result<Option<T>> {
-        let deadline = Instant::now() + ImportedAgent::START_TIMEOUT;
-        loop {
-            let agent = self.read(Node::agent).await?;
-            let result = verdict(agent);
-            if result.is_some() || Instant::now() > deadline {
-                return Ok(result);
-            }
-
-            sleep(CHECK_INTERVAL).await;
-        }
-    }
-
-    /// Stops the agent, if it exists, and waits until this computer runs none of its containers.
-    /// Returns the number of its stopped containers that were not removed.
-    pub(crate) async fn stop_agent(&self) -> io::Result<usize> {
-        if self.read(Node::agent).await?.is_some_and(|agent| agent.should_run) {
-            self.execute(Command::StopAgent { name: self.name.clone() }).await?;
-        }
-
-        let has_stopped = self
-            .await_agent(|agent| match agent.and_then(|agent| agent.phase) {
-                Some(phase) if phase.is_active() => None,
-                _ => Some(()),
-            })
-            .await?
-            .is_some();
-
-        let total = self.await_containers().await?;
-        if !has_stopped {
-            return Err(io::Error::other("its containers do not stop"));
-        }
-
-        Ok(total)
-    }
-
-    /// Starts the agent, if it is stopped.
-    pub(crate) async fn resume(&self) -> io::Result<()> {
-        if self.read(Node::agent).await?.is_some_and(|agent| !agent.should_run) {
-            self.execute(Command::ResumeAgent { name: self.name.clone() }).await?;
-        }
-        Ok(())
     }
 
     /// Waits until this computer runs none of the containers of the stopped agent. Returns the

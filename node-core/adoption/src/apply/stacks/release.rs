@@ -1,30 +1,22 @@
-//! Steps of a release up to the removal of its agent.
+//! Actions of a release up to the removal of its agent.
 //!
-//! A *release* gives a stack back to Compose. The stack returns to its home, the computer that has
-//! its folder, and stops. Its newest data and its compose files are written to where Compose
-//! expects them, and only then is the agent removed. A journal records what has to be undone if a
-//! step fails.
+//! A *release* gives a stack back to Compose. [`ReleaseProcedure`] decides on its steps, and this
+//! module carries them out in the container engine and on the disk.
 
-use std::{io, path::Path};
+use std::{io, path::Path, sync::Arc};
 
+use covey_import::ImportedAgent;
 use covey_node::{
     NodeHandle,
     control::{Control, step},
     data_folders::offers::with_sources,
 };
-use covey_node_logic::{
-    Command, Node,
-    node::AgentView,
-    procedures::{JournalEntry, ReleaseEntry},
-};
+use covey_node_logic::procedures::{JournalEntry, ReleaseAction, ReleaseProcedure, VolumeSurvey};
 use covey_os::clock;
 use covey_runner::ComposeEngine;
-use covey_types::{
-    Name, NodeId,
-    agent::{AgentPhase, AgentSpec, Project, Runtime},
-};
+use covey_types::agent::AgentSpec;
 
-use super::{ReleasePlan, adopt::own_volumes, release_plan::obstacles};
+use super::{ReleasePlan, adopt::own_volumes};
 use crate::{
     apply::stack_text,
     stacks::{StackOperation, StackStep, Stacks},
@@ -60,157 +52,84 @@ pub(crate) async fn release(control: &Control, plan: &ReleasePlan) -> Result<(),
     operation.finish(result).await
 }
 
-/// Takes the steps of a release up to the first failure.
+/// Takes the actions of a release up to the removal of the agent, or to the first failure.
 async fn hand_over(
     control: &Control,
     operation: &StackOperation,
     plan: &ReleasePlan,
 ) -> io::Result<()> {
-    let node = control.node();
-    let name = &operation.name;
-    let project = plan.spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
-    let compose_name = project.compose_name.clone().unwrap_or_default();
-    let was_running = operation
-        .read(Node::agent)
-        .await?
-        .is_some_and(|agent| agent.should_run);
-    let journal_entry = |new_volumes| {
-        let project = compose_name.clone();
-        JournalEntry::Release(ReleaseEntry { project, new_volumes, was_running })
-    };
-
-    let no_volumes_yet = Vec::new();
-    operation.record(&journal_entry(no_volumes_yet)).await?;
-    if plan.is_away {
-        bring_home(control, operation).await?;
-    }
-    // Compose will mount the real folders, so the data must be there, not in a copy of Covey's.
-    node.host().check_in_place(name, project).await?;
-
-    operation.enter(StackStep::Stopping);
-    let remaining_containers = operation.stop_agent().await?;
-    if remaining_containers > 0 {
-        return Err(io::Error::other(
-            "its stopped containers cannot be removed; is the disk full?",
-        ));
+    let spec = Arc::clone(&plan.spec);
+    let mut procedure = ReleaseProcedure::new(spec, plan.is_away, ImportedAgent::START_TIMEOUT);
+    while let Some(actions) = operation.next_actions(&mut procedure).await? {
+        for action in actions {
+            take_action(control, operation, plan, &mut procedure, action).await?;
+        }
     }
 
-    operation.enter(StackStep::HandingOver);
-    let spec = check_still_releasable(operation, plan).await?;
-    let engine = ComposeEngine::find().await?;
-    let project = name_volumes(operation, &engine, &spec).await?;
-
-    // Compose cannot use volumes in Covey's own folder, so they are copied into engine volumes.
-    let sources = own_volumes(node, &spec, &project);
-    let volumes: Vec<String> = sources
-        .iter()
-        .map(|source| project.engine_source(source).into())
-        .collect();
-    let existing = engine.volumes().await?;
-    if let Some(volume) = volumes.iter().find(|volume| existing.contains(*volume)) {
-        return Err(io::Error::other(format!("another volume {volume} is in the way")));
-    }
-
-    operation.record(&journal_entry(volumes)).await?;
-    fill_volumes(node, &engine, &spec, &project, &sources).await?;
-
-    // Make Compose find the same images and anonymous volumes that the stack has used.
-    engine.hand_over(&project).await?;
-    for (path, text) in &plan.files {
-        let result = write_file(node, &plan.folder, path, text).await;
-        result.map_err(|error| io::Error::other(format!("{}: {error}", path.display())))?;
-    }
-
-    // The copying takes time, in which someone may have started or edited the stack.
-    check_still_releasable(operation, plan).await?;
-    step::remove_agent(control, name.clone())
-        .await
-        .map_err(io::Error::other)
+    Ok(())
 }
 
-/// Moves the stack to this computer, which thereby gets its newest data and its images.
-async fn bring_home(control: &Control, operation: &StackOperation) -> io::Result<()> {
-    let me = control.node().id();
-    step::move_agent(control, operation.name.clone(), Some(me))
-        .await
-        .map_err(io::Error::other)?;
-    operation.resume().await?;
-
-    // Wait until the agent has started here or was removed. `None` means "keep waiting".
-    let arrival = operation
-        .await_agent(|agent| match agent {
-            Some(agent) if !has_started_on(&agent, me) => None,
-            _ => Some(()),
-        })
-        .await?;
-    arrival.ok_or_else(|| io::Error::other("it has not come back to this computer yet"))
-}
-
-fn has_started_on(agent: &AgentView, node: NodeId) -> bool {
-    let is_pending =
-        matches!(agent.phase, None | Some(AgentPhase::Arriving | AgentPhase::Starting));
-    agent.node == Some(node) && !is_pending
-}
-
-/// Returns the specification of the stopped stack. Fails if the stack was started, moved or edited
-/// since the plan was made.
-async fn check_still_releasable(
+async fn take_action(
+    control: &Control,
     operation: &StackOperation,
     plan: &ReleasePlan,
-) -> io::Result<AgentSpec> {
-    if let Some(obstacle) = operation.read(obstacles).await?.pop() {
-        return Err(io::Error::other(obstacle));
+    procedure: &mut ReleaseProcedure,
+    action: ReleaseAction,
+) -> io::Result<()> {
+    let node = control.node();
+    let name = &operation.name;
+
+    match action {
+        ReleaseAction::Show(step) => operation.enter(step),
+        ReleaseAction::Record(entry) => operation.record(&JournalEntry::Release(entry)).await?,
+        ReleaseAction::Execute(command) => operation.execute(*command).await?,
+        ReleaseAction::MoveAgent { to } => {
+            let movement = step::move_agent(control, name.clone(), Some(to));
+            movement.await.map_err(io::Error::other)?;
+        }
+        ReleaseAction::CheckInPlace => {
+            let project = plan.spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
+            node.host().check_in_place(name, project).await?;
+        }
+        ReleaseAction::AwaitContainers => {
+            if operation.await_containers().await? > 0 {
+                let reason = "its stopped containers cannot be removed; is the disk full?";
+                return Err(io::Error::other(reason));
+            }
+        }
+        ReleaseAction::SurveyVolumes(spec) => {
+            let survey = survey_volumes(node, &spec).await?;
+            procedure.report_volumes(spec, survey);
+        }
+        ReleaseAction::WriteData { spec, sources } => fill_volumes(node, &spec, &sources).await?,
+        ReleaseAction::PrepareCompose(spec) => prepare_compose(node, &spec, plan).await?,
+        ReleaseAction::RemoveAgent => {
+            let removal = step::remove_agent(control, name.clone());
+            removal.await.map_err(io::Error::other)?;
+        }
     }
 
-    match operation.read(spec_if_stopped_here).await? {
-        Some(spec) if spec.document() == plan.spec.document() => Ok(spec),
-        _ => Err(io::Error::other("it was started, moved or edited meanwhile")),
-    }
+    Ok(())
 }
 
-/// Returns the specification of an agent that is stopped, and has its newest data on this node.
-fn spec_if_stopped_here(node: &Node, name: &Name) -> Option<AgentSpec> {
-    if node.agent(name)?.should_run || node.has_data_elsewhere(name) {
-        return None;
-    }
-
-    node.spec(name).map(|spec| AgentSpec::clone(spec))
-}
-
-/// Gives every volume a name in the engine, including volumes that only an image declares, and
-/// returns the resulting project. The names are saved in the specification before any data moves,
-/// so that the stack still finds its data if the release is undone.
-async fn name_volumes(
-    operation: &StackOperation,
-    engine: &ComposeEngine,
-    spec: &AgentSpec,
-) -> io::Result<Project> {
+async fn survey_volumes(node: &NodeHandle, spec: &AgentSpec) -> io::Result<VolumeSurvey> {
     let original = spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
+    let engine = ComposeEngine::find().await?;
+
     let project = engine.with_all_volumes(original).await?;
-
-    if project != *original {
-        let spec = AgentSpec { runtime: Runtime::Project(project.clone()), ..spec.clone() };
-        operation
-            .execute(Command::UpdateAgent { spec: Box::new(spec) })
-            .await?;
-    }
-
-    Ok(project)
+    let own = own_volumes(node, spec, &project);
+    Ok(VolumeSurvey { project, own, existing: engine.volumes().await? })
 }
 
 /// Creates an engine volume for each of `sources`, and then writes the newest data to all folders
 /// and volumes that the stack mounts.
-async fn fill_volumes(
-    node: &NodeHandle,
-    engine: &ComposeEngine,
-    spec: &AgentSpec,
-    project: &Project,
-    sources: &[String],
-) -> io::Result<()> {
+async fn fill_volumes(node: &NodeHandle, spec: &AgentSpec, sources: &[String]) -> io::Result<()> {
     if spec.data.is_none() {
         return Ok(());
     }
 
+    let project = spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
+    let engine = ComposeEngine::find().await?;
     for source in sources {
         engine.create_volume(project, source).await?;
     }
@@ -224,6 +143,23 @@ async fn fill_volumes(
 
     host.check_mount_links(project).await?;
     host.check_in_place(&spec.name, project).await
+}
+
+/// Makes Compose find the same images, anonymous volumes and text that the stack has used.
+async fn prepare_compose(
+    node: &NodeHandle,
+    spec: &AgentSpec,
+    plan: &ReleasePlan,
+) -> io::Result<()> {
+    let project = spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
+    ComposeEngine::find().await?.hand_over(project).await?;
+
+    for (path, text) in &plan.files {
+        let result = write_file(node, &plan.folder, path, text).await;
+        result.map_err(|error| io::Error::other(format!("{}: {error}", path.display())))?;
+    }
+
+    Ok(())
 }
 
 /// Writes a compose or environment file, and keeps a backup of the old file beside it.

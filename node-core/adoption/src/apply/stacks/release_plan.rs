@@ -9,9 +9,9 @@ use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf, sync::Arc};
 
 use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
 use covey_node::NodeHandle;
-use covey_node_logic::{Node, node::SpecVersionState, problems::Operation};
+use covey_node_logic::procedures::ReleaseProcedure;
 use covey_runner::{ComposeEngine, WriterScope};
-use covey_types::{Name, NodeId, address::AddressUse, agent::AgentSpec};
+use covey_types::{Name, address::AddressUse, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use tokio::fs::File;
 use ts_rs::TS;
@@ -58,7 +58,9 @@ impl ReleasePlan {
         let me = node.id();
         let agent = name.clone();
         let (is_away, obstacles) = node
-            .read(move |node| (is_away_from(me, node, &agent), obstacles(node, &agent)))
+            .read(move |node| {
+                (ReleaseProcedure::is_away(node, &agent), ReleaseProcedure::obstacles(node, &agent))
+            })
             .await?;
         let mut plan = Self {
             preview: ReleasePreview { command, obstacles, ..ReleasePreview::default() },
@@ -204,40 +206,6 @@ impl ReleasePlan {
     fn note(&mut self, sentence: &str) {
         self.preview.notes.push(sentence.to_owned());
     }
-}
-
-/// Returns `true` if a computer other than `me` runs the stack, or has its newest data.
-fn is_away_from(me: NodeId, node: &Node, name: &Name) -> bool {
-    let runs_elsewhere = node
-        .agent(name)
-        .is_some_and(|agent| agent.should_run && agent.node.is_some_and(|host| host != me));
-    runs_elsewhere || node.has_data_elsewhere(name)
-}
-
-/// Returns the reasons to postpone a release: data that it would lose, or an update in progress.
-pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
-    // A release moves the stack here if necessary, and then removes its agent.
-    let next_step = if node.has_data_elsewhere(name) {
-        Operation::Move(name.clone())
-    } else {
-        Operation::Remove(name.clone())
-    };
-
-    let at_stake = node.data_at_stake(&next_step);
-    let mut obstacles: Vec<String> = at_stake.into_iter().map(|data| data.text).collect();
-    if let Some(last) = obstacles.last_mut() {
-        *last =
-            format!("{last}. To resolve that, open the Data tab, or run `covey data ls {name}`");
-    }
-
-    let latest = node.spec_versions(name).into_iter().next();
-    let is_updating =
-        latest.is_some_and(|version| matches!(version.state, SpecVersionState::Updating { .. }));
-    if is_updating && node.agent(name).is_some_and(|agent| agent.should_run) {
-        obstacles.push("an update is in progress: wait until it finishes".to_owned());
-    }
-
-    obstacles
 }
 
 /// Returns the `docker compose up` of a project, without the options that are its defaults.

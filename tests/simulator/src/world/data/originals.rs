@@ -6,7 +6,7 @@ use covey_types::{
     agent::{Capture, CrashWindow, DataOutcome, DataReport, DataStart, ExitReason, SnapshotCause},
 };
 
-use super::FULL_STORE_ERROR;
+use super::{FULL_STORE_ERROR, last_write};
 use crate::world::{World, shell::SimEvent};
 
 /// Reason of every failure of a folder whose disk is not mounted.
@@ -36,6 +36,43 @@ impl World {
         if self.full_disks.contains(&machine) {
             return Err(FULL_STORE_ERROR.to_owned());
         }
+        Ok(())
+    }
+
+    /// Brings the original folder of a stopped stack to its newest snapshot.
+    ///
+    /// # Errors
+    ///
+    /// The folder may lack data of the stack.
+    pub fn write_back(&mut self, machine: usize, name: &Name) -> Result<(), String> {
+        self.check_mounted(machine, name)?;
+        if self.instance(machine, name).is_some() {
+            return Err(format!("{name} has not stopped yet"));
+        }
+
+        let newest = self.node(machine).and_then(|node| node.newest_data(name));
+        let start = newest
+            .or_else(|| self.catalog(machine, name).successor_start())
+            .ok_or("its last snapshot is missing")?;
+        let Some(snapshot) = &start.snapshot else { return Ok(()) };
+        if self.catalog(machine, name).has_folder_for(&start) {
+            return Ok(());
+        }
+
+        // The present files must be in a snapshot before they are overwritten.
+        let mut outcome = self.fetch(machine, name, snapshot.clone(), &start.sources);
+        if outcome == DataOutcome::Fetched && self.catalog(machine, name).folder.is_some() {
+            outcome = self.snapshot(machine, name, SnapshotCause::Stopped);
+        }
+        if !matches!(outcome, DataOutcome::Fetched | DataOutcome::Verified) {
+            return Err(format!("{outcome:?}"));
+        }
+
+        let me = self.id(machine);
+        self.stored_agent_mut(machine, name).last = last_write(snapshot);
+        self.update_catalog(machine, name, |catalog| catalog.open(me, &start));
+        let outcome = self.snapshot(machine, name, SnapshotCause::Stopped);
+        self.report(machine, name.clone(), outcome);
         Ok(())
     }
 
