@@ -9,13 +9,14 @@
 //!
 //! # Not here
 //!
-//! The actions themselves: `covey_adoption`.
+//! The actions themselves: `covey_adoption` for stacks, and `covey_node::operations` for restores.
 
 mod adoption;
 mod first_start;
 mod journal;
 mod recovery;
 mod release;
+pub mod restore;
 mod stack;
 
 use covey_types::Instant;

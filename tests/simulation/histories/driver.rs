@@ -11,13 +11,15 @@ use covey_history_checker::{
 };
 use covey_node_logic::{
     Command, Input, Node,
+    data_folders::StoredSnapshot,
     migration::HandOverReason,
     problems::{ProblemView, RemedyAction},
+    procedures::restore::{KnownData, SnapshotStanding},
 };
 use covey_simulator::{World, trace::Trace, world::DiskImage};
 use covey_types::{
     ClusterId,
-    agent::{AgentSpec, DataFolder, DataSnapshot},
+    agent::{AgentSpec, DataFolder},
     certificate::Role,
     network::NetworkId,
 };
@@ -319,15 +321,21 @@ impl Driver for SimulatedHome {
     }
 
     fn snapshots(&mut self, from: Computer) -> Vec<Snapshot> {
-        listed_snapshots(&self.world, from)
-            .into_iter()
-            .map(|(row, _)| row)
-            .collect()
+        let mut rows = Vec::new();
+        for (standing, StoredSnapshot { snapshot, nodes }) in listed_snapshots(&self.world, from) {
+            let computers = nodes.iter().filter_map(|node| self.world.index(*node)).collect();
+            rows.push(Snapshot {
+                id: snapshot.id().to_string(),
+                kind: kind_of(standing),
+                computers,
+            });
+        }
+        rows
     }
 
     fn read(&mut self, from: Computer, id: &str) -> Option<Vec<WriteId>> {
-        let (_, snapshot) = find_snapshot(&self.world, from, id)?;
-        Some(oldest_first(self.world.writes_in(&snapshot)))
+        let (_, stored) = find_snapshot(&self.world, from, id)?;
+        Some(oldest_first(self.world.writes_in(&stored.snapshot)))
     }
 
     fn is_called_safe(&mut self, from: Computer) -> bool {
@@ -379,33 +387,21 @@ impl Driver for SimulatedHome {
     }
 }
 
-/// Returns a snapshot that a computer lists, with its row of the list.
+/// Returns a snapshot that a computer lists.
 pub(super) fn find_snapshot(
     world: &World,
     from: Computer,
     id: &str,
-) -> Option<(Snapshot, DataSnapshot)> {
+) -> Option<(SnapshotStanding, StoredSnapshot)> {
     listed_snapshots(world, from)
         .into_iter()
-        .find(|(row, _)| row.id == id)
+        .find(|(_, stored)| stored.snapshot.id().to_string() == id)
 }
 
 /// Returns the snapshots in the catalogs of the members that are present for a computer.
-fn listed_snapshots(world: &World, from: Computer) -> Vec<(Snapshot, DataSnapshot)> {
+fn listed_snapshots(world: &World, from: Computer) -> Vec<(SnapshotStanding, StoredSnapshot)> {
     let notes = name(Agent::Notes.name());
     let node = world.node(from).unwrap();
-    let status = node.data_status(&notes).unwrap_or_default();
-    let kind_of = |id| {
-        if status.newest.iter().any(|newest| newest.snapshot.id() == id) {
-            SnapshotKind::Newest
-        } else if status.conflicts.iter().any(|conflict| conflict.snapshot.id() == id) {
-            SnapshotKind::Conflict
-        } else if status.earlier.iter().any(|earlier| earlier.snapshot.id() == id) {
-            SnapshotKind::Removed
-        } else {
-            SnapshotKind::History
-        }
-    };
 
     let present = node.members().filter(|(_, _, state)| state.is_present());
     let computers: BTreeSet<Computer> = present
@@ -415,15 +411,30 @@ fn listed_snapshots(world: &World, from: Computer) -> Vec<(Snapshot, DataSnapsho
     let mut rows = BTreeMap::new();
     for computer in computers {
         for snapshot in &world.catalog(computer, &notes).snapshots {
-            let id = snapshot.id();
-            let (row, _) = rows.entry(id).or_insert_with(|| {
-                let row = Snapshot { id: id.to_string(), kind: kind_of(id), computers: Vec::new() };
-                (row, snapshot.clone())
+            let row = rows.entry(snapshot.id()).or_insert_with(|| StoredSnapshot {
+                snapshot: snapshot.clone(),
+                nodes: Vec::new(),
             });
-            row.computers.push(computer);
+            row.nodes.push(world.id(computer));
         }
     }
-    rows.into_values().collect()
+
+    let known = KnownData::from_node(node, notes);
+    rows.into_values()
+        .filter_map(|stored| Some((known.standing(&stored.snapshot)?, stored)))
+        .collect()
+}
+
+fn kind_of(standing: SnapshotStanding) -> SnapshotKind {
+    match standing {
+        SnapshotStanding::Newest => SnapshotKind::Newest,
+        SnapshotStanding::Earlier | SnapshotStanding::Superseded => SnapshotKind::History,
+        SnapshotStanding::Conflict
+        | SnapshotStanding::LastSeconds
+        | SnapshotStanding::Unreplicated
+        | SnapshotStanding::FailedUpdate => SnapshotKind::Conflict,
+        SnapshotStanding::Removed => SnapshotKind::Removed,
+    }
 }
 
 fn oldest_first(writes: Vec<usize>) -> Vec<WriteId> {

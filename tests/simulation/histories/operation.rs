@@ -6,15 +6,14 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use covey_history_checker::{
-    Action, Agent, Command as UserCommand, Computer, Home, Outcome, SnapshotKind,
-};
+use covey_history_checker::{Action, Agent, Command as UserCommand, Computer, Home, Outcome};
 use covey_node_logic::{
     Command, Node,
     data_folders::ReplacementProgress,
     migration::HandOverReason,
     node::{NodeState, SpecVersionState},
     problems,
+    procedures::restore,
 };
 use covey_simulator::World;
 use covey_types::{
@@ -183,9 +182,11 @@ fn stages(
     let is_unadopted = home.has_stack && world.node(from)?.spec(&name).is_none();
     Some(match command {
         UserCommand::Restore(id) => {
-            let (row, snapshot) = find_snapshot(world, from, id)?;
-            let is_conflict = row.kind == SnapshotKind::Conflict;
-            let (id, command) = world.restore_command(&name, &snapshot, is_conflict);
+            let (standing, stored) = find_snapshot(world, from, id)?;
+            let id = world.offer_files(&stored.snapshot);
+            let replacement =
+                Box::new(restore::replacement(id, &stored.snapshot, standing, stored.nodes));
+            let command = Command::ReplaceData { name: name.clone(), replacement };
             vec![Stage::Send(command), Stage::AwaitRestore(name, id)]
         }
         UserCommand::Discard(id) => {

@@ -5,15 +5,13 @@
 //! relation to the current data, such as newest, earlier or conflict. The *primary* is the node
 //! that used the data folder last.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::{cmp::Reverse, collections::BTreeMap};
 
 use covey_node_logic::{
-    Command, Node,
+    Command,
     data_folders::{DataRisk, DataStatus, DataWait, StoredSnapshot},
     node::NodeState,
+    procedures::restore::KnownData,
 };
 use covey_os::clock;
 use covey_types::{
@@ -42,96 +40,6 @@ pub struct History {
 pub struct SelectedSnapshot {
     pub snapshot: DataSnapshot,
     pub view: SnapshotView,
-}
-
-/// State of the data of one agent name, as this node knows it without querying other members.
-struct KnownData {
-    name: Name,
-    /// Whether an agent or replica of this name exists, and has a data folder.
-    has_agent: bool,
-    status: DataStatus,
-}
-
-impl KnownData {
-    fn from_node(node: &Node, name: Name) -> Self {
-        let has_agent = node.spec(&name).is_some_and(|spec| {
-            spec.data.is_some() && spec.instances().any(|instance| instance == name)
-        });
-        Self { status: node.data_status(&name).unwrap_or_default(), has_agent, name }
-    }
-
-    /// Reads the state of all names with data: the `agents` with a data folder, and any other name
-    /// that still has snapshots.
-    fn all(node: &Node, agents: Vec<Name>) -> Vec<Self> {
-        let names: BTreeSet<Name> = agents.into_iter().chain(node.data_names()).collect();
-        names
-            .into_iter()
-            .map(|name| Self::from_node(node, name))
-            .filter(|known| known.has_agent || !known.tips().is_empty())
-            .collect()
-    }
-
-    /// Returns the snapshots from which no other snapshot descends.
-    fn tips(&self) -> Vec<StoredSnapshot> {
-        let DataStatus { newest, conflicts, earlier, wait, .. } = &self.status;
-
-        // An agent waits if its newest data may be on an absent primary. The "offer" is the
-        // snapshot from which it could start instead.
-        let mut tips = Vec::new();
-        if let Some(wait) = wait
-            && let Some(offer) = &wait.offer
-        {
-            tips.push(StoredSnapshot { snapshot: offer.clone(), nodes: Vec::new() });
-        }
-        tips.extend(newest.clone());
-        tips.extend_from_slice(earlier);
-        for conflict in conflicts {
-            tips.push(StoredSnapshot {
-                snapshot: conflict.snapshot.clone(),
-                nodes: conflict.nodes.clone(),
-            });
-        }
-
-        tips
-    }
-
-    /// Returns the standing of a snapshot; `None` if the snapshot is later than the newest one that
-    /// this node knows.
-    fn standing(&self, snapshot: &DataSnapshot) -> Option<SnapshotStanding> {
-        let status = &self.status;
-        let id = snapshot.id();
-
-        if let Some(conflict) = status.conflicts.iter().find(|stored| stored.snapshot.id() == id) {
-            return Some(if conflict.is_unused {
-                SnapshotStanding::FailedUpdate
-            } else if conflict.is_unreplicated {
-                SnapshotStanding::Unreplicated
-            } else if conflict.is_minor {
-                SnapshotStanding::LastSeconds
-            } else {
-                SnapshotStanding::Conflict
-            });
-        }
-        // `status.earlier` is the data of earlier agents of this name, which have been removed.
-        if status.earlier.iter().any(|stored| stored.snapshot.id() == id) {
-            return Some(SnapshotStanding::Removed);
-        }
-
-        // The snapshot is not one of those tips, so find out which tip it is an ancestor of.
-        let precedes = |tip: &DataSnapshot| tip.version.may_descend_from(&snapshot.version);
-        let is_removed = status.earlier.iter().any(|stored| precedes(&stored.snapshot));
-        let is_on_side_branch =
-            is_removed || status.conflicts.iter().any(|stored| precedes(&stored.snapshot));
-
-        match status.newest.as_ref().map(|newest| &newest.snapshot) {
-            Some(newest) if newest.id() == id => Some(SnapshotStanding::Newest),
-            Some(newest) if precedes(newest) => Some(SnapshotStanding::Earlier),
-            // No agent has the name now, so the removed agent's history counts as the main one.
-            None if is_removed && !self.has_agent => Some(SnapshotStanding::Earlier),
-            _ if is_on_side_branch => Some(SnapshotStanding::Superseded),
-            _ => None,
-        }
-    }
 }
 
 impl History {

@@ -15,7 +15,9 @@ use std::{
 };
 
 use covey_blobs::StoredFolder;
-use covey_node_logic::{Command, CommandError, data_folders::ReplacementProgress};
+use covey_node_logic::{
+    Command, CommandError, data_folders::ReplacementProgress, procedures::restore,
+};
 use covey_os::entropy;
 use covey_runner::StartOccasion;
 use covey_types::{
@@ -153,15 +155,15 @@ async fn restore_snapshot(
     let content = &node.parts.content;
     let _guard = content.store().guard();
 
+    let sources = [node.id()].into_iter().chain(source.view.nodes.clone()).collect();
     let mut replacement =
-        whole_tree(&node, source.snapshot.files.content, SnapshotCause::Restored)?;
-    replacement.sources.extend(&source.view.nodes);
+        restore::replacement(random_id()?, &source.snapshot, source.view.standing, sources);
     if let Some(path) = path {
         (replacement.content, replacement.paths) =
             tree_with_only_path(content, &history, &source, path.clone()).await?;
         check_separable(content, &source, path).await?;
-    } else if source.view.standing.is_undecided() {
-        replacement.resolves = Some(source.snapshot.version);
+        // The other files of a conflict still await a decision.
+        replacement.resolves = None;
     }
 
     let outcome = replace(&node, name, replacement).await?;

@@ -3,6 +3,7 @@
 //! These types are the responses of the commands about data, which the panel and the command line
 //! display. Long lists are cut off, and come with their `total` length.
 
+pub use covey_node_logic::procedures::restore::SnapshotStanding;
 use covey_types::{Name, NodeId, Wall, agent::UnprotectedLocation};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -49,41 +50,6 @@ impl SnapshotView {
     #[must_use]
     pub fn short_id(&self) -> &str {
         self.id.get(..8).unwrap_or(&self.id)
-    }
-}
-
-/// Relation of a snapshot to the agent's current data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[serde(rename_all = "snake_case")]
-pub enum SnapshotStanding {
-    Newest,
-    /// Ancestor of the newest snapshot.
-    Earlier,
-    /// Changes that the running agent lacks; kept until a person decides.
-    Conflict,
-    /// Minor conflict: only what a computer wrote in the last seconds before it crashed.
-    LastSeconds,
-    /// Minor conflict: what synchronous replication had not copied when a computer was lost.
-    Unreplicated,
-    /// Changes of a failed update that no client could reach. They need no decision.
-    FailedUpdate,
-    /// Data of a removed agent of the same name.
-    Removed,
-    /// Ancestor of a snapshot that stays until a person discards it.
-    Superseded,
-}
-
-impl SnapshotStanding {
-    /// Returns `true` for a snapshot that stays until a person discards it.
-    pub(crate) fn is_undecided(self) -> bool {
-        matches!(
-            self,
-            Self::Conflict
-                | Self::LastSeconds
-                | Self::Unreplicated
-                | Self::FailedUpdate
-                | Self::Removed
-        )
     }
 }
 

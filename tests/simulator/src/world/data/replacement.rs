@@ -1,9 +1,12 @@
 //! Restores on the simulated hosts.
 
-use covey_node_logic::Command;
+use covey_node_logic::{
+    Command,
+    procedures::restore::{self, SnapshotStanding},
+};
 use covey_types::{
     Name, Wall,
-    agent::{Capture, DataSnapshot, Replacement, ReplacementStage, ReplacementStep, SnapshotCause},
+    agent::{Capture, DataSnapshot, Replacement, ReplacementStage, ReplacementStep},
 };
 
 use super::{FULL_STORE_ERROR, Stage};
@@ -24,18 +27,21 @@ impl World {
             }
         }
 
+        let id = self.offer_files(snapshot);
+        let standing = if resolves_conflict {
+            SnapshotStanding::Conflict
+        } else {
+            SnapshotStanding::Earlier
+        };
+        let replacement = restore::replacement(id, snapshot, standing, sources);
+        (id, Command::ReplaceData { name: name.clone(), replacement: Box::new(replacement) })
+    }
+
+    /// Returns the id of a new replacement, for which the hosts find the files of `snapshot`.
+    pub fn offer_files(&mut self, snapshot: &DataSnapshot) -> u64 {
         let id = self.rng.below(u64::MAX);
         self.data.replacements.insert(id, snapshot.files);
-        let replacement = Replacement {
-            id,
-            content: snapshot.files.content,
-            sources,
-            paths: Vec::new(),
-            cause: SnapshotCause::Restored,
-            resolves: resolves_conflict.then(|| snapshot.version.clone()),
-            fork: None,
-        };
-        (id, Command::ReplaceData { name: name.clone(), replacement: Box::new(replacement) })
+        id
     }
 
     /// Takes a step of a replacement. The error is the reason for its failure.
