@@ -8,7 +8,9 @@
 //! An *anonymous* volume is one that the container engine (Docker or Podman) created under a random
 //! name. The compose file does not contain that name, so Covey has to record it to keep the data.
 
+mod batch;
 mod differences;
+mod order;
 mod origin;
 #[cfg(test)]
 #[cfg(unix)]
@@ -21,7 +23,7 @@ use covey_types::agent::{
     SystemPath,
 };
 
-pub use self::origin::ComposeOrigin;
+pub use self::{order::StackOrder, origin::ComposeOrigin};
 use crate::plan::{Adoption, ImportNeed, ImportNotes, ImportedAgent};
 
 impl ImportedAgent {

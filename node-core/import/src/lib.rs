@@ -36,7 +36,7 @@ mod variables;
 mod yaml;
 
 pub use access::access_of;
-pub use adoption::ComposeOrigin;
+pub use adoption::{ComposeOrigin, StackOrder};
 pub use compare::{
     ClusterContents, ExistingAgent, ImportAction, ImportComparison, ImportStep, ImportSubject,
 };

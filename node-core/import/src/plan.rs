@@ -422,7 +422,7 @@ impl ImportNotes {
     }
 
     /// Adds a note. If an equal note exists, only adds `service` to that note.
-    fn push(
+    pub(crate) fn push(
         &mut self,
         kind: ImportNoteKind,
         service: Option<&str>,

@@ -1,5 +1,7 @@
 //! Tests of the comparison with the containers of Compose.
 
+mod batch;
+
 use super::*;
 use crate::{ImportOptions, ImportPlan, plan_text};
 

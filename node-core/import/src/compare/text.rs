@@ -248,7 +248,8 @@ impl ImportPlan {
     }
 
     /// Returns the variables that the file uses without a value.
-    fn unset_variables(&self) -> BTreeSet<&str> {
+    #[must_use]
+    pub fn unset_variables(&self) -> BTreeSet<&str> {
         let mut names = BTreeSet::new();
         for note in &self.notes.0 {
             if let Some(ImportNeed::Variable { name }) = &note.need {
