@@ -54,11 +54,17 @@ covey_node::commands! {
     "stack.cancel" stack::cancel: CancelStackCopy => (),
         Operator T0 "Cancel an adoption" "Stop the first copy of the data of a stack, which keeps \
         running as before." ["abort", "copy"];
-    "stack.preview_release" stack::preview_release: PreviewRelease => ReleasePreview,
-        Operator Read "Preview a release" "List the files that the release of a stack would \
+    "stack.preview_adoptions" stack::preview_adoptions: PreviewAdoptions => AdoptionsPreview,
+        Operator Read "Preview adoptions" "Plan the adoption of several stacks of Docker Compose, \
+        and their order." ["docker", "compose", "all"];
+    "stack.adopt" stack::adopt: AdoptStacks => Vec<StackOutcome>,
+        Operator T1 "Adopt stacks" "Take over several stacks of Docker Compose with their data, \
+        one after another." ["docker", "compose", "all"];
+    "stack.preview_release" stack::preview_release: PreviewRelease => Vec<ReleasePreview>,
+        Operator Read "Preview a release" "List the files that the release of stacks would \
         change, and all that prevents it." ["docker", "compose"];
-    "stack.release" stack::release: ReleaseStack => ReleaseOutcome,
-        Operator T1 "Release a stack" "Stop a stack, and leave its data and images ready for \
+    "stack.release" stack::release: ReleaseStacks => Vec<StackOutcome>,
+        Operator T1 "Release stacks" "Stop stacks, and leave their data and images ready for \
         Docker Compose." ["docker", "compose", "leave", "unadopt"];
     "cluster.export" import::export: ExportCluster => ClusterFile,
         Observer Read "Export agents and schedules" "Describe all agents and schedules as a compose \

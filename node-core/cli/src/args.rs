@@ -232,9 +232,9 @@ pub(super) enum Verb {
     // Without the alias, `covey up` would be short for `covey uptime`.
     #[command(alias = "up")]
     Apply(ImportArgs),
-    /// Take over a Docker Compose stack with its data, or list them
+    /// Take over Docker Compose stacks with their data, or list them
     Adopt(AdoptArgs),
-    /// Hand a stack back to Docker Compose
+    /// Hand stacks back to Docker Compose
     Release(ReleaseArgs),
     /// Show and edit a stack's compose file and variables
     #[command(after_help = "Examples:

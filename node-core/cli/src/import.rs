@@ -6,6 +6,7 @@
 //! user agrees. `covey export` goes the other way, and describes the cluster as a file.
 
 mod adopt;
+mod batch;
 mod running;
 pub(super) mod stack;
 #[cfg(test)]
@@ -25,10 +26,7 @@ use covey_node::control::to_json;
 use covey_types::{Name, secret::SecretName};
 use serde_json::json;
 
-pub(super) use self::{
-    adopt::{adopt, release},
-    text::access_text,
-};
+pub(super) use self::{adopt::adopt, batch::release, text::access_text};
 use super::{
     CliError, CliResult,
     args::{ImportArgs, NodeSelector},

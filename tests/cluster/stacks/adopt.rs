@@ -1,5 +1,6 @@
 //! Adoption of a stack that Compose runs, and its release.
 
+mod batch;
 mod grants;
 mod power_loss;
 mod variants;

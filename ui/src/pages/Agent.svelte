@@ -57,7 +57,7 @@
   let isOverdue = $state(false);
   let isTerminalOpen = $state(false);
   /** Stack whose release is open. The dialog outlasts the stack. */
-  let released = $state<string>();
+  let released = $state.raw<readonly [string]>();
 
   const group = $derived.by((): AgentGroup | undefined => {
     const agent = cluster.agent(id);
@@ -205,7 +205,7 @@
             small
             {reason}
             title="Hand the stack back to Docker Compose"
-            onclick={() => (released = id)}>Release…</Button
+            onclick={() => (released = [id])}>Release…</Button
           >{/if}
         {#if !isCopy}
           <MoreMenu
@@ -334,7 +334,7 @@
   {:else}
     <p class="quiet" role="status">Loading…</p>
   {/if}
-  {#if released}<ReleaseDialog name={released} onclose={() => (released = undefined)} />{/if}
+  {#if released}<ReleaseDialog names={released} onclose={() => (released = undefined)} />{/if}
   {#if !agent || tab === "data"}<Leftovers origin={id} />{/if}
 </div>
 

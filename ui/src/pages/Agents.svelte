@@ -17,6 +17,7 @@
   import CallMap from "$features/calls/CallMap.svelte";
   import Summary from "$features/calls/Summary.svelte";
   import KeptData from "$features/data/KeptData.svelte";
+  import ReleaseDialog from "$features/stacks/ReleaseDialog.svelte";
   import {
     acceptsMessages,
     kindOf,
@@ -52,6 +53,8 @@
   let markedIds = $state.raw<ReadonlySet<string>>(new Set());
   /** True while the narrow layout of a phone shows the column of checkboxes. */
   let marking = $state(false);
+  /** Stacks whose release is open. The dialog outlasts them. */
+  let released = $state.raw<readonly string[]>();
 
   const text = $derived((route().query["q"] ?? "").toLowerCase());
   const kind = $derived(route().query["kind"] ?? "");
@@ -209,6 +212,7 @@
       reason={operatorReason()}
       onall={() => (markedIds = new Set(matchingGroups.map(({ id }) => id)))}
       onclear={() => (markedIds = new Set())}
+      onrelease={(stacks) => (released = stacks)}
     />
     {#if cluster.agentsLoaded && groups.length === 0}
       <FirstAgent reason={operatorReason()} onchoose={openCreate} />
@@ -257,6 +261,7 @@
     {/if}
     <RemovedAgents agents={removedOf(cluster.arrived, exists, now())} />
     <KeptData />
+    {#if released}<ReleaseDialog names={released} onclose={() => (released = undefined)} />{/if}
   </div>
 {/if}
 

@@ -21,10 +21,19 @@ use super::{PlanError, comparison, mount_facts};
 
 /// Gives the mounts of each stack in a plan their classes. Changes nothing but the plan.
 pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result<(), PlanError> {
+    classify_after(node, plan, &[]).await
+}
+
+/// Like [`classify`], but as if the planned stacks `earlier` had been adopted already.
+pub(super) async fn classify_after(
+    node: &NodeHandle,
+    plan: &mut ImportPlan,
+    earlier: &[ImportedAgent],
+) -> Result<(), PlanError> {
     let no_secret_values = Vec::new();
     let contents = contents::read(node, no_secret_values).await?;
     let here = node.view_now().await?.status.name.clone();
-    Box::pin(super::stacks::examine(plan, &contents, &here)).await;
+    Box::pin(super::stacks::examine(plan, &contents, &here, earlier)).await;
     contents.unpin_plan(plan);
 
     for agent in &mut plan.agents {
@@ -49,8 +58,11 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
         };
 
         let facts = if is_home {
-            let stacks = other_stacks(node, &contents, &agent.spec.name, &here);
-            Box::pin(gather(node, agent, project, stored, &stacks)).await
+            let mut stacks = other_stacks(node, &contents, &agent.spec.name, &here);
+            stacks.extend(earlier.iter().filter_map(planned_stack));
+            let mut facts = Box::pin(gather(node, agent, project, stored, &stacks)).await;
+            facts.room_bytes = facts.room_bytes.saturating_sub(snapshot_bytes(earlier));
+            facts
         } else {
             ComputerFacts::default()
         };
@@ -196,6 +208,20 @@ fn other_stacks(
     }
 
     stacks
+}
+
+fn planned_stack(agent: &ImportedAgent) -> Option<(Name, Project)> {
+    Some((agent.spec.name.clone(), project_of(&agent.spec)?.clone()))
+}
+
+/// Returns the size of the first snapshots of planned stacks.
+fn snapshot_bytes(stacks: &[ImportedAgent]) -> u64 {
+    // `needed_bytes` counts the files as well as their snapshot.
+    stacks
+        .iter()
+        .flat_map(|stack| &stack.mounts)
+        .filter_map(|mount| mount.needed_bytes)
+        .fold(0, |sum: u64, bytes| sum.saturating_add(bytes / 2))
 }
 
 fn project_of(spec: &AgentSpec) -> Option<&Project> {

@@ -9,6 +9,7 @@
 //! The journal, and the end of an operation: [`stacks`](crate::stacks).
 
 mod adopt;
+pub(crate) mod batch;
 mod plan;
 mod release;
 mod release_plan;

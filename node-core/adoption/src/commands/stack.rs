@@ -1,9 +1,11 @@
 //! Commands that move stacks between Docker Compose and Covey.
 //!
 //! A stack is an agent that consists of containers. Covey *adopts* a Compose project by taking it
-//! over as a stack, and *releases* a stack by handing it back. This module finds the projects and
-//! releases stacks; an adoption is started by the commands in `import`.
+//! over as a stack, and *releases* a stack by handing it back. This module finds the projects,
+//! adopts several at once, and releases stacks. The commands in `import` adopt a single project,
+//! with a file or a name of the user's choice.
 
+use covey_import::ImportPlan;
 use covey_node::{
     control::{ApiResult, Control, ErrorCode},
     requests_with,
@@ -13,15 +15,17 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    apply::{
-        PlanError,
-        stacks::{self, ReleasePlan},
-    },
+    apply::{PlanError, stacks::batch},
     stacks::{Stacks, found::FoundStacksQuery},
 };
 
 pub use crate::{
-    apply::stacks::ReleasePreview,
+    apply::stacks::{
+        ReleasePreview,
+        batch::{
+            AdoptionPreview, AdoptionsPreview, ConfirmedRelease, PreviewAdoptions, StackOutcome,
+        },
+    },
     stacks::{StackProgress, StackStep, found::FoundStack},
 };
 
@@ -35,18 +39,36 @@ requests_with! {
 
 requests_with! {
     { pub name: Name }
-    /// Shows what releasing a stack would do, and changes nothing.
-    PreviewRelease
     /// Cancels the initial copy of a stack's data, and the adoption or update that it is part of.
     CancelStackCopy
 }
 
-/// Stops a stack and hands it back to Compose. Continues even if the client disconnects.
+/// Adopts stacks one after another. A stack that fails, or that no longer matches its plan, stays
+/// under Compose and does not stop the rest. Continues even if the client disconnects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
-pub struct ReleaseStack {
-    pub name: Name,
-    /// `true` writes the compose text and variables that the stack last ran with back to their
+pub struct AdoptStacks {
+    /// Plans from the preview, in its order.
+    pub plans: Vec<ImportPlan>,
+}
+
+/// Shows what releasing stacks would do and in which order, and changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct PreviewRelease {
+    /// Default: all stacks whose files are on this computer.
+    pub names: Option<Vec<Name>>,
+}
+
+/// Stops stacks one after another, and hands them back to Compose. A stack that fails does not stop
+/// the rest. Continues even if the client disconnects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ReleaseStacks {
+    /// Stacks in the order of the preview.
+    pub stacks: Vec<ConfirmedRelease>,
+    /// `true` writes the compose text and variables that each stack last ran with back to their
     /// files.
     pub write_files: bool,
 }
@@ -57,13 +79,6 @@ pub struct FoundStacks {
     /// Projects by computer and name, those of this computer first.
     pub stacks: Vec<FoundStack>,
     /// Reason why the container engine of this computer could not be read.
-    pub error: Option<String>,
-}
-
-/// Outcome of a release.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct ReleaseOutcome {
-    /// Description of the failure and of the state of the stack; `None` after a success.
     pub error: Option<String>,
 }
 
@@ -108,37 +123,46 @@ pub(super) async fn cancel(control: &Control, request: CancelStackCopy) -> ApiRe
     Err(ErrorCode::BadArguments { reason }.into())
 }
 
+pub(super) async fn preview_adoptions(
+    control: &Control,
+    request: PreviewAdoptions,
+) -> ApiResult<AdoptionsPreview> {
+    Ok(Box::pin(batch::preview_adoptions(control.node(), &request)).await)
+}
+
+pub(super) async fn adopt(control: &Control, request: AdoptStacks) -> ApiResult<Vec<StackOutcome>> {
+    if request.plans.iter().any(|plan| plan.adopted_stack().is_none()) {
+        let reason = "one of the plans adopts no stack".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+
+    let owned = control.clone();
+    run_batch(control, async move { batch::adopt_all(&owned, request.plans).await }).await
+}
+
 pub(super) async fn preview_release(
     control: &Control,
     request: PreviewRelease,
-) -> ApiResult<ReleasePreview> {
-    Ok(Box::pin(ReleasePlan::new(control.node(), &request.name))
-        .await?
-        .preview)
+) -> ApiResult<Vec<ReleasePreview>> {
+    Ok(Box::pin(batch::preview_releases(control.node(), request.names)).await?)
 }
 
-pub(super) async fn release(control: &Control, request: ReleaseStack) -> ApiResult<ReleaseOutcome> {
-    let mut plan = Box::pin(ReleasePlan::new(control.node(), &request.name)).await?;
-    if !request.write_files {
-        plan.files.clear();
-    }
-
-    // `run` finishes the work even if the client disconnects, so the work can't borrow from this
-    // request.
-    let work = Box::pin(carry_out_release(control.clone(), plan));
-    let outcome = control
-        .data_operations()
-        .run(control.node(), [request.name], work)
-        .await?;
-    Ok(outcome)
+pub(super) async fn release(
+    control: &Control,
+    request: ReleaseStacks,
+) -> ApiResult<Vec<StackOutcome>> {
+    let ReleaseStacks { stacks, write_files } = request;
+    let owned = control.clone();
+    run_batch(control, async move { batch::release_all(&owned, stacks, write_files).await }).await
 }
 
-/// Releases a stack. A failure is part of the outcome, because it also describes the state in which
-/// the stack was left. The `Result` is only there because `DataOperations::run` requires one.
-async fn carry_out_release(
-    control: Control,
-    plan: ReleasePlan,
-) -> Result<ReleaseOutcome, PlanError> {
-    let error = stacks::release(&control, &plan).await.err();
-    Ok(ReleaseOutcome { error })
+/// Runs a batch to its end, even if the client disconnects.
+async fn run_batch(
+    control: &Control,
+    batch: impl Future<Output = Vec<StackOutcome>> + Send + 'static,
+) -> ApiResult<Vec<StackOutcome>> {
+    // The batch claims the data of each stack only at that stack's turn.
+    let no_names: [Name; 0] = [];
+    let work = Box::pin(async move { Ok::<_, PlanError>(batch.await) });
+    Ok(control.data_operations().run(control.node(), no_names, work).await?)
 }

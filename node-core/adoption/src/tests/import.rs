@@ -108,11 +108,31 @@ pub(super) async fn hand_overs(person: &Person<'_>) {
 
     person.expect_error("stack.cancel", json!({ "name": "adder" })).await;
     person
-        .expect_error("stack.preview_release", json!({ "name": "adder" }))
+        .expect_error("stack.preview_release", json!({ "names": ["adder"] }))
+        .await;
+    assert_eq!(person.run("stack.preview_release", json!({})).await, json!([]));
+
+    // The failure of one stack does not keep the next one from its turn.
+    let stacks = ["adder", "absent"].map(|name| json!({ "name": name, "diffs": [] }));
+    let outcomes = person
+        .run("stack.release", json!({ "stacks": stacks, "write_files": true }))
+        .await;
+    assert!(outcomes[1]["error"].to_string().contains("absent was not released"), "{outcomes}");
+
+    let preview = person
+        .run("stack.preview_adoptions", json!({ "stacks": ["absent", "absent"] }))
+        .await;
+    assert_eq!(preview["stacks"].as_array().unwrap().len(), 1);
+    assert!(preview["stacks"][0]["obstacles"][0].is_string(), "{preview}");
+
+    let text = "name: lab\nx-covey: { agents: {} }";
+    let preview = person
+        .run("import.plan", json!({ "path": "lab.yaml", "text": text }))
         .await;
     person
-        .expect_error("stack.release", json!({ "name": "adder", "write_files": true }))
+        .expect_error("stack.adopt", json!({ "plans": [preview["plan"]] }))
         .await;
+    assert_eq!(person.run("stack.adopt", json!({ "plans": [] })).await, json!([]));
 
     assert_eq!(person.run("stack.progress", json!({})).await, json!([]));
 }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use covey_types::{Name, agent::MountClass};
 
 use super::{import::ImportConsent, mount::parse_choice};
@@ -11,19 +11,26 @@ use super::{import::ImportConsent, mount::parse_choice};
 #[command(after_help = "Examples:
   covey adopt                              lists the stacks that Compose runs
   covey adopt wiki                         shows the plan, and asks before it changes anything
+  covey adopt wiki photos                  adopts both, after one plan and one question
+  covey adopt --all                        adopts every stack that runs on this computer
   covey adopt wiki --file compose.yaml     for a stack that is down, or whose file has moved")]
+#[command(group = ArgGroup::new("selection").args(["stacks", "all"]))]
 pub(crate) struct AdoptArgs {
-    /// The stack's name in Compose. Leave it out to list the stacks
-    pub(crate) stack: Option<String>,
-    /// Compose file to use. Default: the file that the stack was started from
-    #[arg(long, requires = "stack")]
+    /// Names of the stacks in Compose. Leave them out to list the stacks
+    #[arg(value_name = "STACK")]
+    pub(crate) stacks: Vec<String>,
+    /// Adopt every stack that runs on this computer
+    #[arg(long, conflicts_with_all = ["file", "prefix"])]
+    pub(crate) all: bool,
+    /// Compose file to use, for a single stack. Default: the file that the stack was started from
+    #[arg(long, requires = "stacks")]
     pub(crate) file: Option<PathBuf>,
-    /// Put `NAME-` before the stack's name in Covey, if another stack has that name
-    #[arg(long, value_name = "NAME", requires = "stack")]
+    /// Put `NAME-` before a single stack's name in Covey, if another stack has that name
+    #[arg(long, value_name = "NAME", requires = "stacks")]
     pub(crate) prefix: Option<Name>,
     /// Choose how a folder or volume is protected: `data` (snapshots and failover), `stays_here` or
     /// `network_share`
-    #[arg(long, value_name = "MOUNT=CLASS", value_parser = parse_choice, requires = "stack")]
+    #[arg(long, value_name = "MOUNT=CLASS", value_parser = parse_choice, requires = "selection")]
     pub(crate) mount: Vec<(String, MountClass)>,
     #[command(flatten)]
     pub(crate) consent: ImportConsent,
@@ -31,8 +38,12 @@ pub(crate) struct AdoptArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct ReleaseArgs {
-    /// Name of the stack
-    pub(crate) name: Name,
+    /// Names of the stacks
+    #[arg(value_name = "STACK", required_unless_present = "all")]
+    pub(crate) names: Vec<Name>,
+    /// Release every stack whose files are on this computer
+    #[arg(long, conflicts_with = "names")]
+    pub(crate) all: bool,
     /// Don't write the changes that you made in Covey to your compose file and `.env`
     #[arg(long)]
     pub(crate) keep_files: bool,

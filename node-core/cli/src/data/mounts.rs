@@ -40,18 +40,28 @@ pub(crate) async fn run(
     Ok(())
 }
 
-/// Describes the mounts of a stack that is about to be imported; `None` if it has none.
-pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
-    if agent.mounts.is_empty() {
+/// Describes the mounts of the stacks that are about to be imported; `None` if they have none.
+pub(crate) fn plan_text(agents: &[ImportedAgent]) -> Option<String> {
+    let stacks: Vec<_> = agents.iter().filter(|agent| !agent.mounts.is_empty()).collect();
+    if stacks.is_empty() {
         return None;
     }
 
-    let rows: Vec<_> = agent.mounts.iter().map(plan_row).collect();
-    let mut lines = vec![table(&["MOUNT", "CLASS", "SIZE", "ON EACH COMPUTER", "WHY"], &rows)];
+    let mut head = vec!["MOUNT", "CLASS", "SIZE", "ON EACH COMPUTER", "WHY"];
+    let mounts = || stacks.iter().flat_map(|stack| &stack.mounts);
+    let mut rows: Vec<_> = mounts().map(plan_row).collect();
+    if agents.len() > 1 {
+        head.insert(0, "STACK");
+        let names = stacks
+            .iter()
+            .flat_map(|stack| stack.mounts.iter().map(|_| &stack.spec.name));
+        for (row, name) in rows.iter_mut().zip(names) {
+            row.insert(0, name.to_string());
+        }
+    }
+    let mut lines = vec![table(&head, &rows)];
 
-    let has_unprotected_mount = agent
-        .mounts
-        .iter()
+    let has_unprotected_mount = mounts()
         .filter(|mount| !SystemPath::is_engine_socket(&mount.source))
         .any(|mount| matches!(mount.class, MountClass::StaysHere | MountClass::NetworkShare));
     if has_unprotected_mount {
@@ -59,15 +69,17 @@ pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
             "Only data gets snapshots: `covey backup` shows how to back up the rest.".to_owned(),
         );
     }
-    if agent.is_pinned() {
+    for agent in stacks.iter().filter(|stack| stack.is_pinned()) {
         lines.push(format!("{} has no failover: it stays on one computer.", agent.spec.name));
     }
-    if let Some(socket) = agent.spec.compose_project().and_then(Project::own_engine_socket) {
+    let mut projects = stacks.iter().filter_map(|stack| stack.spec.compose_project());
+    if let Some(socket) = projects.find_map(Project::own_engine_socket) {
         lines.push(format!(
-            "If it may use another computer's Docker after a failover, add `--mount {socket}=system`."
+            "If a stack may use another computer's Docker after a failover, add `--mount \
+             {socket}=system`."
         ));
     }
-    if agent.mounts.iter().any(|mount| mount.choices.len() > 1) {
+    if mounts().any(|mount| mount.choices.len() > 1) {
         let advice =
             "To change a class, add `--mount MOUNT=data`, `stays_here` or `network_share`.";
         lines.push(advice.to_owned());

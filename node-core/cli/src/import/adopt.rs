@@ -1,31 +1,30 @@
-//! Implements `covey adopt` and `covey release`.
+//! Implements `covey adopt`.
 //!
 //! A stack is a set of containers that a compose file describes. Adoption takes over a stack that
-//! Docker Compose has run, together with its data, and makes it an agent. A release hands the
-//! stack back to Compose. Both commands show their plan first, and ask for consent.
+//! Docker Compose has run, together with its data, and makes it an agent. The command shows
+//! its plan first, and asks for consent. The module `batch` does that for several stacks at once.
 
 use std::{
     collections::BTreeMap,
     env, fs,
     io::{self, IsTerminal as _},
-    path,
+    path::{self, Path},
     time::Duration,
 };
 
 use covey_adoption::{
-    FoundStack, GetStackProgress, ImportPreview, ListFoundStacks, PlanImport, PreviewRelease,
-    ReleasePreview, ReleaseStack, StartImport,
+    FoundStack, GetStackProgress, ImportPreview, ListFoundStacks, PlanImport, StartImport,
 };
-use covey_import::{ImportNeed, ImportPlan, ImportedAgent};
+use covey_import::{Adoption, ImportedAgent};
 use covey_node::control::ListAgents;
 use covey_types::Name;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::text;
+use super::{batch, text};
 use crate::{
     CliError, CliResult,
-    args::{AdoptArgs, ImportConsent, ReleaseArgs},
+    args::{AdoptArgs, ImportConsent},
     client::{Client, MAX_TIMEOUT},
     data::tables::size,
     out::{Out, table},
@@ -44,10 +43,12 @@ const ADOPTION_ADVICE: [&str; 4] = [
     "They should also use `covey exec` instead of `docker exec`, which fails during a snapshot.",
 ];
 
-/// Adopts the named stack after consent. Without a name, lists the stacks that Compose runs.
+/// Adopts stacks after consent. Without a selection, lists the stacks that Compose runs.
 pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliResult<()> {
-    let Some(stack) = &args.stack else {
-        return list(client, out).await;
+    let stack = match args.stacks.as_slice() {
+        [] if !args.all => return list(client, out).await,
+        [stack] => stack,
+        _ => return batch::adopt(client, out, args).await,
     };
 
     let preview = request_plan(client, stack, args).await?;
@@ -59,8 +60,7 @@ pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
         )));
     };
 
-    let adopted = plan.agents.iter().find(|agent| agent.adoption.is_some());
-    let Some(name) = adopted.map(|agent| agent.spec.name.clone()) else {
+    let Some(name) = plan.adopted_stack().map(|agent| agent.spec.name.clone()) else {
         return Err(CliError::Failed(format!(
             "{stack} cannot be adopted. If Covey already has an agent with that name, add \
              `--prefix`. If the stack has no containers or volumes on this computer, use `covey \
@@ -93,7 +93,7 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
         out.result(&found, || "Covey found no Docker Compose stacks.".to_owned());
     } else {
         out.result(&found, || table(&["STACK", "COMPUTER", "CONTAINERS", "FILE"], &rows));
-        out.note("to adopt one, run `covey adopt STACK` on its computer");
+        out.note("to adopt them, run `covey adopt STACK` or `covey adopt --all` on their computer");
     }
 
     if let Some(error) = &found.error {
@@ -136,28 +136,14 @@ async fn request_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResu
         let preview = client.request_within(&request, MAX_TIMEOUT).await?;
         let sent = request.clone();
 
-        // Add the missing variables that our environment has.
-        let mut unset = preview.plan.as_ref().map(unset_variables).unwrap_or_default();
+        if let Some(plan) = &preview.plan {
+            supply_variables(plan.unset_variables(), &mut request.variables);
+        }
         if let Some(error) = &preview.error {
-            unset.extend(error.variables.clone());
+            supply_variables(error.variables.iter().map(String::as_str), &mut request.variables);
         }
-        for name in unset {
-            if let Ok(value) = env::var(&name) {
-                request.variables.get_or_insert_default().insert(name, value);
-            }
-        }
-
-        // Add the contents of the file that the node could not read.
-        if let Some(error) = &preview.error
-            && let Some(path) = &error.unreadable
-            && path.is_file()
-            && let Ok(text) = fs::read_to_string(path)
-        {
-            request
-                .files
-                .get_or_insert_default()
-                .entry(path.display().to_string())
-                .or_insert(text);
+        if let Some(path) = preview.error.as_ref().and_then(|error| error.unreadable.as_ref()) {
+            supply_file(path, &mut request.files);
         }
 
         if request == sent {
@@ -166,110 +152,95 @@ async fn request_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResu
     }
 }
 
-/// Returns the variables that the compose file uses, but for which the node had no value.
-fn unset_variables(plan: &ImportPlan) -> Vec<String> {
-    let mut names = Vec::new();
-    for note in &plan.notes.0 {
-        if let Some(ImportNeed::Variable { name }) = &note.need {
-            names.push(name.clone());
+/// Adds those of the variables `names` that our environment has.
+pub(super) fn supply_variables<'a>(
+    names: impl IntoIterator<Item = &'a str>,
+    variables: &mut Option<BTreeMap<String, String>>,
+) {
+    for name in names {
+        if let Ok(value) = env::var(name) {
+            variables.get_or_insert_default().insert(name.to_owned(), value);
         }
     }
-    names
 }
 
-/// Describes the adoption of a planned stack; returns `None` if `agent` is not being adopted.
-pub(super) fn describe(agent: &ImportedAgent) -> Option<String> {
-    let adoption = agent.adoption.as_ref()?;
-    let procedure = if adoption.is_running {
-        "  Covey takes a snapshot, and then restarts the stack once, on the same images and files."
-    } else {
-        "  The stack does not run now. Covey starts it on its existing data."
-    };
+/// Adds the contents of a file that the node could not read, if we can.
+pub(super) fn supply_file(path: &Path, files: &mut Option<BTreeMap<String, String>>) {
+    if path.is_file()
+        && let Ok(text) = fs::read_to_string(path)
+    {
+        files
+            .get_or_insert_default()
+            .entry(path.display().to_string())
+            .or_insert(text);
+    }
+}
 
-    let mut lines = vec![format!("Adoption of {}:", agent.spec.name), procedure.to_owned()];
-    lines.extend(ADOPTION_ADVICE.map(|sentence| format!("  {sentence}")));
-    lines.extend(adoption.differences.iter().map(|sentence| format!("  {sentence}")));
+/// Describes the adoptions among planned `agents`; returns `None` if there is none.
+pub(super) fn describe(agents: &[ImportedAgent]) -> Option<String> {
+    let mut names = Vec::new();
+    let mut details = Vec::new();
+    let mut is_any_running = false;
+    for agent in agents {
+        let Some(adoption) = &agent.adoption else { continue };
 
-    for (service, files) in &adoption.written_files {
-        lines.push(format!(
-            "  {service} starts without these files outside of its volumes; its old container \
-             keeps them for a week:"
-        ));
-        lines.extend(files.paths.iter().map(|path| format!("    {path}")));
-        if files.total > files.paths.len() {
-            lines.push(format!("    and {} more", files.total - files.paths.len()));
+        names.push(agent.spec.name.as_str());
+        details.push((&agent.spec.name, describe_details(adoption)));
+        is_any_running |= adoption.is_running;
+    }
+
+    let procedure = match names.len() {
+        0 => return None,
+        1 => {
+            "  Covey takes a snapshot, and then restarts the stack once, on the same images and files."
         }
+        _ => {
+            "  In this order, Covey takes a snapshot of each stack, and restarts it once, on the same images and files."
+        }
+    };
+    let mut lines = vec![format!("Adoption of {}:", names.join(", "))];
+    if is_any_running {
+        lines.push(procedure.to_owned());
+    }
+    lines.extend(ADOPTION_ADVICE.map(|sentence| format!("  {sentence}")));
+
+    for (name, details) in details {
+        let indent = if names.len() > 1 && !details.is_empty() {
+            lines.push(format!("  {name}:"));
+            "    "
+        } else {
+            "  "
+        };
+        lines.extend(details.iter().map(|line| format!("{indent}{line}")));
     }
 
     Some(lines.join("\n"))
 }
 
-/// Releases a stack after consent.
-pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> CliResult<()> {
-    let name = &args.name;
-    let preview = client
-        .request_within(&PreviewRelease { name: name.clone() }, MAX_TIMEOUT)
-        .await?;
-
-    if args.consent.dry_run || (!out.json && preview.obstacles.is_empty()) {
-        out.result(&preview, || describe_release(args, &preview));
+/// Returns the lines on what is particular to one adoption.
+fn describe_details(adoption: &Adoption) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !adoption.is_running {
+        lines.push("The stack does not run now. Covey starts it on its existing data.".to_owned());
     }
-    if !may_proceed(out, &args.consent, &preview.obstacles, &format!("Release {name}?"))? {
-        return Ok(());
-    }
+    lines.extend_from_slice(&adoption.differences);
 
-    // If the stack was changed while Covey ran it, the user's compose files need those changes too.
-    let write_files = !args.keep_files && !preview.diffs.is_empty();
-    let request = ReleaseStack { name: name.clone(), write_files };
-    let work = client.request_within(&request, MAX_TIMEOUT);
-    let outcome = with_progress(client, out, &[name], work).await?;
-    if let Some(error) = outcome.error {
-        return Err(CliError::Failed(error));
+    for (service, files) in &adoption.written_files {
+        lines.push(format!(
+            "{service} starts without these files outside of its volumes; its old container \
+             keeps them for a week:"
+        ));
+        lines.extend(files.paths.iter().map(|path| format!("  {path}")));
+        if files.total > files.paths.len() {
+            lines.push(format!("  and {} more", files.total - files.paths.len()));
+        }
     }
 
-    let text = format!("{name} is released, and stopped. Start it with:\n  {}", preview.command);
-    out.result(&preview, || text);
-    if write_files {
-        out.note("any old files are kept as NAME.before-release-TIME, and may contain passwords");
-    }
-    out.note("you may remove any stopped containers with `before-covey` in their names");
-    Ok(())
-}
-
-fn describe_release(args: &ReleaseArgs, preview: &ReleasePreview) -> String {
-    let mut lines = vec![format!(
-        "Covey stops {}, and leaves its data and images ready for `docker compose up`.",
-        args.name
-    )];
-    lines.extend(preview.notes.iter().cloned());
-
-    if !preview.diffs.is_empty() {
-        let heading = if args.keep_files {
-            "Your files won't get these changes, so Compose may run old software on newer data:"
-        } else {
-            "Your files get these changes, with a backup of each, unless you add `--keep-files`:"
-        };
-        lines.push(heading.to_owned());
-        lines.extend(
-            text::diff_lines(&preview.diffs)
-                .iter()
-                .map(|line| format!("  {line}")),
-        );
-    }
-    if args.consent.dry_run {
-        lines.extend(
-            preview
-                .obstacles
-                .iter()
-                .map(|text| format!("Cannot be released: {text}")),
-        );
-    }
-
-    lines.join("\n")
+    lines
 }
 
 /// Returns whether to carry out the plan. Asks `question` unless `--yes` or `--dry-run` is given.
-fn may_proceed(
+pub(super) fn may_proceed(
     out: &Out,
     consent: &ImportConsent,
     obstacles: &[String],
@@ -331,7 +302,8 @@ pub(super) async fn with_progress<T>(
                     Some((done, all)) => format!(": {} of {}", size(done), size(all)),
                     None => String::new(),
                 };
-                out.note(&format!("{}{amount} ...", progress.text));
+                let heading = heading(stacks, &progress.name);
+                out.note(&format!("{heading}{}{amount} ...", progress.text));
                 if tenths == Some(0) {
                     out.note(&format!("to cancel, run `covey stack cancel {}`", progress.name));
                 }
@@ -342,5 +314,13 @@ pub(super) async fn with_progress<T>(
     tokio::select! {
         result = work => result,
         never = report => never,
+    }
+}
+
+/// Returns the start of a line of progress, such as `wiki (2 of 5): `; empty for a single stack.
+fn heading(stacks: &[&Name], name: &Name) -> String {
+    match stacks.iter().position(|stack| *stack == name) {
+        Some(index) if stacks.len() > 1 => format!("{name} ({} of {}): ", index + 1, stacks.len()),
+        _ => String::new(),
     }
 }

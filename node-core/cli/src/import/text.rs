@@ -128,8 +128,8 @@ pub(super) fn describe(plan: &ImportPlan) -> String {
     if !plan.schedules.is_empty() {
         parts.push(schedule_table(plan));
     }
-    parts.extend(plan.agents.iter().filter_map(super::adopt::describe));
-    parts.extend(plan.agents.iter().filter_map(crate::data::mounts::plan_text));
+    parts.extend(super::adopt::describe(&plan.agents));
+    parts.extend(crate::data::mounts::plan_text(&plan.agents));
 
     let access: Vec<String> = plan.agents.iter().flat_map(access_lines).collect();
     if !access.is_empty() {

@@ -18,8 +18,10 @@
     /** Marks every agent that the table shows. */
     onall: () => void;
     onclear: () => void;
+    /** Opens the release of the marked compose stacks. */
+    onrelease: (stacks: readonly string[]) => void;
   };
-  const { marked, nodes, reason, onall, onclear }: Props = $props();
+  const { marked, nodes, reason, onall, onclear, onrelease }: Props = $props();
 
   const STATES = {
     waiting: { label: "Waiting", tone: "idle" },
@@ -34,6 +36,11 @@
 
   const names = $derived(marked.map(({ id }) => id));
   const what = $derived(names.length === 1 ? (names[0] ?? "") : pluralize(names.length, "agent"));
+  const stacks = $derived(
+    marked
+      .filter(({ agents: [{ runtime }] }) => runtime.kind === "project" && runtime.document)
+      .map(({ id }) => id),
+  );
   const failed = $derived(bulk.steps.filter(({ state }) => state === "failed"));
   const done = $derived(bulk.steps.filter(({ state }) => state === "done").length);
   const disabledReason = $derived(bulk.running ? "Another command is in progress." : reason);
@@ -55,6 +62,14 @@
         move: (to) => bulk.move(names, to),
       }}
     />
+    {#if stacks.length > 0}
+      <Button
+        small
+        reason={disabledReason}
+        title="Hand the marked stacks back to Docker Compose"
+        onclick={() => onrelease(stacks)}>Release…</Button
+      >
+    {/if}
     <Danger
       action="Remove {what}"
       name={what}

@@ -12,11 +12,12 @@
   import { Place } from "$lib/state/place";
 
   import { ImportDraft } from "./draft.svelte";
-  import { isFirstStart, sentencesOf, stackWordsOf, summaryOf } from "./plan";
+  import { isFirstStart, stackWordsOf, summaryOf } from "./plan";
   import PlanAccess from "./PlanAccess.svelte";
   import PlanEdits from "./PlanEdits.svelte";
   import PlanFields from "./PlanFields.svelte";
   import PlannedAgent from "./PlannedAgent.svelte";
+  import PlanNotes from "./PlanNotes.svelte";
   import PlanSteps from "./PlanSteps.svelte";
 
   type Props = {
@@ -27,13 +28,6 @@
     onclose: () => void;
   };
   const { file, onback, onapplied, onclose }: Props = $props();
-
-  const NOTES = [
-    { kind: "to_do", title: "Before you start", open: true },
-    { kind: "left_out", title: "Left out", open: true },
-    { kind: "changed", title: "What Covey does differently", open: true },
-    { kind: "not_taken_over", title: "Ignored", open: false },
-  ] as const;
 
   let draft = $state.raw(untrack(() => new ImportDraft(file)));
 
@@ -110,17 +104,7 @@
     {#if !hasStarted}
       {#each namesWithData as name (name)}<PlanEdits {name} />{/each}
       <PlanAccess bind:draft />
-      {#each NOTES as { kind, title, open } (kind)}
-        {@const sentences = draft.plan ? sentencesOf(draft.plan, kind) : []}
-        {#if sentences.length > 0}
-          <details {open} class={{ warn: kind === "to_do" }}>
-            <summary>{title} <span class="quiet">({sentences.length})</span></summary>
-            <ul>
-              {#each sentences as sentence, index (index)}<li>{sentence}</li>{/each}
-            </ul>
-          </details>
-        {/if}
-      {/each}
+      <PlanNotes notes={draft.plan?.notes ?? []} />
       {#if file.text !== undefined}
         <p class="quiet small">
           Covey read only this text, not the files next to it, such as .env. To include them, go
@@ -157,28 +141,8 @@
     gap: var(--space-2);
   }
 
-  summary {
-    width: fit-content;
-    font-weight: var(--weight-medium);
-    cursor: pointer;
-  }
-
-  ul {
-    padding: var(--space-1) 0 0 var(--space-5);
-    color: var(--color-text-soft);
-    list-style: disc;
-  }
-
-  ul,
   .small {
     font-size: var(--text-small);
-  }
-
-  .warn {
-    padding: var(--space-2) var(--space-3);
-    border-left: var(--size-stripe) solid var(--color-status-warn);
-    border-radius: var(--radius-small);
-    background: var(--color-soft-warn);
   }
 
   .bad {

@@ -3,6 +3,7 @@
   import Diff from "$design/Diff.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { Tone } from "$design/tone";
+  import AdoptionAdvice from "$features/stacks/AdoptionAdvice.svelte";
   import HandOver from "$features/stacks/HandOver.svelte";
   import PlannedAdoption from "$features/stacks/PlannedAdoption.svelte";
   import PlannedMounts from "$features/stacks/PlannedMounts.svelte";
@@ -112,7 +113,14 @@
     {/if}
   {/each}
   {#if progress === undefined}
-    {#if agent.adoption}<PlannedAdoption adoption={agent.adoption} />{/if}
+    {#if agent.adoption}
+      <AdoptionAdvice>
+        {agent.adoption.is_running
+          ? "Covey takes a snapshot while the stack runs, and then restarts it once, on the same images and files."
+          : "The stack doesn't run now. Covey starts it on its existing data."}
+      </AdoptionAdvice>
+      <PlannedAdoption adoption={agent.adoption} />
+    {/if}
     <PlannedMounts
       mounts={agent.mounts}
       chosen={draft.mounts}

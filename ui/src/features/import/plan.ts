@@ -26,7 +26,10 @@ export function needsOf<Kind extends ImportNeed["kind"]>(
 }
 
 /** Returns the sentences of the notes of one kind. Notes that have a field are omitted. */
-export function sentencesOf(plan: ImportPlan, kind: ImportNote["kind"]): string[] {
+export function sentencesOf(
+  plan: { notes: readonly ImportNote[] },
+  kind: ImportNote["kind"],
+): string[] {
   return plan.notes.flatMap((note) => {
     const text = note.kind === kind ? noteText(note) : undefined;
     if (text === undefined) return [];

@@ -11,6 +11,7 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { repeat } from "$lib/state/repeat";
 
+  import AdoptAll from "./AdoptAll.svelte";
   import AdoptStack from "./AdoptStack.svelte";
   import HandOver from "./HandOver.svelte";
 
@@ -22,8 +23,14 @@
   let stacks = $state.raw<readonly FoundStack[]>([]);
   let engineError = $state<string | null>(null);
   let chosen = $state.raw<FoundStack>();
+  let isAdoptingAll = $state(false);
 
-  const isPolling = $derived(operatorReason() === null && chosen === undefined);
+  const hasDialog = $derived(chosen !== undefined || isAdoptingAll);
+  const isPolling = $derived(operatorReason() === null && !hasDialog);
+  /** A stack without a known file has to be adopted by itself. */
+  const adoptable = $derived(
+    stacks.filter(({ node, file }) => node === cluster.self?.id && file !== null),
+  );
   const first = $derived(stacks.filter(({ running }) => running > 0).slice(0, MAX_OPEN_ROWS));
   const rest = $derived(stacks.filter((stack) => !first.includes(stack)));
   /** A computer without Docker needs no remark; one whose Docker is closed to Covey does. */
@@ -67,12 +74,19 @@
 
 {#if stacks.length > 0 || refusal !== undefined}
   <Section title="Stacks in Docker Compose" card>
+    {#snippet tools()}
+      {#if adoptable.length > 1}
+        <Button small reason={operatorReason()} onclick={() => (isAdoptingAll = true)}
+          >Adopt all…</Button
+        >
+      {/if}
+    {/snippet}
     <p class="quiet">
       {refusal === undefined
         ? "Adopt a stack to give it snapshots and safe updates. Your files stay where they are."
         : `The stacks of this computer can't be listed: ${refusal.replaceAll("`", "")}`}
     </p>
-    {#if chosen === undefined}<HandOver />{/if}
+    {#if !hasDialog}<HandOver />{/if}
     {@render list(first)}
     {#if rest.length > 0}
       <Folded label={pluralize(rest.length, first.length > 0 ? "more stack" : "stopped stack")}
@@ -82,6 +96,7 @@
   </Section>
 {/if}
 {#if chosen}<AdoptStack stack={chosen} onclose={() => (chosen = undefined)} />{/if}
+{#if isAdoptingAll}<AdoptAll stacks={adoptable} onclose={() => (isAdoptingAll = false)} />{/if}
 
 <style>
   p {

@@ -11,8 +11,10 @@
   type Props = {
     /** Name of the stack; without it, all stacks of this computer. */
     name?: string;
+    /** Called after each poll, with the stacks that are being handed over. */
+    onprogress?: (names: readonly string[]) => void;
   };
-  const { name }: Props = $props();
+  const { name, onprogress }: Props = $props();
 
   /** Polling interval; most steps take about a second. */
   const POLL_MS = 1_000;
@@ -21,7 +23,10 @@
   const shown = $derived(all.filter((progress) => name === undefined || progress.name === name));
 
   $effect(() =>
-    repeat(POLL_MS, readStackProgress, (result) => (all = result.ok ? result.value : [])),
+    repeat(POLL_MS, readStackProgress, (result) => {
+      all = result.ok ? result.value : [];
+      onprogress?.(all.map((progress) => progress.name));
+    }),
   );
 </script>
 

@@ -1,4 +1,4 @@
-<!-- @component Effects of the adoption of a stack, as a part of its plan. -->
+<!-- @component Differences between the containers of a stack and those that its adoption creates. -->
 <script lang="ts">
   import Folded from "$design/Folded.svelte";
   import { pluralize } from "$lib/format/number";
@@ -8,21 +8,7 @@
   const { adoption }: Props = $props();
 </script>
 
-<section aria-label="Adoption">
-  <p>
-    {adoption.is_running
-      ? "Covey takes a snapshot while the stack runs, and then restarts it once, on the same images and files."
-      : "The stack doesn't run now. Covey starts it on its existing data."} Your folders and volumes stay
-    where they are, whatever you choose below. You can release the stack to Compose later.
-  </p>
-  <p>
-    After a reboot, the stack starts only when Covey does, so make sure that Covey starts with your
-    computer. Make later changes in Covey, because <code>docker compose up</code> can take the stack
-    down. In backup scripts, use <code>covey restart</code> instead of
-    <code>docker compose start</code>, which can leave a service stopped. Also use
-    <code>covey exec</code>
-    instead of <code>docker exec</code>, which fails during a snapshot.
-  </p>
+<div>
   {#if adoption.differences.length > 0}
     <h3>The file differs from the containers</h3>
     <ul>
@@ -38,13 +24,12 @@
       </ul>
     </Folded>
   {/each}
-</section>
+</div>
 
 <style>
-  section {
+  div {
     display: grid;
     gap: var(--space-2);
-    margin: var(--space-2) 0;
   }
 
   ul {

@@ -24,6 +24,7 @@ const LINES = {
   "stack.apply": `covey apply FILE`,
   "import.start": `covey apply FILE`,
   "stack.list": `covey adopt`,
+  "stack.adopt": `covey adopt --all`,
   "stack.cancel": `covey stack cancel NAME`,
   "stack.release": `covey release NAME`,
   "stack.save_file": `covey stack save NAME`,

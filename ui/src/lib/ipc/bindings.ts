@@ -8028,7 +8028,7 @@ export type PreviewRebalance = Record<symbol, never>;
 /**
  * Shows what releasing a stack would do, and changes nothing.
  */
-export type PreviewRelease = { name: string, };
+export type PreviewRelease = { names?: Array<string>, };
 
 /**
  * Computes the next planned times of a cron line.
@@ -9001,18 +9001,9 @@ token: number,
 key?: string, };
 
 /**
- * Outcome of a release.
- */
-export type ReleaseOutcome = { 
-/**
- * Description of the failure and of the state of the stack; `None` after a success.
- */
-error: string | null, };
-
-/**
  * Effects of a release.
  */
-export type ReleasePreview = { 
+export type ReleasePreview = { name: string, 
 /**
  * Shell command that starts the stack under Compose afterwards.
  */
@@ -9045,15 +9036,19 @@ export type ReleaseReservation = {
  */
 reservation: number, };
 
-/**
- * Stops a stack and hands it back to Compose. Continues even if the client disconnects.
- */
-export type ReleaseStack = { name: string, 
-/**
- * `true` writes the compose text and variables that the stack last ran with back to their
- * files.
- */
-write_files: boolean, };
+export type ReleaseStacks = { stacks: Array<ConfirmedRelease>, write_files: boolean, };
+
+export type ConfirmedRelease = { name: string, diffs: Array<FileDiff>, };
+
+export type StackOutcome = { name: string, error: string | null, };
+
+export type AdoptStacks = { plans: Array<ImportPlan>, };
+
+export type PreviewAdoptions = { stacks: Array<string>, variables?: { [key in string]: string }, files?: { [key in string]: string }, mounts?: { [key in string]: MountClass }, };
+
+export type AdoptionsPreview = { stacks: Array<AdoptionPreview>, notes: ImportNotes, };
+
+export type AdoptionPreview = { stack: string, plan: ImportPlan | null, obstacles: Array<string>, variables: Array<string>, unreadable: string | null, };
 
 /**
  * Step that a user can take to solve a problem.
@@ -12948,8 +12943,10 @@ export type Commands = {
   "stack.list": { args: ListFoundStacks; reply: FoundStacks };
   "stack.progress": { args: GetStackProgress; reply: Array<StackProgress> };
   "stack.cancel": { args: CancelStackCopy; reply: null };
-  "stack.preview_release": { args: PreviewRelease; reply: ReleasePreview };
-  "stack.release": { args: ReleaseStack; reply: ReleaseOutcome };
+  "stack.preview_adoptions": { args: PreviewAdoptions; reply: AdoptionsPreview };
+  "stack.adopt": { args: AdoptStacks; reply: Array<StackOutcome> };
+  "stack.preview_release": { args: PreviewRelease; reply: Array<ReleasePreview> };
+  "stack.release": { args: ReleaseStacks; reply: Array<StackOutcome> };
   "cluster.export": { args: ExportCluster; reply: ClusterFile };
   "data.set_mount": { args: SetMountClass; reply: null };
   "domain.providers": { args: ListDnsProviders; reply: Array<DnsProviderView> };
@@ -13281,6 +13278,8 @@ export const COMMANDS = [
   {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"operator","tier":"read","title":"List the stacks of Compose"},
   {"description":"Show the step of each adoption and release on this computer.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
   {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"operator","tier":"t0","title":"Cancel an adoption"},
+  {"description":"Plan the adoption of several stacks of Docker Compose, and their order.","keywords":["docker","compose","all"],"name":"stack.preview_adoptions","role":"operator","tier":"read","title":"Preview adoptions"},
+  {"description":"Take over several stacks of Docker Compose with their data, one after another.","keywords":["docker","compose","all"],"name":"stack.adopt","role":"operator","tier":"t1","title":"Adopt stacks"},
   {"description":"List the files that the release of a stack would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
   {"description":"Stop a stack, and leave its data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release a stack"},
   {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},

@@ -40,6 +40,7 @@ const LONG_READS: readonly CommandName[] = [
   "name.wait",
   "session.wait",
   "stack.plan",
+  "stack.preview_adoptions",
   "stack.preview_release",
   "task.wait",
   "variable.watch",

@@ -120,8 +120,14 @@ fn running_profiles(notes: &ImportNotes, containers: &[ComposeContainer]) -> Vec
 }
 
 /// Marks each new stack in `plan` for adoption if the local engine already has its containers or
-/// volumes. `here` is this computer's name. Changes nothing but the plan.
-pub(crate) async fn examine(plan: &mut ImportPlan, contents: &ClusterContents, here: &str) {
+/// volumes. `here` is this computer's name, and `earlier` are the stacks that will be adopted first.
+/// Changes nothing but the plan.
+pub(crate) async fn examine(
+    plan: &mut ImportPlan,
+    contents: &ClusterContents,
+    here: &str,
+    earlier: &[ImportedAgent],
+) {
     for agent in &mut plan.agents {
         // Decide from the engine's current state, whatever the plan said before.
         agent.adoption = None;
@@ -132,7 +138,7 @@ pub(crate) async fn examine(plan: &mut ImportPlan, contents: &ClusterContents, h
             continue;
         }
 
-        agent.adoption = match compare(agent, &plan.notes).await {
+        agent.adoption = match compare(agent, &plan.notes, earlier).await {
             Ok(adoption) => adoption,
             Err(error) => {
                 Some(Adoption { obstacles: vec![error.to_string()], ..Adoption::default() })
@@ -152,7 +158,11 @@ pub(crate) async fn examine(plan: &mut ImportPlan, contents: &ClusterContents, h
 
 /// Compares a new stack with its project in the engine, and pins the images that run there. Returns
 /// `None` if there is nothing to adopt.
-async fn compare(agent: &mut ImportedAgent, notes: &ImportNotes) -> io::Result<Option<Adoption>> {
+async fn compare(
+    agent: &mut ImportedAgent,
+    notes: &ImportNotes,
+    earlier: &[ImportedAgent],
+) -> io::Result<Option<Adoption>> {
     let Some(project) = agent.spec.compose_project() else {
         return Ok(None);
     };
@@ -160,11 +170,18 @@ async fn compare(agent: &mut ImportedAgent, notes: &ImportNotes) -> io::Result<O
         return Ok(None);
     };
 
-    let containers = engine
+    let mut containers = engine
         .containers(project.compose_name.as_deref().unwrap_or(""))
         .await?;
     if containers.is_empty() && !has_volumes(&engine, project).await? {
         return Ok(None);
+    }
+
+    // Covey reconnects its own containers, so the users that it will have adopted are no obstacle.
+    for container in &mut containers {
+        container
+            .network_users
+            .retain(|user| !earlier.iter().any(|stack| stack.has_container(user)));
     }
 
     let mut adoption = agent.adopt(&containers, notes);

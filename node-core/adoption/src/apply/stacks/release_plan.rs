@@ -20,8 +20,9 @@ use super::adopt::own_volumes;
 use crate::apply::stack_text::{self, StackTextError, StoredStack};
 
 /// Effects of a release.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ReleasePreview {
+    pub name: Name,
     /// Shell command that starts the stack under Compose afterwards.
     pub command: String,
     /// Changes from the files on the disk to the text that last ran.
@@ -45,6 +46,12 @@ pub(crate) struct ReleasePlan {
     pub(super) is_away: bool,
 }
 
+impl ReleasePreview {
+    pub(super) fn new(name: Name, command: String, obstacles: Vec<String>) -> Self {
+        Self { name, command, diffs: Vec::new(), notes: Vec::new(), obstacles }
+    }
+}
+
 impl ReleasePlan {
     /// Plans the release of a stack, and changes nothing.
     pub(crate) async fn new(node: &NodeHandle, name: &Name) -> Result<Self, StackTextError> {
@@ -63,7 +70,7 @@ impl ReleasePlan {
             })
             .await?;
         let mut plan = Self {
-            preview: ReleasePreview { command, obstacles, ..ReleasePreview::default() },
+            preview: ReleasePreview::new(name.clone(), command, obstacles),
             spec: Arc::clone(&stack.spec),
             folder: stack.sources.folder.clone(),
             files: BTreeMap::new(),
