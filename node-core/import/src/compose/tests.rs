@@ -97,6 +97,20 @@ services:
     assert_eq!(ports[1].hosts, ["a.example.org"]);
 }
 
+#[test]
+fn only_the_ports_that_covey_uses_are_refused() {
+    let is_accepted =
+        |port| plan_services(&format!("a: {{ image: a, ports: ['{port}:80'] }}")).is_ok();
+
+    assert_eq!([4_702, 4_709, 4_711].map(is_accepted), [false, false, true]);
+}
+
+fn plan_services(services: &str) -> Result<ImportPlan, String> {
+    let text = format!("name: app\nservices: {{ {services} }}");
+    plan_text(Path::new("compose.yaml"), text, &ImportOptions::default())
+        .map_err(|error| error.message)
+}
+
 /// Returns the name of each case, its plan, and the output of Compose.
 fn cases() -> Vec<(String, ImportPlan, Value)> {
     let read = |line: &str| {

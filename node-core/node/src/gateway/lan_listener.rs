@@ -35,7 +35,7 @@ pub(super) const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Source port of the connections by which members look for a firewall. They end at the listener, so
 /// that no agent gets them or counts as used. The number is one of those reserved for the nodes.
-pub(crate) const PATH_CHECK_PORT: u16 = 4_799;
+pub(crate) const PATH_CHECK_PORT: u16 = 4_709;
 
 /// Listener that accepts only admitted devices.
 #[derive(Debug)]

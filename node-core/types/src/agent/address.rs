@@ -141,7 +141,7 @@ impl Port {
             require(
                 is_first_http_port && can_publish(spec, number),
                 "ports.published",
-                "the first port that speaks HTTP, and a number outside of 4700 to 4799 at which \
+                "the first port that speaks HTTP, and a number outside of 4700 to 4709 at which \
                  the agent does not listen itself",
             )?;
         }

@@ -53,7 +53,7 @@ impl AgentSpec {
         require(
             port != 0 && !Port::RESERVED_FOR_NODES.contains(&port),
             "runtime.port",
-            "the port of a server, outside of 4700 to 4799, the ports of Covey itself",
+            "the port of a server, outside of 4700 to 4709, the ports of Covey itself",
         )?;
 
         let has_one_http_port = match self.ports.as_slice() {

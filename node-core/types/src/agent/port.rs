@@ -87,8 +87,9 @@ impl Port {
     /// Ports at which the cluster's address serves the names under a domain.
     pub const WEB: [u16; 2] = [Self::WEB_HTTP, Self::WEB_HTTPS];
     /// Ports that the nodes themselves use. An agent must not take one: a browser that still has
-    /// the panel's token for that port would send the token to the agent.
-    pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_799;
+    /// the panel's token for that port would send the token to the agent. The range is short,
+    /// because apps use the numbers above it, such as 4711 and 4712.
+    pub(super) const RESERVED_FOR_NODES: RangeInclusive<u16> = 4_700..=4_709;
     /// Maximum length of a name, in bytes.
     const MAX_NAME_LEN: usize = 32;
 

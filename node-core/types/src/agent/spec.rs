@@ -474,7 +474,7 @@ impl AgentSpec {
         }
 
         if !speaks_http && port.belongs_to_nodes() {
-            let needs = "a port outside of 4700 to 4799, which Covey uses itself";
+            let needs = "a port outside of 4700 to 4709, which Covey uses itself";
             return Err(SpecError::Needs { field: "ports.number", needs });
         }
         if let Some(number) = port.number {

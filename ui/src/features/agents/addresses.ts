@@ -45,7 +45,7 @@ export function hostsFault(port?: AddressFields): string | undefined {
 export function publishedFault(port?: AddressFields): string | undefined {
   const number = port?.published ?? 1;
   if (!Number.isInteger(number) || number < 1 || number > 65_535) return "From 1 to 65535";
-  return number >= 4_700 && number <= 4_799
-    ? "Covey uses ports 4700 to 4799. Choose another port"
+  return number >= 4_700 && number <= 4_709
+    ? "Covey uses ports 4700 to 4709. Choose another port"
     : undefined;
 }

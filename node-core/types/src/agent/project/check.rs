@@ -348,7 +348,7 @@ fn check_numbers(service: &ProjectService) -> ServiceResult {
     }
 
     if !service.bindings.iter().all(|binding| binding.is_valid()) {
-        return Err("ports from 1 to 65535, except the TCP ports 4700 to 4799, which Covey uses");
+        return Err("ports from 1 to 65535, except the TCP ports 4700 to 4709, which Covey uses");
     }
     if !service.has_valid_options() {
         return Err("options that a compose file can set");
