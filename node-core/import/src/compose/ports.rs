@@ -29,6 +29,9 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         value: &Yaml,
     ) -> Result<(), String> {
+        // The stack's addresses must not lead to a service that has ended.
+        let is_setup_step = self.is_awaited_until_completed(name);
+
         let mut served = Vec::new();
         for entry in value.items_of("ports") {
             let mut binding = binding(PortEntry::read(entry)?)?;
@@ -46,7 +49,8 @@ impl ServiceReader<'_> {
 
             // Several bindings may have the same numbers, for example for IPv4 and IPv6.
             let numbers = (binding.number, binding.target);
-            if self.suits_gateway(service, binding) && !served.contains(&numbers) {
+            if !is_setup_step && self.suits_gateway(service, binding) && !served.contains(&numbers)
+            {
                 let port = self.gateway_port(service, binding, entry)?;
                 if service.network == ServiceNetwork::Host && port.reach == PortReach::Lan {
                     // Compose ignores such an entry, so its author may rely on a firewall.
@@ -71,6 +75,15 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
+    /// Returns `true` if another service starts only after the service `name` has exited.
+    fn is_awaited_until_completed(&self, name: &str) -> bool {
+        self.root
+            .pairs_of("services")
+            .iter()
+            .filter_map(|(_, other)| other.get("depends_on")?.get(name)?.text_of("condition"))
+            .any(|condition| condition == "service_completed_successfully")
+    }
+
     /// Whether the gateway may serve a binding (for a range, its first port).
     ///
     /// The gateway must not expose a port that the file keeps restricted, either by binding it to a
@@ -80,8 +93,17 @@ impl ServiceReader<'_> {
         let is_reachable =
             endpoints.is_empty() || endpoints.iter().any(|(key, _)| self.is_routed(key));
 
+        // Services that do not run at the same time may publish the same number.
+        let is_taken = binding.number.is_some()
+            && self
+                .parts
+                .ports
+                .iter()
+                .any(|port| port.published.or(port.number) == binding.number);
+
         binding.protocol == BindingProtocol::Tcp
             && binding.is_on_loopback()
+            && !is_taken
             && self.parts.ports.len() < MAX_PORTS
             && is_reachable
     }

@@ -105,6 +105,19 @@ fn only_the_ports_that_covey_uses_are_refused() {
     assert_eq!([4_702, 4_709, 4_711].map(is_accepted), [false, false, true]);
 }
 
+#[test]
+fn port_of_a_setup_step_leads_to_the_server_that_follows_it() {
+    let plan = plan_services(
+        "init: { image: a, ports: ['80:80'] },
+         web: { image: b, ports: ['80:80'],
+                depends_on: { init: { condition: service_completed_successfully } } }",
+    );
+
+    let spec = plan.unwrap().agents.remove(0).spec;
+    assert_eq!((spec.ports.len(), spec.bindings().count()), (1, 2));
+    assert_eq!(spec.compose_project().unwrap().target_of("web"), Some(("web", Some(80))));
+}
+
 fn plan_services(services: &str) -> Result<ImportPlan, String> {
     let text = format!("name: app\nservices: {{ {services} }}");
     plan_text(Path::new("compose.yaml"), text, &ImportOptions::default())

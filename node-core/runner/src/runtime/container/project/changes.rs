@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use covey_node_logic::supervision::needs_restart;
 use covey_types::{
-    agent::{AgentLimits, AgentSpec, Project, ProjectService, Runtime},
+    agent::{AgentLimits, AgentSpec, PortBinding, Project, ProjectService, Runtime},
     secret::{SecretName, SecretValue},
 };
 use serde_json::Value;
@@ -71,7 +71,7 @@ pub(super) async fn unchanged_services(
 
 /// Removes the services from `kept` that an update must replace although their settings are the
 /// same. That applies if a service's secrets have new values, if it has ended, or if it shares the
-/// network, memory or processes of a service that is replaced.
+/// network, memory, processes or a published port with a service that is replaced.
 pub(super) fn narrow_for_update(
     kept: &mut BTreeSet<String>,
     record: &StackRecord,
@@ -89,10 +89,25 @@ pub(super) fn narrow_for_update(
         let has_other_secrets = entry.secrets != hash_secrets(service, secrets);
         let has_ended = entry.halt.is_some_and(|halt| halt != Halt::Stopped);
         let shares_replaced = shared_services(service).any(|other| !kept.contains(other));
-        if has_other_secrets || has_ended || shares_replaced {
+        let blocks_replaced = project
+            .services
+            .iter()
+            .any(|(other, settings)| !kept.contains(other) && have_common_port(service, settings));
+        if has_other_secrets || has_ended || shares_replaced || blocks_replaced {
             kept.remove(name);
         }
     }
+}
+
+/// Returns `true` if two services publish the same port, and so take turns. A set-up step that
+/// fetches a certificate does that with the web server that starts after it.
+fn have_common_port(one: &ProjectService, other: &ProjectService) -> bool {
+    let place = |binding: &PortBinding| (binding.address, binding.number, binding.protocol);
+
+    one.bindings
+        .iter()
+        .filter(|binding| binding.number.is_some())
+        .any(|own| other.bindings.iter().any(|binding| place(binding) == place(own)))
 }
 
 /// Iterates over the services whose network, memory or processes a service shares.
