@@ -158,7 +158,7 @@ impl ServiceReader<'_> {
                     self.volume(name, service, entry)?;
                 }
             }
-            "depends_on" => service.depends_on = dependencies(value)?,
+            "depends_on" => service.depends_on = self.known_dependencies(value)?,
             "healthcheck" => {
                 service.health = health::read(value)?;
                 if value.get("start_interval").is_some() {
@@ -171,6 +171,21 @@ impl ServiceReader<'_> {
         }
 
         Ok(true)
+    }
+
+    /// Reads `depends_on`. As in Compose, each service must be in the file, because a misspelled
+    /// name would let this service start too early.
+    fn known_dependencies(
+        &self,
+        value: &Yaml,
+    ) -> Result<BTreeMap<String, ServiceCondition>, String> {
+        let conditions = dependencies(value)?;
+        let services = self.root.get("services").unwrap_or(&Yaml::Null);
+
+        match conditions.keys().find(|name| services.get(name).is_none()) {
+            Some(name) => Err(format!("{name} is not among the `services` of the file")),
+            None => Ok(conditions),
+        }
     }
 
     /// Reads the restart policy of Compose or Docker Swarm.

@@ -118,6 +118,18 @@ fn port_of_a_setup_step_leads_to_the_server_that_follows_it() {
     assert_eq!(spec.compose_project().unwrap().target_of("web"), Some(("web", Some(80))));
 }
 
+#[test]
+fn dependency_must_be_in_the_file_but_may_belong_to_a_profile() {
+    let web = "web: { image: a, depends_on: [db] }";
+
+    assert!(
+        plan_services(web)
+            .unwrap_err()
+            .contains("db is not among the `services`")
+    );
+    assert!(plan_services(&format!("{web}, db: {{ image: b, profiles: [full] }}")).is_ok());
+}
+
 fn plan_services(services: &str) -> Result<ImportPlan, String> {
     let text = format!("name: app\nservices: {{ {services} }}");
     plan_text(Path::new("compose.yaml"), text, &ImportOptions::default())
