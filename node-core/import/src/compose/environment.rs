@@ -2,7 +2,8 @@
 //!
 //! Every member of the cluster can read a specification. Variables that look like credentials, or
 //! whose values come from outside the compose file, therefore become secrets. The names of these
-//! secrets begin with the *scope* `agent/service`.
+//! secrets begin with the *scope* `agent/service`. Services that get a variable from the same
+//! source share one secret, which has the scope of the first of them.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -11,13 +12,13 @@ use covey_types::{Name, agent::ProjectService, secret::SecretName};
 use super::{
     configs::FileEntry,
     merge::normalize,
-    service::ServiceReader,
+    service::{ProjectParts, ServiceReader},
     values::{is_true, text},
 };
 use crate::{
     access::{self, VariableOrigins},
     files::FileRole,
-    plan::{ImportNeed, ImportNoteKind, agent_name},
+    plan::{ImportNeed, ImportNoteKind, ImportedSecret, agent_name},
     yaml::Yaml,
 };
 
@@ -47,11 +48,11 @@ impl ServiceReader<'_> {
         let plain = &self.source.options.plain;
         let origins = VariableOrigins { references: self.variables, sources, plain };
         let (variables, secrets) = access::conceal(&scope, &mut service.env, &origins);
-        service
-            .secrets
-            .extend(secrets.iter().map(|secret| secret.name.clone()));
         self.parts.variables.extend(variables);
-        self.parts.secrets.extend(secrets);
+        for secret in secrets {
+            let source = origins.sources.get(secret.name.variable());
+            service.secrets.push(self.parts.add_variable_secret(secret, source));
+        }
 
         Ok(())
     }
@@ -167,6 +168,31 @@ impl ServiceReader<'_> {
         }
 
         Ok(())
+    }
+}
+
+impl ProjectParts {
+    /// Adds the secret of a variable, and returns the name under which the service gets it. That is
+    /// the name of an earlier secret, if another service has the same value from the same `source`.
+    fn add_variable_secret(
+        &mut self,
+        secret: ImportedSecret,
+        source: Option<&String>,
+    ) -> SecretName {
+        if let Some(source) = source {
+            let key = (source.clone(), secret.name.variable().to_owned());
+            let earlier = self.secrets_by_source.entry(key).or_default();
+
+            // A line may refer to the variables of other files, and so differ between services.
+            if let Some(same) = earlier.iter().find(|other| other.value == secret.value) {
+                return same.name.clone();
+            }
+            earlier.push(secret.clone());
+        }
+
+        let name = secret.name.clone();
+        self.secrets.push(secret);
+        name
     }
 }
 

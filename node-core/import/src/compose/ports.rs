@@ -7,8 +7,8 @@
 use std::ops::RangeInclusive;
 
 use covey_types::agent::{
-    BindingProtocol, Port, PortBinding, PortProtocol, PortReach, ProjectService, PublishedPort,
-    ServiceNetwork,
+    AgentSpec, BindingProtocol, Port, PortBinding, PortProtocol, PortReach, ProjectService,
+    PublishedPort, ServiceNetwork,
 };
 
 use super::{service::ServiceReader, unsupported_keys, values::text};
@@ -16,9 +16,6 @@ use crate::{
     extension::{Extension, overlay},
     yaml::Yaml,
 };
-
-/// Maximum number of ports of an agent.
-const MAX_PORTS: usize = 16;
 
 impl ServiceReader<'_> {
     /// Reads `ports`. The engine publishes all of them, and the gateway serves those that it can.
@@ -104,7 +101,7 @@ impl ServiceReader<'_> {
         binding.protocol == BindingProtocol::Tcp
             && binding.is_on_loopback()
             && !is_taken
-            && self.parts.ports.len() < MAX_PORTS
+            && self.parts.ports.len() < AgentSpec::MAX_PORTS
             && is_reachable
     }
 

@@ -52,6 +52,8 @@ pub(super) struct ProjectParts {
     /// Variables whose values come from outside the file, or look like credentials.
     pub(super) variables: Vec<ImportAccess>,
     pub(super) secrets: Vec<ImportedSecret>,
+    /// Secrets that later services may share, by their source, such as an `env_file`, and variable.
+    pub(super) secrets_by_source: BTreeMap<(String, String), Vec<ImportedSecret>>,
     /// Compose keys that were carried over into the specification.
     pub(super) taken_over: BTreeSet<String>,
     /// Maps each key under the top-level `volumes` to the volume name or path that it became.

@@ -130,6 +130,37 @@ fn dependency_must_be_in_the_file_but_may_belong_to_a_profile() {
     assert!(plan_services(&format!("{web}, db: {{ image: b, profiles: [full] }}")).is_ok());
 }
 
+#[test]
+fn ninety_services_share_the_secrets_of_their_environment_file() {
+    let mut services = serde_json::Map::new();
+    for number in 0..90 {
+        let own: BTreeMap<_, _> = (0..5)
+            .map(|key| (format!("APP{key}_TOKEN"), format!("token-{number}")))
+            .collect();
+        let service = json!({
+            "image": "app",
+            "env_file": "shared.env",
+            "environment": own,
+            "ports": [format!("{}:80", 9_000 + number)],
+            "volumes": [format!("./app{number}:/config")],
+        });
+        services.insert(format!("app{number}"), service);
+    }
+    let lines: Vec<_> = (0..90).map(|line| format!("SETTING_{line}=value{line}")).collect();
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    fs::write(&file, json!({ "name": "home", "services": services }).to_string()).unwrap();
+    fs::write(folder.path().join("shared.env"), lines.join("\n")).unwrap();
+
+    let plan = plan_file(&file, &ImportOptions::default()).unwrap();
+
+    let spec = &plan.agents[0].spec;
+    assert_eq!((spec.secrets.len(), spec.ports.len()), (90 + 90 * 5, 90));
+    let last = as_config(&plan, &spec.compose_project().unwrap().services["app89"]);
+    assert_eq!(last["environment"]["SETTING_7"], "value7");
+    assert_eq!(last["environment"]["APP0_TOKEN"], "token-89");
+}
+
 fn plan_services(services: &str) -> Result<ImportPlan, String> {
     let text = format!("name: app\nservices: {{ {services} }}");
     plan_text(Path::new("compose.yaml"), text, &ImportOptions::default())

@@ -28,9 +28,10 @@ use crate::{
     supervision::LocalView,
 };
 
-/// Maximum number of secrets: each has a key per reader, so a hundred readers store 100,000 keys.
-/// Parts of compose files count separately, up to the same number.
-pub const MAX_SECRETS: usize = 1_000;
+/// Maximum number of secrets: fifty stacks with an environment file of a hundred lines each. A
+/// secret has a key per reader, so twenty readers store 100,000 keys. Parts of compose files count
+/// separately, up to the same number.
+pub const MAX_SECRETS: usize = 5_000;
 
 /// Sets or changes a secret. Without `audience`, a new secret gets the default audience, and an
 /// existing one keeps its readers.

@@ -249,13 +249,14 @@ impl AgentSpec {
     pub const MAX_FILES_SIZE: usize = 1 << 20;
     /// Maximum number of replicas: every node holds a name and a status per replica.
     pub const MAX_REPLICAS: u32 = 256;
-    /// Maximum number of ports.
-    const MAX_PORTS: u64 = 16;
+    /// Maximum number of ports: one for each service of the largest stack. Every member listens at
+    /// each of them.
+    pub const MAX_PORTS: usize = 128;
     /// Maximum length of lists such as `depends_on`, `placement.near` and `placement.apart`.
     const MAX_RELATIONS: u64 = 32;
-    /// Maximum number of secrets. Importing an environment file creates one secret per line, and
-    /// large files have about a hundred lines.
-    const MAX_SECRETS: u64 = 256;
+    /// Maximum number of secrets. Importing an environment file creates one secret per line. This
+    /// leaves thirty lines of its own to each service of the largest stack.
+    const MAX_SECRETS: u64 = 4_096;
 
     /// Creates a specification with default values.
     #[must_use]
@@ -350,7 +351,7 @@ impl AgentSpec {
 
         check_len("depends_on", &self.depends_on, Self::MAX_RELATIONS)?;
         check_len("probes", &self.probes, Self::MAX_RELATIONS)?;
-        check_len("ports", &self.ports, Self::MAX_PORTS)?;
+        check_len("ports", &self.ports, Self::MAX_PORTS as u64)?;
         check_len("secrets", &self.secrets, Self::MAX_SECRETS)?;
         check_len("placement.near", &placement.near, Self::MAX_RELATIONS)?;
         check_len("placement.apart", &placement.apart, Self::MAX_RELATIONS)?;
