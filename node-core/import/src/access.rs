@@ -4,7 +4,10 @@
 //! privileges, ports and secrets. This module derives that list from the specification. It also
 //! moves credentials out of the specification, which every member can read, and into secrets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    iter,
+};
 
 use covey_types::{
     agent::{
@@ -344,6 +347,7 @@ fn privileges(service: &ProjectService) -> Vec<String> {
     let rights = &service.privileges;
     let switches = [
         (rights.privileged, "all devices and capabilities of its computer"),
+        (service.hooks().any(|hook| hook.privileged), "all capabilities, for a hook"),
         (rights.host_pid, "the processes of its computer"),
         (service.network == ServiceNetwork::Host, "the network of its computer"),
         (rights.gpus.is_some(), "the GPUs of its computer"),
@@ -382,7 +386,10 @@ fn command_lines(runtime: &Runtime) -> Vec<String> {
         Runtime::Project(project) => project
             .services
             .values()
-            .map(|service| [&*service.entrypoint, &*service.command].concat())
+            .flat_map(|service| {
+                let main = [&*service.entrypoint, &*service.command].concat();
+                iter::once(main).chain(service.hooks().map(|hook| hook.command.clone()))
+            })
             .collect(),
         Runtime::Program(program) => vec![program.command.clone()],
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),

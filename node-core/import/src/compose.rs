@@ -8,6 +8,7 @@
 mod configs;
 mod environment;
 mod health;
+mod hooks;
 mod load;
 mod merge;
 mod network;

@@ -65,8 +65,8 @@ pub use project::{
     InlineFile, LeaseTimes, Mount, MountClass, MountReason, MountRecord, NetworkEndpoint,
     NetworkSubnet, PortBinding, Project, ProjectDocument, ProjectHealth, ProjectNetwork,
     ProjectService, PublishedPort, RelayedPort, ServiceAction, ServiceCheck, ServiceCondition,
-    ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,
-    SharedFolder, StackLease, SystemPath, path_within,
+    ServiceGpus, ServiceHook, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus,
+    ServiceUlimit, SharedFolder, StackLease, SystemPath, path_within,
 };
 pub use protocol::{MethodDescription, is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};

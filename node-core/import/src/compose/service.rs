@@ -16,7 +16,7 @@ use covey_types::{
 };
 
 use super::{
-    health, network, unsupported_keys,
+    health, hooks, network, unsupported_keys,
     values::{is_true, milliseconds, named_texts, non_empty_text, quoted, text, texts, words},
 };
 use crate::{
@@ -161,6 +161,8 @@ impl ServiceReader<'_> {
                 }
             }
             "depends_on" => service.depends_on = self.known_dependencies(value)?,
+            "post_start" => service.post_start = hooks::read(value, self.variables)?,
+            "pre_stop" => service.pre_stop = hooks::read(value, self.variables)?,
             "healthcheck" => {
                 service.health = health::read(value)?;
                 if value.get("start_interval").is_some() {

@@ -6,12 +6,14 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use covey_types::agent::{PortProtocol, PortReach, ProjectService, Runtime, ServiceNetwork};
+use covey_types::agent::{
+    Isolation, PortProtocol, PortReach, ProjectService, Runtime, ServiceNetwork,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::{
-    ImportOptions, ImportPlan, plan_file, plan_text,
+    ImportAccess, ImportOptions, ImportPlan, plan_file, plan_text,
     tests::{cluster_of, summary},
 };
 
@@ -159,6 +161,27 @@ fn ninety_services_share_the_secrets_of_their_environment_file() {
     let last = as_config(&plan, &spec.compose_project().unwrap().services["app89"]);
     assert_eq!(last["environment"]["SETTING_7"], "value7");
     assert_eq!(last["environment"]["APP0_TOKEN"], "token-89");
+}
+
+#[test]
+fn hooks_count_towards_the_access_and_the_stop_time() {
+    let plan = plan_services(
+        "a: { image: a, pre_stop: [{ command: [flush] }],
+              post_start: [{ command: 'chown -R 1 /d', user: root, privileged: true,
+                             environment: [A=1] }] }",
+    );
+
+    let agent = plan.unwrap().agents.remove(0);
+    let hook = &agent.spec.compose_project().unwrap().services["a"].post_start[0];
+    assert_eq!(hook.command, ["chown", "-R", "1", "/d"]);
+    assert_eq!((hook.user.as_deref(), &*hook.environment["A"]), (Some("root"), "1"));
+    assert!(
+        agent
+            .access
+            .contains(&ImportAccess::Command { line: "flush".to_owned() })
+    );
+    assert_eq!(agent.spec.runtime.isolation(), Isolation::Unconfined);
+    assert_eq!(agent.spec.stop_grace().as_secs(), 25);
 }
 
 fn plan_services(services: &str) -> Result<ImportPlan, String> {

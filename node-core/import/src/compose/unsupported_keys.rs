@@ -23,9 +23,7 @@ pub(super) fn omission(key: &str) -> Option<&'static str> {
 /// Returns the error message for an unsupported key that cannot safely be ignored.
 pub(super) fn refusal(key: &str) -> String {
     let reason = match key {
-        "post_start" | "pre_start" | "pre_stop" => {
-            "Covey runs no hooks; move the command into the entrypoint"
-        }
+        "pre_start" => "move the command into a service that this one `depends_on`",
         "models" | "provider" => "Covey runs only services with an image",
         "use_api_socket" => "mount /var/run/docker.sock under `volumes` instead",
         "credential_spec" | "isolation" => "Covey runs only Linux containers",

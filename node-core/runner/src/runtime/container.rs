@@ -11,6 +11,7 @@ mod cpu_limit;
 pub(crate) mod detached;
 mod engine;
 mod exec;
+mod hooks;
 pub(crate) mod image;
 mod inspection;
 mod launches;

@@ -42,8 +42,8 @@ pub use names::AdoptedContainer;
 pub use network::{NetworkEndpoint, NetworkSubnet, ProjectNetwork};
 pub use relayed_port::RelayedPort;
 pub use service::{
-    ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceNetwork,
-    ServicePrivileges, ServiceUlimit,
+    ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceHook,
+    ServiceNetwork, ServicePrivileges, ServiceUlimit,
 };
 pub use status::{ProjectHealth, ServiceAction, ServicePhase, ServiceStatus};
 pub use system_path::SystemPath;
@@ -168,7 +168,7 @@ impl Project {
             let slowest = stage
                 .iter()
                 .filter_map(|name| self.services.get(*name))
-                .map(ProjectService::stop_grace)
+                .map(ProjectService::stop_time)
                 .max()
                 .unwrap_or_default();
             total = total.saturating_add(slowest).saturating_add(Self::STOP_MARGIN);

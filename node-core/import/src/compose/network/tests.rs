@@ -13,7 +13,9 @@ use crate::{ImportOptions, plan_text};
 fn key_that_is_not_honoured_refuses_the_file() {
     for (service, rest, key) in [
         ("readonly: true", "", "readonly"),
-        ("post_start: [{ command: firewall }]", "", "post_start"),
+        ("pre_start: [{ command: firewall }]", "", "pre_start"),
+        ("post_start: [{ command: firewall, usr: root }]", "", "usr"),
+        ("pre_stop: [flush]", "", "pre_stop"),
         ("volumes_from: ['container:data']", "", "volumes_from"),
         ("volumes: ['/srv:/srv:readonly']", "", "readonly"),
         ("deploy: { resources: { limits: { disk: 1g } } }", "", "disk"),

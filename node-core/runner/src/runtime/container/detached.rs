@@ -125,6 +125,7 @@ async fn stop_service(
     if found.is_running() {
         // The node may have ended while the container was paused for a snapshot.
         let _not_paused = engine.resume(&entry.id).await;
+        container.run_pre_stop(service, &log).await;
         container.stop(service.stop_grace()).await;
         engine.end(&entry.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
     }

@@ -422,6 +422,7 @@ impl RunningProject<'_> {
         };
 
         let container = self.containers.container(name);
+        container.run_pre_stop(service, &self.log_of(name)).await;
         if container.engine.has_ended(&container.name).await || container.stop(grace).await {
             return None;
         }

@@ -310,6 +310,9 @@ fn check_strings(name: &str, service: &ProjectService) -> ServiceResult {
     if !is_health_test(&service.health.test) {
         return Err("a health test that begins with CMD, CMD-SHELL or NONE");
     }
+    if service.hooks().any(|hook| hook.command.is_empty()) {
+        return Err("a command in each entry of post_start and pre_stop");
+    }
     if service.labels.keys().any(|label| label.starts_with("covey.")) {
         return Err("labels that do not begin with `covey.`");
     }

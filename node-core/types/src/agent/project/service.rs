@@ -110,6 +110,29 @@ pub struct ProjectService {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[ts(type = "Record<string, unknown>")]
     pub options: BTreeMap<String, serde_json::Value>,
+    /// Commands that run in the container, in order, after each start.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<ServiceHook>>", optional)]
+    pub post_start: Vec<ServiceHook>,
+    /// Commands that run in the container, in order, before it gets the stop signal.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<ServiceHook>>", optional)]
+    pub pre_stop: Vec<ServiceHook>,
+}
+
+/// Command that runs in the container of a service. An empty value leaves that of the container.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(default)]
+pub struct ServiceHook {
+    /// Program and arguments.
+    pub command: Vec<String>,
+    pub user: Option<String>,
+    /// Absolute path of the working folder.
+    pub folder: Option<String>,
+    /// Variables in addition to those of the container.
+    pub environment: BTreeMap<String, String>,
+    /// `true` for all capabilities.
+    pub privileged: bool,
 }
 
 /// Network of a service.
@@ -226,6 +249,17 @@ impl ProjectService {
         self.stop_ms.map_or(Self::STOP_TIMEOUT, Duration::from_millis)
     }
 
+    /// Returns the longest time that a stop takes. The `pre_stop` hooks get as long as the signal.
+    pub(super) fn stop_time(&self) -> Duration {
+        let steps = if self.pre_stop.is_empty() { 1 } else { 2 };
+        self.stop_grace().saturating_mul(steps)
+    }
+
+    /// Iterates over the hooks of the start and of the stop.
+    pub fn hooks(&self) -> impl Iterator<Item = &ServiceHook> {
+        self.post_start.iter().chain(&self.pre_stop)
+    }
+
     /// Iterates over the services that this one waits for, including the one whose network it uses.
     pub fn prerequisites(&self) -> impl Iterator<Item = (&str, ServiceCondition)> {
         let network = self.network.owner().map(|name| (name, ServiceCondition::Started));
@@ -263,6 +297,7 @@ impl ProjectService {
             .iter()
             .any(|option| !option.starts_with("no-new-privileges"));
         let has_privileges = privileges.privileged
+            || self.hooks().any(|hook| hook.privileged)
             || privileges.host_pid
             || !privileges.cap_add.is_empty()
             || !privileges.devices.is_empty()

@@ -6,7 +6,7 @@
 
 use std::{io, time::Duration};
 
-use covey_types::agent::{ComposeContainer, Project, ProjectService};
+use covey_types::agent::{ComposeContainer, Project, ProjectService, ServiceHook};
 use futures::future::join_all;
 use hyper::Method;
 use serde::{Deserialize, Serialize};
@@ -20,6 +20,8 @@ pub(crate) const RENAMED_SUFFIX: &str = "-being-adopted";
 /// Amount that is added to an old container's process limit. Linux refuses limits above 2^22, so
 /// the container cannot start. Docker offers no other way to block a start without recreating it.
 pub(super) const PIDS_FENCE: i64 = 1 << 40;
+/// Time for the `post_start` hooks of a restored container: as long as a stack has for its start.
+const POST_START_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// Container of Compose, with all that is needed to bring it back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +34,11 @@ pub struct OldContainer {
     /// Position in the order of the start; containers of one stage stop together.
     stage: Option<usize>,
     pub(super) stop_grace: Duration,
+    /// Hooks of the service. Compose runs them, not the engine, so Covey does in Compose's place.
+    #[serde(default)]
+    post_start: Vec<ServiceHook>,
+    #[serde(default)]
+    pre_stop: Vec<ServiceHook>,
 }
 
 impl OldContainer {
@@ -52,6 +59,8 @@ impl OldContainer {
                     .iter()
                     .position(|stage| stage.contains(&container.service.as_str())),
                 stop_grace: service.unwrap_or(&ProjectService::default()).stop_grace(),
+                post_start: service.map(|it| it.post_start.clone()).unwrap_or_default(),
+                pre_stop: service.map(|it| it.pre_stop.clone()).unwrap_or_default(),
             });
         }
 
@@ -105,7 +114,17 @@ impl ComposeEngine {
         Ok(refusals)
     }
 
+    /// Runs hooks of a container that was running. A failure is no reason to leave a stack half
+    /// switched, so it is only logged, and without its cause, which may quote a secret.
+    async fn run_hooks(&self, container: &OldContainer, hooks: &[ServiceHook], limit: Duration) {
+        if container.was_running && self.0.run_hooks(&container.id, hooks, limit).await.is_err() {
+            tracing::warn!(container = %container.name, "a hook of the compose file failed");
+        }
+    }
+
     async fn stop_and_rename(&self, container: &OldContainer) -> Result<(), EngineError> {
+        self.run_hooks(container, &container.pre_stop, container.stop_grace)
+            .await;
         self.0.stop(&container.id, container.stop_grace).await?;
         self.set_fence(container, PIDS_FENCE).await?;
         self.set_name(container, &format!("{}{RENAMED_SUFFIX}", container.name))
@@ -125,6 +144,8 @@ impl ComposeEngine {
             // container, and would ignore a start. Stopping it again waits for that to finish.
             self.0.stop(&container.id, container.stop_grace).await?;
             self.0.start(&container.id).await?;
+            self.run_hooks(container, &container.post_start, POST_START_TIMEOUT)
+                .await;
         }
         Ok(())
     }

@@ -6,16 +6,12 @@
 
 use std::{pin::pin, time::Duration};
 
-use covey_types::agent::ServiceCheck;
-use hyper::Method;
-use serde_json::{Value, json};
+use covey_types::agent::{ServiceCheck, ServiceHook};
+use serde_json::Value;
 use tokio::time::timeout;
 
 use super::ProjectContainers;
-use crate::runtime::container::{
-    engine::{Engine, EngineError, no_response, read},
-    output::plain_text,
-};
+use crate::runtime::container::engine::{Engine, EngineError};
 
 /// Default of the interval and of the timeout in Docker.
 const DEFAULT_TIME: Duration = Duration::from_secs(30);
@@ -98,30 +94,34 @@ impl CommandCheck {
         containers: &ProjectContainers,
         service: &str,
     ) -> Result<(), String> {
-        let container = containers.container(service);
+        let command = ServiceHook { command: self.command.clone(), ..ServiceHook::default() };
+        containers
+            .run_command(service, &command, self.timeout)
+            .await
+            .map_err(|cause| format!("failed its health check: {cause}"))
+    }
+}
 
-        // A pause is held off only for the launch, so that a slow check cannot block snapshots.
-        let not_paused = containers.gate.read().await;
-        let execution = container.engine.execute(&container.name, None, &self.command);
-        let mut execution = pin!(timeout(self.timeout, execution));
+impl ProjectContainers {
+    /// Runs a command that has to succeed within `limit`; returns the cause of a failure.
+    pub(super) async fn run_command(
+        &self,
+        service: &str,
+        command: &ServiceHook,
+        limit: Duration,
+    ) -> Result<(), String> {
+        let container = self.container(service);
+
+        // A pause is held off only for the launch, so that a slow command cannot block snapshots.
+        let not_paused = self.gate.read().await;
+        let mut execution = pin!(container.engine.run_within(&container.name, command, limit));
         let early_result = timeout(LAUNCH_TIME, &mut execution).await;
         drop(not_paused);
 
-        let result = match early_result {
+        match early_result {
             Ok(result) => result,
             Err(_still_running) => execution.await,
-        };
-
-        let cause = match result {
-            Ok(Ok((0, _))) => return Ok(()),
-            Ok(Ok((code, output))) => {
-                let line = output.trim().lines().next_back().unwrap_or("no output");
-                format!("exit code {code}: {line}")
-            }
-            Ok(Err(error)) => error.to_string(),
-            Err(_elapsed) => format!("no result within {:?}", self.timeout),
-        };
-        Err(format!("failed its health check: {cause}"))
+        }
     }
 }
 
@@ -138,43 +138,10 @@ fn merged_time(configured_ms: Option<u64>, image: &Value, field: &str) -> Option
     }
 }
 
-impl Engine {
-    /// Runs a command in a container, and returns its exit code and its output. `user` replaces
-    /// the user of the container.
-    pub(super) async fn execute(
-        &self,
-        name: &str,
-        user: Option<&str>,
-        command: &[String],
-    ) -> Result<(i64, String), EngineError> {
-        let request = json!({
-            "Cmd": command,
-            "User": user.unwrap_or_default(),
-            "AttachStdout": true,
-            "AttachStderr": true,
-        });
-        let path = format!("/containers/{name}/exec");
-        let created = self.call(Method::POST, &path, Some(&request)).await?;
-        let created: Value = serde_json::from_slice(&created).map_err(no_response)?;
-        let Some(id) = created.get("Id").and_then(Value::as_str) else {
-            return Err(no_response("the command has no id"));
-        };
-
-        let request = json!({ "Detach": false });
-        let path = format!("/exec/{id}/start");
-        let output = read(self.request(Method::POST, &path, Some(&request)).await?).await?;
-
-        let result: Value = self.get(&format!("/exec/{id}/json")).await?;
-        let is_running = result.get("Running") == Some(&Value::Bool(true));
-        match result.get("ExitCode").and_then(Value::as_i64) {
-            Some(code) if !is_running => Ok((code, plain_text(&output))),
-            _ => Err(no_response("the command has no exit code")),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

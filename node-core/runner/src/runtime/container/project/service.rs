@@ -276,6 +276,14 @@ impl<'a> RunningService<'a> {
         let not_paused = self.containers().gate.read().await;
         engine.start(name).await?;
         drop(not_paused);
+        self.log.write(LogStream::Host, "started".to_owned());
+
+        // As in Compose, a failed hook fails the start of the stack, and dependent services wait
+        // for the hooks. Later on, it would end the other services, so it is only logged.
+        if !self.run_post_start().await && !is_later_start {
+            // Observers can read this error, so the hook's output goes only to the log.
+            return Err(std::io::Error::other("its post_start hook failed").into());
+        }
 
         self.needs_start = false;
         self.containers().update(self.name, |status| {
@@ -285,8 +293,20 @@ impl<'a> RunningService<'a> {
             }
             status.phase = ServicePhase::Starting;
         });
-        self.log.write(LogStream::Host, "started".to_owned());
         Ok(())
+    }
+
+    /// Runs the `post_start` hooks up to the first failure; returns `true` if all have succeeded.
+    async fn run_post_start(&self) -> bool {
+        let limit = Duration::from_millis(self.project.context.spec.limits.start_ms);
+
+        for hook in &self.service.post_start {
+            if let Err(cause) = self.containers().run_command(self.name, hook, limit).await {
+                self.log.write(LogStream::Host, format!("post_start failed: {cause}"));
+                return false;
+            }
+        }
+        true
     }
 
     /// Starts the container if that is due, and returns the reason of its exit.

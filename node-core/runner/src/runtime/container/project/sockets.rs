@@ -14,7 +14,7 @@ use covey_os::{
     sockets::{self, TcpSocketEntry},
     task::spawn_blocking,
 };
-use covey_types::agent::{ProjectService, ServiceNetwork, probe::is_web_port};
+use covey_types::agent::{ProjectService, ServiceHook, ServiceNetwork, probe::is_web_port};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -112,9 +112,12 @@ impl ProjectContainers {
 
         let command =
             ["/bin/sh", "-c", "ls -lnd /proc/[0-9]*; ls -l /proc/[0-9]*/fd"].map(str::to_owned);
+        let user = user.map(str::to_owned);
+        let command = ServiceHook { command: command.into(), user, ..ServiceHook::default() };
+
         let id = self.container(name).name;
         let _no_snapshot = self.gate.read().await;
-        let (_, output) = timeout(LISTING_TIMEOUT, self.engine.execute(&id, user, &command))
+        let (_, output) = timeout(LISTING_TIMEOUT, self.engine.execute(&id, &command))
             .await
             .ok()?
             .ok()?;

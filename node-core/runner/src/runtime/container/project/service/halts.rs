@@ -41,6 +41,7 @@ impl RunningService<'_> {
             let _no_snapshot = self.containers().gate.read().await;
             // The container may be paused; the request fails harmlessly if it is not.
             let _ = engine.resume(&id).await;
+            self.container.run_pre_stop(self.service, &self.log).await;
             self.container.stop(self.service.stop_grace()).await;
             engine
                 .end(&id, Instant::now() + CHECK_INTERVAL)
