@@ -633,8 +633,16 @@ impl Host {
                 let (reason, handling) = match early_exit {
                     Some(reason) => (reason, mailbox.fail_pending_calls()),
                     None => {
-                        launch::run_process(&self.inner, &agent, context, &mut orders, on_started)
-                            .await
+                        let databases = Box::pin(self.snapshot_databases(&name));
+                        launch::run_process(
+                            &self.inner,
+                            &agent,
+                            context,
+                            &mut orders,
+                            on_started,
+                            databases,
+                        )
+                        .await
                     }
                 };
 

@@ -11,7 +11,7 @@ use covey_cluster_logic::questions::AnswerForm;
 use covey_os::task::Task;
 use covey_types::{
     ContentId, Epoch, Name, NodeId,
-    agent::DataStart,
+    agent::{ClientUpdate, DataStart},
     secret::{SecretName, SecretValue},
     trace::TraceContext,
 };
@@ -40,6 +40,12 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
 
     /// Returns the services of a stack that a person has stopped, on any node.
     fn stopped_services(&self, stack: Name) -> BoxFuture<'_, Vec<String>>;
+
+    /// Returns the stacks that hold the databases of `stack`, each with the label for its snapshot,
+    /// if `stack` is about to try a new version.
+    fn databases_to_snapshot(&self, _stack: Name) -> BoxFuture<'_, Vec<(Name, ClientUpdate)>> {
+        Box::pin(async { Vec::new() })
+    }
 
     /// Waits a few seconds at most until this computer holds the stack's own address, if it has
     /// one, and until the node has closed port 80 or 443 if the stack needs it. Returns `false` if

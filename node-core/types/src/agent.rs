@@ -44,7 +44,8 @@ pub mod wait;
 use serde::{Deserialize, Serialize};
 
 pub use catalog::{
-    BeforeUpdate, Capture, Catalog, CrashWindow, FolderState, KnownCopies, OutsideEdits,
+    BeforeUpdate, Capture, Catalog, ClientUpdate, CrashWindow, FolderState, KnownCopies,
+    OutsideEdits,
 };
 pub use confinement::{Confinement, Isolation};
 pub use continuity::ContinuityError;
@@ -62,11 +63,11 @@ pub use port::{HealthCheck, Port, PortProtocol, PortReach};
 pub use precedence::{Confirmation, ReplicatedSince, SideRecord};
 pub use project::{
     AdoptedContainer, BindingProtocol, ComposeContainer, ComposeMount, ComposeState, DataRoot,
-    InlineFile, LeaseTimes, Mount, MountClass, MountReason, MountRecord, NetworkEndpoint,
-    NetworkSubnet, PortBinding, Project, ProjectDocument, ProjectHealth, ProjectNetwork,
-    ProjectService, PublishedPort, RelayedPort, ServiceAction, ServiceCheck, ServiceCondition,
-    ServiceGpus, ServiceHook, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus,
-    ServiceUlimit, SharedFolder, StackLease, SystemPath, path_within,
+    InlineFile, LeaseTimes, Mount, MountClass, MountReason, MountRecord, NamedHosts,
+    NetworkEndpoint, NetworkSubnet, PortBinding, Project, ProjectDocument, ProjectHealth,
+    ProjectNetwork, ProjectService, PublishedPort, RelayedPort, ServiceAction, ServiceCheck,
+    ServiceCondition, ServiceGpus, ServiceHook, ServiceNetwork, ServicePhase, ServicePrivileges,
+    ServiceStatus, ServiceUlimit, SharedFolder, StackLease, SystemPath, path_within,
 };
 pub use protocol::{MethodDescription, is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};

@@ -10,7 +10,10 @@ use std::io::{self, IsTerminal as _};
 use covey_node::control::{GetAgentHistory, GetAgentImages, RollBackAgent};
 use covey_node_logic::node::{SpecVersionView, UndoView};
 use covey_os::clock;
-use covey_types::{Name, agent::Runtime};
+use covey_types::{
+    Name,
+    agent::{Runtime, UnprotectedLocation},
+};
 
 use super::{instances, update};
 use crate::{
@@ -25,6 +28,7 @@ use crate::{
 pub(super) async fn run(client: &Client, out: &Out, args: &RollbackArgs) -> CliResult<()> {
     let name = &args.target.name;
     unprotected::print(client, out, Some(name)).await?;
+    note_databases(client, out, name).await;
 
     let mut with_data = args.with_data;
     let has_chosen = args.with_data || args.keep_data || args.number.is_some();
@@ -43,6 +47,23 @@ pub(super) async fn run(client: &Client, out: &Out, args: &RollbackArgs) -> CliR
     }
 
     update::report(client, out, &args.target, &changes, "back at the earlier version").await
+}
+
+/// Names the databases in other stacks, which a rollback leaves as they are.
+async fn note_databases(client: &Client, out: &Out, name: &Name) {
+    // The rollback itself reports an unknown agent.
+    let Ok(images) = client.request(&GetAgentImages { name: name.clone() }).await else {
+        return;
+    };
+
+    for place in &images.unprotected {
+        if let UnprotectedLocation::Stack(database) = place {
+            out.note(&format!(
+                "Covey doesn't roll back {place}, which {name} uses. For its snapshots, see \
+                 `covey data ls {database}`."
+            ));
+        }
+    }
 }
 
 /// Returns the update of images that a rollback would undo, if its data can be restored too.

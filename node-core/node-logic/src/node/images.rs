@@ -4,6 +4,7 @@
 //! take it over, publishes an [`ImageReport`](crate::records::ImageReport). Everything else is
 //! derived from these reports and from the versions of the specification.
 
+mod databases;
 mod standby;
 mod updates;
 mod view;

@@ -109,7 +109,9 @@ impl Node {
         for version in versions.iter().rev() {
             let next = versions.iter().find(|next| next.number > version.number);
             let state = match next {
-                None => update.map_or(SpecVersionState::Current, latest_state),
+                None => {
+                    update.map_or(SpecVersionState::Current, |update| latest_state(self, update))
+                }
                 // After a failed update, the version in effect is not the latest.
                 Some(_) if fallback.is_some_and(|fallback| fallback.number == version.number) => {
                     SpecVersionState::Current
@@ -244,7 +246,7 @@ impl Node {
         let failure = update.failure()?;
         let instance = spec.instances().next()?;
 
-        let reason = failure_reason(update)?;
+        let reason = failure_reason(self, update)?;
         let secrets = self.changed_secrets_clause(update).unwrap_or_default();
         let text = format!("The update of {} failed", spec.name);
         let detail =
@@ -305,7 +307,7 @@ impl Node {
 }
 
 /// Explains why an update has failed, and which of its changes to data were not rolled back.
-fn failure_reason(update: Update<'_>) -> Option<String> {
+fn failure_reason(node: &Node, update: Update<'_>) -> Option<String> {
     let failure = update.failure()?;
     let mut reason = failure.reason.as_str().to_owned();
 
@@ -325,16 +327,27 @@ fn failure_reason(update: Update<'_>) -> Option<String> {
         }
     }
 
-    Some(match UnprotectedLocation::list(&update.spec.unprotected_places()) {
-        Some(places) => format!("{reason}; its changes to {places} were not rolled back"),
-        None => reason,
-    })
+    if let Some(places) = UnprotectedLocation::list(&node.places_without_rollback(update.spec)) {
+        reason = format!("{reason}; its changes to {places} were not rolled back");
+    }
+
+    let client = &update.spec.name;
+    let databases = node.databases_of(update.spec);
+    for database in databases.iter().filter(|it| it.data.is_some()).map(|it| &it.name) {
+        reason = format!(
+            "{reason}; if {client} no longer works, restore the snapshot of {database} from \
+             \"before the update of {client}\" (`covey data ls {database}`), which also undoes what \
+             other apps have saved there since"
+        );
+    }
+
+    Some(reason)
 }
 
 /// Returns the state of the latest version, to which `update` leads.
-fn latest_state(update: Update<'_>) -> SpecVersionState {
+fn latest_state(node: &Node, update: Update<'_>) -> SpecVersionState {
     if let Some(failure) = update.failure() {
-        let reason = failure_reason(update).unwrap_or_default();
+        let reason = failure_reason(node, update).unwrap_or_default();
         return SpecVersionState::Failed { instance: failure.instance.clone(), reason };
     }
 

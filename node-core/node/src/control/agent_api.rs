@@ -17,7 +17,10 @@ use covey_runner::{
     NodeApiResult, PortRelay,
 };
 use covey_types::{
-    ContentId, Name, NodeId, address::AddressUse, agent::DataStart, secret::SecretName,
+    ContentId, Name, NodeId,
+    address::AddressUse,
+    agent::{ClientUpdate, DataStart},
+    secret::SecretName,
     trace::TraceContext,
 };
 use futures::future::BoxFuture;
@@ -71,6 +74,17 @@ impl NodeApi for AgentApi {
             let requests = user.messages().request_queue();
             requests
                 .read(move |node: &Node| node.stopped_services(&stack))
+                .await
+                .unwrap_or_default()
+        })
+    }
+
+    fn databases_to_snapshot(&self, stack: Name) -> BoxFuture<'_, Vec<(Name, ClientUpdate)>> {
+        Box::pin(async move {
+            let Some(user) = self.user.get() else { return Vec::new() };
+            let requests = user.messages().request_queue();
+            requests
+                .read(move |node: &Node| node.databases_to_snapshot(&stack))
                 .await
                 .unwrap_or_default()
         })

@@ -140,8 +140,10 @@ pub(super) async fn set_updates(control: &Control, request: SetAgentUpdates) -> 
 
     // An automatic update runs unattended, and relies on the rollback. If the agent keeps data in
     // places that a rollback can't restore, the user has to accept that risk explicitly.
+    let draft = spec.clone();
+    let obstacles = control.node.read(move |node| node.update_obstacles(&draft)).await?;
     if spec.update_mode() == UpdateMode::Automatic
-        && let Some(places) = UnprotectedLocation::list(&spec.update_obstacles())
+        && let Some(places) = UnprotectedLocation::list(&obstacles)
     {
         let reason = format!("Covey can't restore {places} if an automatic update fails");
         let next = "To accept that, name each with `--without-rollback`.";

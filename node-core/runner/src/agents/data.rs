@@ -165,6 +165,28 @@ impl Host {
         result.await.map_err(io::Error::other)?
     }
 
+    /// Snapshots the databases that `client` uses in other stacks, if it is about to try a new
+    /// version. A person can then undo what that version does to them.
+    pub(super) async fn snapshot_databases(&self, client: &Name) -> io::Result<()> {
+        let host = &self.inner;
+
+        for (name, update) in host.programs.agent_api.databases_to_snapshot(client.clone()).await {
+            let catalog = self.catalog(&name);
+            if catalog.folder.is_none() || catalog.has_snapshot_before(&update) {
+                continue;
+            }
+
+            self.snapshot_now(&name)
+                .await
+                .map_err(|error| io::Error::other(format!("its database in {name}: {error}")))?;
+            host.update_catalog(name.clone(), move |catalog| catalog.label_before(update))
+                .await?;
+            host.report_data(&name, DataOutcome::Done).await;
+        }
+
+        Ok(())
+    }
+
     /// Snapshots each stopped agent's folder if a person has changed files in it. Emits
     /// [`HostEvent::Data`](crate::HostEvent::Data) for each of them.
     pub async fn snapshot_changed_folders(&self) {

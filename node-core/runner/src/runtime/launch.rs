@@ -6,10 +6,11 @@
 //! while the node restarts. The instance then *detaches* from them, and the next instance may
 //! *attach* to them.
 
-use std::{fs, sync::Arc};
+use std::{fs, io, sync::Arc};
 
 use covey_os::{profile, task::TaskSet};
 use covey_types::agent::{DataStart, ExitReason, Runtime};
+use futures::future::BoxFuture;
 use tokio::sync::{mpsc, watch};
 
 use super::{
@@ -69,7 +70,8 @@ pub(crate) fn start_programs(
 }
 
 /// Prepares the data folder, runs the program or containers until they end, and takes the folder's
-/// last snapshot. Calls `started` once they accept calls or connections.
+/// last snapshot. Calls `started` once they accept calls or connections. A project awaits
+/// `snapshot_databases` between the stop of its old containers and the start of the new ones.
 ///
 /// Returns the exit reason, and `true` if a message was in progress.
 pub(crate) async fn run_process(
@@ -78,6 +80,7 @@ pub(crate) async fn run_process(
     context: RunContext<'_>,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: impl FnMut() + Send,
+    snapshot_databases: BoxFuture<'_, io::Result<()>>,
 ) -> (ExitReason, bool) {
     let programs = &host.programs;
     let instance = context.instance;
@@ -105,6 +108,7 @@ pub(crate) async fn run_process(
             // If running containers are updated, the project awaits this future to take the
             // snapshot that a failed update is rolled back to.
             let begin_trial = Box::pin(async move {
+                snapshot_databases.await?;
                 match (&agent.folder, attached_start) {
                     (Some(folder), Some(start)) => folder.begin_trial(host, instance, start).await,
                     _ => Ok(()),

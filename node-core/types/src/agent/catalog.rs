@@ -37,7 +37,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     edits::{CrashWindow, OutsideEdits},
-    undo_snapshots::BeforeUpdate,
+    undo_snapshots::{BeforeUpdate, ClientUpdate},
 };
 use crate::{
     DurationExt as _,
@@ -711,6 +711,7 @@ impl Catalog {
             amendment: Amendment::default(),
             outward_links: Vec::new(),
             is_commit: false,
+            client_updates: Vec::new(),
         });
         version
     }
@@ -753,6 +754,7 @@ impl Catalog {
         self.tips()
             .chain(self.folder_snapshot())
             .chain(self.ways_back())
+            .chain(self.before_client_updates())
             .chain(
                 self.snapshots
                     .iter()

@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
-    agent::{BeforeUpdate, SideRecord},
+    agent::{BeforeUpdate, ClientUpdate, SideRecord},
     hlc::Stamp,
     ids::{IdError, NodeId, hex, hex_id, unhex},
     time::Wall,
@@ -267,6 +267,9 @@ pub struct DataSnapshot {
     /// `true` if synchronous replication took the snapshot; the next one usually replaces it.
     #[serde(default)]
     pub is_commit: bool,
+    /// Updates of other stacks that began at this snapshot, and may have changed the data since.
+    #[serde(default)]
+    pub client_updates: Vec<ClientUpdate>,
 }
 
 /// Orders the snapshots that share one version.

@@ -84,7 +84,8 @@ impl AgentSpec {
                 UnprotectedLocation::Path(path) => requirements.push(Requirement::Space(path)),
                 UnprotectedLocation::Volume(_)
                 | UnprotectedLocation::Excluded(_)
-                | UnprotectedLocation::Link(_) => {}
+                | UnprotectedLocation::Link(_)
+                | UnprotectedLocation::Stack(_) => {}
             }
         }
 

@@ -26,6 +26,8 @@ pub enum UnprotectedLocation {
     Excluded(String),
     /// Target of this symbolic link in the data folder, which leads out of that folder.
     Link(String),
+    /// Data of this other stack, which the agent uses as its database. Only updates list it.
+    Stack(String),
 }
 
 impl UnprotectedLocation {
@@ -48,6 +50,7 @@ impl fmt::Display for UnprotectedLocation {
             Self::Volume(name) => write!(f, "the volume {name}"),
             Self::Excluded(pattern) => write!(f, "the excluded files {pattern}"),
             Self::Link(path) => write!(f, "the files behind the link {path}"),
+            Self::Stack(name) => write!(f, "the data in the stack {name}"),
         }
     }
 }

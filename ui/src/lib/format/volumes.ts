@@ -26,6 +26,7 @@ const PLACE_NOUNS = {
   volume: "the volume",
   excluded: "the excluded files",
   link: "the files behind the link",
+  stack: "the data in the stack",
 } as const satisfies Record<UnprotectedLocation["kind"], string>;
 
 const isLocal = ({ kind }: UnprotectedLocation): boolean => kind !== "excluded";

@@ -12164,7 +12164,7 @@ export type UnknownSettingView = { key: string, target: SettingTarget, value: st
 /**
  * Location to which an agent may write, and that no snapshot, rollback or move includes.
  */
-export type UnprotectedLocation = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string };
+export type UnprotectedLocation = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string } | { "kind": "stack", "name": string };
 
 /**
  * Edits that an agent has not received.

@@ -50,8 +50,8 @@ impl Node {
             checked: check.map(|check| check.at),
             error: error.map(|error| error.as_str().to_owned()),
             updater: self.updater(spec),
-            unprotected: spec.unprotected_places(),
-            obstacles: spec.update_obstacles(),
+            unprotected: self.places_without_rollback(spec),
+            obstacles: self.update_obstacles(spec),
             undo: self.available_rollback(spec),
         })
     }
@@ -97,7 +97,7 @@ impl Node {
         // A failed update must be reversible. An image without a pin cannot be restored, and
         // neither can storage that snapshots do not cover (an "obstacle").
         let are_images_pinned = spec.runtime.images().values().all(|image| image.hash().is_some());
-        if !are_images_pinned || !spec.update_obstacles().is_empty() {
+        if !are_images_pinned || !self.update_obstacles(spec).is_empty() {
             return false;
         }
 
@@ -161,7 +161,7 @@ impl Node {
 
         let mode = spec.update_mode();
         if mode == UpdateMode::Automatic
-            && let Some(places) = UnprotectedLocation::list(&spec.update_obstacles())
+            && let Some(places) = UnprotectedLocation::list(&self.update_obstacles(spec))
         {
             let text = format!("Automatic updates of {name} are paused");
             return Some(notice(ProblemSeverity::Warning, text).detail(format!(

@@ -5,12 +5,15 @@ use std::time::Duration;
 use covey_types::{
     agent::{
         AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Requirement, Runtime,
+        UnprotectedLocation,
         probe::{AnswerKind, ProbeAnswer, ProbeState, ProbeStatus, ProbeTarget},
         wait::{ClientAccess, StartProgress, UpdateDecision},
     },
     ids::Name,
+    secret::{SecretName, SecretValue},
     time::Wall,
 };
+use serde_json::json;
 
 use super::TestNode;
 use crate::{
@@ -50,6 +53,44 @@ fn failing_service_ends_an_update_before_the_start_timeout() {
 
     let failure = SpecVersionState::Failed { instance: shop(), reason: FAULT.to_owned() };
     assert_eq!(latest_state(&node), failure);
+}
+
+#[test]
+fn update_knows_the_database_that_a_secret_names_in_another_stack() {
+    let stack = |name: &str, mut service: serde_json::Value| {
+        service["networks"] = json!({ "backend": {} });
+        let networks = json!({ "backend": { "external": true } });
+        let project =
+            json!({ "compose_name": name, "services": { name: service }, "networks": networks });
+        let project: Project = serde_json::from_value(project).unwrap();
+        Box::new(project.into_spec(Name::new(name).unwrap(), Vec::new()))
+    };
+    let app = |image: &str| stack("shop", json!({ "image": image, "secrets": ["shop/DB_HOST"] }));
+    let mut node = TestNode::start();
+    let name = SecretName::new("shop/DB_HOST").unwrap();
+    let value = SecretValue::new("sql".to_owned()).unwrap();
+    node.command(Command::SetSecret { name, value, audience: None });
+    let database = stack("sql", json!({ "image": "sql", "volumes": ["rows:/rows"] }));
+    node.command(Command::CreateAgent { spec: database, pin: None });
+    node.command(Command::StartAgent { spec: app("shop:1"), pin: None, replace: false });
+    node.report_started("shop");
+    node.run_for_ms(1_000);
+
+    let obstacles = node.node.images(&shop()).unwrap().obstacles;
+    assert_eq!(obstacles, [UnprotectedLocation::Stack("sql".to_owned())]);
+    assert_eq!(node.node.databases_to_snapshot(&shop()), []);
+
+    node.command(Command::UpdateAgent { spec: app("shop:2") });
+    node.report_exit("shop", ExitReason::Stopped);
+    assert_eq!(node.node.databases_to_snapshot(&shop())[0].0.as_str(), "sql");
+
+    report(&mut node, ProjectHealth::Failing(FAULT.to_owned()));
+    let SpecVersionState::Failed { reason, .. } = latest_state(&node) else {
+        panic!("the update has not failed")
+    };
+    assert!(reason.contains("the data in the stack sql were not rolled back"), "{reason}");
+    assert!(reason.contains("`covey data ls sql`"), "{reason}");
+    assert_eq!(node.node.databases_to_snapshot(&shop()), []);
 }
 
 #[test]

@@ -254,6 +254,7 @@ fn add_copy(
 ) {
     let id = snapshot.id().to_string();
     let label = snapshot.before_update;
+    let client_updates = snapshot.client_updates.clone();
     let stored = snapshots
         .entry(id)
         .or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
@@ -268,6 +269,9 @@ fn add_copy(
             .is_none_or(|known| known.last <= label.last)
     {
         stored.snapshot.before_update = Some(label);
+    }
+    if client_updates.len() > stored.snapshot.client_updates.len() {
+        stored.snapshot.client_updates = client_updates;
     }
 }
 
@@ -349,15 +353,29 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
         SnapshotCause::Put => "imported from a folder",
         SnapshotCause::Restored => "restored",
     };
-    let cause = match snapshot.before_update {
-        Some(label) => format!("before the update from version {}", label.last),
-        None if snapshot.precedence.edits.is_some() => "edited in the original folders".to_owned(),
-        None if snapshot.trial.is_some() => "during an update".to_owned(),
+    let mut updates = Vec::from_iter(
+        snapshot
+            .before_update
+            .map(|label| format!("from version {}", label.last)),
+    );
+    updates.extend(
+        snapshot
+            .client_updates
+            .iter()
+            .map(|label| format!("of {}", label.client)),
+    );
+
+    let cause = if !updates.is_empty() {
+        format!("before the update {}", updates.join(", and "))
+    } else if snapshot.precedence.edits.is_some() {
+        "edited in the original folders".to_owned()
+    } else if snapshot.trial.is_some() {
+        "during an update".to_owned()
+    } else if snapshot.amendment.count > 0 && !standing.is_undecided() {
         // Not for a conflict: the user might discard it, believing that only permissions differ.
-        None if snapshot.amendment.count > 0 && !standing.is_undecided() => {
-            "permissions or times changed".to_owned()
-        }
-        None => plain_cause.to_owned(),
+        "permissions or times changed".to_owned()
+    } else {
+        plain_cause.to_owned()
     };
 
     SnapshotView {

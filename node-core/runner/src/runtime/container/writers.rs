@@ -401,7 +401,9 @@ impl ListedContainer {
             .filter(move |mount| match location {
                 UnprotectedLocation::Path(path) => overlaps(path, &mount.source),
                 UnprotectedLocation::Volume(name) => *name == mount.name,
-                UnprotectedLocation::Excluded(_) | UnprotectedLocation::Link(_) => false,
+                UnprotectedLocation::Excluded(_)
+                | UnprotectedLocation::Link(_)
+                | UnprotectedLocation::Stack(_) => false,
             })
     }
 

@@ -68,6 +68,7 @@ impl Catalog {
         let mut kept_ids = self.ids_around_restores();
         let interruptions = earlier.iter().filter(|old| old.cause != SnapshotCause::Running);
         kept_ids.extend(interruptions.filter_map(|old| old.parent));
+        kept_ids.extend(self.before_client_updates().map(DataSnapshot::id));
         kept_ids.extend(self.folder_snapshot().map(DataSnapshot::id));
 
         let period = |snapshot: &DataSnapshot| snapshot.taken.0 / Self::COMMIT_PERIOD_MS;

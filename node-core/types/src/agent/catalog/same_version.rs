@@ -29,6 +29,7 @@ impl Catalog {
             amendment: Amendment::default(),
             outward_links: Vec::new(),
             is_commit: false,
+            client_updates: Vec::new(),
         };
         self.insert(snapshot);
     }
@@ -52,6 +53,7 @@ impl Catalog {
             taken: capture.taken,
             trial: self.trial,
             amendment: folder.amendment,
+            client_updates: Vec::new(),
             ..base
         });
     }
@@ -72,6 +74,10 @@ impl Catalog {
     fn is_outdated_amendment(&self, snapshot: &DataSnapshot) -> bool {
         let is_first_of_version = snapshot.amendment == Amendment::default();
         if is_first_of_version || self.snapshot(&snapshot.version) == Some(snapshot) {
+            return false;
+        }
+
+        if !snapshot.client_updates.is_empty() {
             return false;
         }
 

@@ -31,6 +31,26 @@ fn restore_on_a_primary_that_started_alone_yields_to_its_successor() {
 }
 
 #[test]
+fn snapshot_from_before_the_update_of_a_client_stays_for_a_week() {
+    let mut server = Disk::open(1, None);
+    let stamp = Stamp { wall: Wall(0), counter: 0, node: server.node };
+    let update = ClientUpdate { client: crate::Name::new("blog").unwrap(), update: stamp };
+    let before = server.write(1, 0);
+    server.catalog.label_before(update.clone());
+
+    // The client restarts during its trial, and asks again after each of its writes.
+    for number in 2..30 {
+        server.write(number, u64::from(number));
+        server.catalog.label_before(update.clone());
+    }
+
+    let kept: Vec<_> = server.catalog.before_client_updates().map(DataSnapshot::id).collect();
+    assert_eq!(kept, [before.id()]);
+    server.write(30, 8 * DAY);
+    assert!(!server.catalog.has_snapshot_before(&update));
+}
+
+#[test]
 fn folder_with_the_same_files_makes_no_snapshot() {
     let mut desktop = Disk::open(1, None);
     desktop.write(1, 0);

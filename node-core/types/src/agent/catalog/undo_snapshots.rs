@@ -3,6 +3,9 @@
 //! The catalog normally thins out old snapshots. Two kinds are exempt from that for a week. One is
 //! the last snapshot before an update, called its *way back*, which carries a [`BeforeUpdate`]
 //! label. The other is the snapshots around a restore, or around a *put* of a user's own files.
+//!
+//! A database in a stack of its own is also changed by the updates of its *clients*, the stacks
+//! that use it. Its snapshot from before such an update has a [`ClientUpdate`], and stays as long.
 
 use std::{
     cmp::{Reverse, max_by_key},
@@ -15,6 +18,8 @@ use serde::{Deserialize, Serialize};
 use super::Catalog;
 use crate::{
     agent::{DataSnapshot, ReplacementStage, SnapshotCause, SnapshotId, Version},
+    hlc::Stamp,
+    ids::Name,
     time::Wall,
 };
 
@@ -23,6 +28,17 @@ use crate::{
 const MAX_RESTORES: usize = 32;
 /// Maximum number of snapshots kept in case more is restored from them: about twice a full history.
 const MAX_SOURCES: usize = 100;
+/// Maximum number of snapshots kept for the updates of clients: a week of nightly updates of nine.
+const MAX_CLIENT_UPDATES: usize = 64;
+
+/// Update of another stack that uses the agent as its database.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClientUpdate {
+    /// Stack that is updated.
+    pub client: Name,
+    /// Stamp of the update.
+    pub update: Stamp,
+}
 
 /// Label on the last snapshot before an update. It says which version of the agent's specification
 /// ran until then.
@@ -92,6 +108,43 @@ impl Catalog {
         self.snapshots
             .iter()
             .any(|later| later.version.descends_from(&snapshot.version))
+    }
+
+    /// Returns `true` if a snapshot is labelled as the last one before `update`.
+    #[must_use]
+    pub fn has_snapshot_before(&self, update: &ClientUpdate) -> bool {
+        self.snapshots
+            .iter()
+            .any(|snapshot| snapshot.client_updates.contains(update))
+    }
+
+    /// Labels the snapshot of the folder as the last one before `update`. Does nothing if `update`
+    /// has its snapshot, because a client that restarts during its trial may have written already.
+    pub fn label_before(&mut self, update: ClientUpdate) {
+        let id = self.folder_snapshot().map(DataSnapshot::id);
+        if self.has_snapshot_before(&update) {
+            return;
+        }
+
+        if let Some(snapshot) = self.snapshots.iter_mut().find(|own| Some(own.id()) == id) {
+            snapshot
+                .client_updates
+                .retain(|earlier| earlier.client != update.client);
+            snapshot.client_updates.push(update);
+        }
+    }
+
+    /// Returns the snapshots from before the last week's updates of clients, latest first.
+    pub(super) fn before_client_updates(&self) -> impl Iterator<Item = &DataSnapshot> {
+        let latest = self.snapshots.last().map(|latest| latest.taken).unwrap_or_default();
+        let is_recent =
+            move |label: &ClientUpdate| latest.since(label.update.wall) <= BeforeUpdate::RETENTION;
+
+        self.snapshots
+            .iter()
+            .rev()
+            .filter(move |snapshot| snapshot.client_updates.iter().any(is_recent))
+            .take(MAX_CLIENT_UPDATES)
     }
 
     /// Adds a label to the snapshot with this version, if both exist.

@@ -27,8 +27,8 @@ pub enum UpdateMode {
 #[serde(default)]
 pub struct UpdatePolicy {
     pub mode: UpdateMode,
-    /// Paths, volumes and excluded files that an automatic update may change, although no rollback
-    /// restores them.
+    /// Paths, volumes, excluded files and other stacks that an automatic update may change, although
+    /// no rollback restores them.
     pub without_rollback: Vec<String>,
 }
 
@@ -37,7 +37,11 @@ impl UnprotectedLocation {
     #[must_use]
     pub fn name(&self) -> &str {
         match self {
-            Self::Path(name) | Self::Volume(name) | Self::Excluded(name) | Self::Link(name) => name,
+            Self::Path(name)
+            | Self::Volume(name)
+            | Self::Excluded(name)
+            | Self::Link(name)
+            | Self::Stack(name) => name,
         }
     }
 }
@@ -52,15 +56,17 @@ impl AgentSpec {
         project.updates.as_ref().map(|policy| policy.mode).unwrap_or_default()
     }
 
-    /// Returns the paths and volumes that rule out an automatic update, because a rollback could
-    /// not restore them and the user has not accepted that risk.
+    /// Returns those of `places`, which a rollback cannot restore, that rule out an automatic update,
+    /// because the user has not accepted that risk.
     #[must_use]
-    pub fn update_obstacles(&self) -> Vec<UnprotectedLocation> {
+    pub fn update_obstacles(
+        &self,
+        mut places: Vec<UnprotectedLocation>,
+    ) -> Vec<UnprotectedLocation> {
         let Runtime::Project(project) = &self.runtime else {
             return Vec::new();
         };
 
-        let mut places = self.unprotected_places();
         if let Some(policy) = &project.updates {
             places.retain(|place| policy.without_rollback.iter().all(|name| name != place.name()));
         }
