@@ -45,6 +45,8 @@ pub struct ClusterContents {
     pub node: Option<NodeId>,
     /// Virtual addresses of the stacks that have their own.
     pub addresses: BTreeMap<Name, IpAddr>,
+    /// Addresses of `node` in its networks, without the virtual addresses that it holds.
+    pub computer_addresses: Vec<IpAddr>,
 }
 
 /// Agent of a cluster.

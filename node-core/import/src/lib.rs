@@ -13,6 +13,7 @@ mod adoption;
 mod assistant;
 mod compare;
 mod compose;
+mod computer_address;
 mod credential;
 mod export;
 mod extension;

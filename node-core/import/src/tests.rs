@@ -484,6 +484,7 @@ pub(crate) fn cluster_of(plan: &ImportPlan) -> ClusterContents {
         texts: plan.agents.iter().filter_map(text).collect(),
         node: None,
         addresses: [].into(),
+        computer_addresses: Vec::new(),
         secrets: secrets.map(|secret| (secret.name, Some(secret.value))).collect(),
     }
 }

@@ -55,6 +55,30 @@ pub fn ipv4_addresses() -> Vec<IpAddr> {
         .collect()
 }
 
+/// Returns the IPv4 addresses at which other devices reach only this machine. The bridges of
+/// container engines are left out, because every machine has the same addresses there.
+#[must_use]
+pub fn lan_addresses() -> Vec<IpAddr> {
+    let addresses = addresses().unwrap_or_default();
+    addresses
+        .iter()
+        .filter(|address| address.ip.is_ipv4() && !is_engine_bridge(&address.interface))
+        .map(|address| address.ip)
+        .collect()
+}
+
+/// Returns `true` for the names that Docker and Podman give their bridges.
+fn is_engine_bridge(interface: &str) -> bool {
+    // Docker appends the network's id. A name such as `br-lan` is a bridge of the user.
+    let has_network_id = interface
+        .strip_prefix("br-")
+        .is_some_and(|id| id.len() == 12 && id.chars().all(|c| c.is_ascii_hexdigit()));
+    has_network_id
+        || ["docker", "podman", "cni-"]
+            .iter()
+            .any(|name| interface.starts_with(name))
+}
+
 /// Returns the links usable for multicast.
 ///
 /// # Errors

@@ -56,7 +56,7 @@ pub use diagnostics::{
 pub use error::{DialAddressError, NetError, Network, SendError};
 pub use event::{ByteStream, FrameSink, NetEvent, TrafficClass, Tunnel};
 pub use handle::Net;
-pub use interfaces::{ipv4_addresses, is_on_link};
+pub use interfaces::{ipv4_addresses, is_on_link, lan_addresses};
 pub use limits::MAX_FRAME;
 pub use networks::{guest_bridges, is_guest, local_networks};
 pub use start::{PendingFabric, StartedNet, start};

@@ -6,10 +6,12 @@
 //! is the computer that the paths of the stack refer to.
 
 use covey_import::{
-    ClusterContents, ComputerFacts, ExistingAgent, ImportPlan, ImportedAgent, MountKind,
+    ClusterContents, ComputerFacts, ExistingAgent, ImportNotes, ImportPlan, ImportedAgent,
+    MountKind,
 };
 use covey_node::{NodeHandle, operations::contents};
 use covey_node_logic::node::NodeView;
+use covey_os::task::spawn_blocking;
 use covey_runner::PlaceGrant;
 use covey_types::{
     Name,
@@ -68,6 +70,10 @@ pub(super) async fn classify_after(
         };
         agent.classify_mounts(stored, &facts);
 
+        if is_home {
+            add_address_notes(agent, &contents, &mut plan.notes).await;
+        }
+
         if let Some((computer, free_bytes)) = roomiest_standby(&node.view_now().await?.nodes) {
             agent.check_standby_room(computer, free_bytes);
         }
@@ -92,6 +98,24 @@ pub(super) async fn classify_after(
     }
 
     Ok(())
+}
+
+/// Warns about the places where a stack uses the address of this computer, which is its home.
+async fn add_address_notes(
+    agent: &ImportedAgent,
+    contents: &ClusterContents,
+    notes: &mut ImportNotes,
+) {
+    let agent = agent.clone();
+    let addresses = contents.computer_addresses.clone();
+    let search = spawn_blocking(move || agent.address_notes(&addresses));
+
+    // A plan without mounts is completed again when it is applied, and has these notes already.
+    for note in search.await.unwrap_or_default().0 {
+        if !notes.0.contains(&note) {
+            notes.0.push(note);
+        }
+    }
 }
 
 /// Finds the standby with the most free disk space, and returns its name and free bytes. A standby

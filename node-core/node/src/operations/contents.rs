@@ -75,6 +75,7 @@ pub async fn read(
         computers: views.nodes.iter().map(|node| node.name.clone()).collect(),
         secrets,
         addresses,
+        computer_addresses: covey_net::lan_addresses(),
     })
 }
 
