@@ -62,6 +62,25 @@ fn stack_that_lacks_something_waits_only_with_those_that_need_it() {
 }
 
 #[test]
+fn verdict_counts_no_app_whose_database_stays_behind() {
+    let mut home = Household::new(0);
+    let clash = (Requirement::NoClash(name("db")), "the name is taken".to_owned());
+
+    home.world.send_input(1, Input::Unmet([clash].into()));
+    home.run_for(SOON).unwrap();
+
+    assert!(home.reason("blog").contains("without its database in db"));
+    assert!(
+        home.world
+            .node(1)
+            .unwrap()
+            .forecast()
+            .takeovers
+            .contains_key(&name("wiki"))
+    );
+}
+
+#[test]
 fn small_standby_runs_the_most_important_stacks_that_fit() {
     let mut home = Household::new(0);
     let standby_mib = home.world.node_view(1, 1).unwrap().memory_mib;

@@ -177,6 +177,8 @@ fn spec_of(stack: &str, home: NodeId) -> AgentSpec {
     let mut set = |key: &str, value: Value| service[key] = value;
     match stack {
         "edge" => set("image", json!("traefik")),
+        "db" => set("image", json!("mariadb")),
+        "blog" => set("env", json!({ "DB_HOST": "db-app-1" })),
         "archive" => mounts["/srv/scanner"] = inbox,
         "torrent" => set("network", json!({ "container": "vpn-app-1" })),
         "dongle" => set("network", json!({ "container": "zigbee-app-1" })),

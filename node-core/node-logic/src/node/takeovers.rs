@@ -171,6 +171,13 @@ impl Node {
                     return Some((name.clone(), reason));
                 }
 
+                // Reading the settings may decrypt secrets, so that comes last.
+                let mut databases = groups.databases_near(name).filter(stays_behind);
+                if let Some(database) = databases.find(|other| self.names_database(name, other)) {
+                    let reason = format!("it would start, but without its database in {database}");
+                    return Some((name.clone(), reason));
+                }
+
                 let mut proxies = groups.proxies_of(name);
                 proxies.retain(|proxy| targets.contains_key(*proxy));
                 let proxy = proxies.first().filter(|_| proxies.iter().all(stays_behind))?;
@@ -179,6 +186,12 @@ impl Node {
                     format!("it would start, but without its reverse proxy {proxy}"),
                 ))
             })
+    }
+
+    /// Returns `true` if the settings of the stack `name` name a service of the stack `database`.
+    fn names_database(&self, name: &Name, database: &Name) -> bool {
+        self.spec(name)
+            .is_some_and(|spec| self.databases_of(spec).iter().any(|other| other.name == *database))
     }
 
     /// Returns the floating IP that would lead to an agent on `to`.

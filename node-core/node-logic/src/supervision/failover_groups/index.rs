@@ -38,6 +38,8 @@ pub(super) struct Member {
     pub(super) is_pinned: bool,
     pub(super) requirements: Vec<Requirement>,
     pub(super) importance: Importance,
+    /// `true` if a service has the image of a database.
+    has_database: bool,
     entry: Entry,
     /// Names of the networks that the services are in.
     networks: BTreeSet<String>,
@@ -218,6 +220,14 @@ impl FailoverGroups {
             .collect()
     }
 
+    /// Iterates over the stacks with a database that share a network with `name`.
+    pub(crate) fn databases_near(&self, name: &Name) -> impl Iterator<Item = &Name> {
+        self.ties_of(name)
+            .filter(|(_, tie)| tie.kind == TieKind::Network)
+            .map(|(other, _)| other)
+            .filter(|other| self.members.get(*other).is_some_and(|member| member.has_database))
+    }
+
     /// Returns the containers that a stack joins, and that another stack brings along.
     #[must_use]
     pub fn provided_containers(&self, name: &Name) -> BTreeSet<String> {
@@ -323,6 +333,7 @@ impl Member {
             is_pinned: spec.is_pinned(),
             requirements: spec.requirements(),
             importance: Importance::of(project),
+            has_database: services().any(|service| service.has_image_like(&DATABASE_IMAGES)),
             entry: Entry::of(project),
             networks: project
                 .used_networks()
