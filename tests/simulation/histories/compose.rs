@@ -238,7 +238,7 @@ impl Compose {
             AdoptionAction::Grant => world.grant_folder(HOME, &notes()),
             AdoptionAction::Precopy { .. } => world.precopy_original(HOME, &notes())?,
             AdoptionAction::ListContainers => {
-                adoption.report_containers(Vec::new(), vec![Container])
+                adoption.report_containers(Vec::new(), vec![Container]);
             }
             AdoptionAction::StopContainers(_) => self.disk.is_container_fenced = true,
             AdoptionAction::StartAgent { pin } => {

@@ -345,7 +345,7 @@ fn check_complete(
         match error {
             Some(error) if total == 1 => return Err(CliError::Failed(error.clone())),
             Some(error) if error.starts_with(&format!("{name} ")) => {
-                lines.push(format!("  {error}"))
+                lines.push(format!("  {error}"));
             }
             Some(error) => lines.push(format!("  {name}: {error}")),
             None => {}

@@ -134,6 +134,7 @@ fn only_keepers_read_and_write_the_state_of_an_agent() {
 fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
     let mut gossip = GossipState::new(NOW, ME, Incarnation(1), Vec::new());
     let status = AgentStatus {
+        memory_mib: 0,
         epoch: Epoch(2),
         serial: 1,
         phase: AgentPhase::Starting,

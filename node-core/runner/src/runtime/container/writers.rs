@@ -386,7 +386,8 @@ impl ListedContainer {
             UnprotectedLocation::Path(path) => contains(&resolve(path), &resolve(&mount.source)),
             UnprotectedLocation::Volume(_)
             | UnprotectedLocation::Excluded(_)
-            | UnprotectedLocation::Link(_) => true,
+            | UnprotectedLocation::Link(_)
+            | UnprotectedLocation::Stack(_) => true,
         })
     }
 

@@ -40,7 +40,7 @@ fn snapshot_from_before_the_update_of_a_client_stays_for_a_week() {
 
     // The client restarts during its trial, and asks again after each of its writes.
     for number in 2..30 {
-        server.write(number, u64::from(number));
+        server.write(number, number);
         server.catalog.label_before(update.clone());
     }
 
