@@ -190,6 +190,28 @@ fn one_service_is_stopped_restarted_and_updated_alone(engine: EngineKind) {
     assert_eq!(update_web("web:3"), Some(1));
     desk.site(8080).await_page("/", "2");
     writer.stop().assert_kept(&desk.site(8080));
+
+    assert_hooks_run(&home, &desk);
+}
+
+/// Checks that each start and each stop of a service runs its hooks in the container.
+fn assert_hooks_run(home: &Household, desk: &Computer) {
+    let text = "
+services:
+  main:
+    image: REGISTRY/web:1
+    container_name: hooked
+    post_start: [{ command: [sh, -c, 'echo $$STEP >> /hooks'], environment: [STEP=start] }]
+    pre_stop: [{ command: [sh, -c, 'echo stop >> /hooks'] }]";
+    desk.node
+        .cli_ok(&["apply", "--yes", &home.write("hooked/compose.yaml", text)]);
+
+    desk.node.cli_ok(&["restart", "hooked", "--service", "main"]);
+
+    let steps = await_ok("the file of the hooks is read", || {
+        desk.engine.try_run(&["exec", "hooked", "cat", "/hooks"])
+    });
+    assert_eq!(Vec::from_iter(steps.lines()), ["start", "stop", "start"]);
 }
 
 fn stop_by_hand_is_respected_and_reported(engine: EngineKind) {

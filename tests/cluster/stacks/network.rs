@@ -128,7 +128,7 @@ networks: { vpn_default: { external: true } }";
         desk.node
             .await_agent(stack, "has a standby", |agent| agent.takeover.is_some());
     }
-    let status = desk.node.cli_ok(&["status"]);
+    let status = desk.node.cli_ok(&["status"]).to_string();
     assert!(status.contains("If desk fails, both of its agents continue."), "{status}");
 
     desk.node.cli_ok(&["move", "client", "attic", "--group"]);

@@ -61,7 +61,7 @@ use crate::{
 pub const MAX_BODY_LEN: usize = 2 << 20;
 
 /// Ports to try in order if the port of the last run is unknown or taken. The range begins after
-/// the two default ports for connections between nodes, and lies within those that no agent may use.
+/// the two default ports for connections between nodes, and no agent may use it.
 const PORTS: RangeInclusive<u16> = 4702..=4708;
 
 /// Time for pending requests to finish after the endpoint closes.

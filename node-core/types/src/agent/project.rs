@@ -127,6 +127,8 @@ impl Project {
     /// Default start timeout, in milliseconds. A first start creates and migrates databases, which
     /// takes minutes on a small computer.
     const START_TIMEOUT_MS: u64 = 300_000;
+    /// Start timeout of a very large project for each of its services, which share the processor.
+    const START_TIMEOUT_PER_SERVICE_MS: u64 = 6_000;
     /// Extra time per stage of a stop, for the engine to kill and remove the containers.
     const STOP_MARGIN: Duration = Duration::from_secs(5);
 
@@ -141,9 +143,10 @@ impl Project {
         } else {
             Some(DataFolder::default())
         };
+        let shared_start_ms = self.services.len() as u64 * Self::START_TIMEOUT_PER_SERVICE_MS;
         let limits = AgentLimits {
             memory_mib: AgentLimits::MAX_MEMORY_MIB,
-            start_ms: Self::START_TIMEOUT_MS,
+            start_ms: Self::START_TIMEOUT_MS.max(shared_start_ms),
             stop_ms: Some(self.total_stop_time().saturating_millis()),
             ..AgentLimits::default()
         };

@@ -66,7 +66,7 @@ pub(crate) struct ImagesArgs {
     /// What to do about newer images: off, notify, or automatic (install at night)
     #[arg(long, value_name = "MODE", value_parser = parse_mode)]
     pub(crate) updates: Option<UpdateMode>,
-    /// Folder, volume or other stack that an automatic update may change, although Covey can't restore it
+    /// Folder, volume or stack that an automatic update may change, although Covey can't restore it
     #[arg(long, value_name = "PATH", requires = "updates")]
     pub(crate) without_rollback: Vec<String>,
 }

@@ -27,8 +27,8 @@ pub enum UpdateMode {
 #[serde(default)]
 pub struct UpdatePolicy {
     pub mode: UpdateMode,
-    /// Paths, volumes, excluded files and other stacks that an automatic update may change, although
-    /// no rollback restores them.
+    /// Paths, volumes, excluded files and other stacks that an automatic update may change,
+    /// although no rollback restores them.
     pub without_rollback: Vec<String>,
 }
 
@@ -56,8 +56,8 @@ impl AgentSpec {
         project.updates.as_ref().map(|policy| policy.mode).unwrap_or_default()
     }
 
-    /// Returns those of `places`, which a rollback cannot restore, that rule out an automatic update,
-    /// because the user has not accepted that risk.
+    /// Returns those of `places`, which a rollback cannot restore, that rule out an automatic
+    /// update, because the user has not accepted that risk.
     #[must_use]
     pub fn update_obstacles(
         &self,

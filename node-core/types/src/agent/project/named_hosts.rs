@@ -84,7 +84,7 @@ impl Project {
 }
 
 impl NamedHosts {
-    /// Returns `true` if a setting names a service of `other`, in a network that both services join.
+    /// Returns `true` if a setting names a service of `other`, in a network that both join.
     #[must_use]
     pub fn names_service_of(&self, other: &Project) -> bool {
         other.hosts().iter().any(|host| self.0.contains(host))
