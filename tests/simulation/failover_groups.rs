@@ -125,10 +125,13 @@ fn tied_stack_moves_only_with_its_group_for_every_seed() {
         let mut home = Household::new(seed);
         let to = Some(home.world.id(1));
 
-        for stack in ["wiki", "scanner", "archive", "vpn"] {
+        home.execute(Command::StopAgent { name: name("blog") });
+        for stack in ["wiki", "blog", "scanner", "archive", "vpn"] {
             let refusal = home.world.ask(0, Command::MoveAgent { name: name(stack), to });
             assert!(matches!(refusal, Some(Err(CommandError::Tied { .. }))), "{refusal:?}");
         }
+        home.execute(Command::ResumeAgent { name: name("blog") });
+        home.run_for(Duration::from_secs(5))?;
         home.execute(Command::MoveGroup { name: name("wiki"), to });
         home.run_for(LATER)?;
         home.assert_on(&MOVABLE, Some(1));
@@ -143,6 +146,26 @@ fn tied_stack_moves_only_with_its_group_for_every_seed() {
 }
 
 #[test]
+fn move_that_fails_for_one_stack_is_undone_for_all_tied_ones() {
+    let mut home = Household::new(0);
+    let to = Some(home.world.id(1));
+    home.execute(Command::MoveGroup { name: name("wiki"), to });
+    home.run_for(Duration::from_secs(10)).unwrap();
+
+    for _ in 0..8 {
+        home.world.crash_agent(1, &name("db"));
+        home.run_for(Duration::from_secs(3)).unwrap();
+    }
+    home.run_for(SOON).unwrap();
+    home.assert_on(&TIED_TO_PROXY, Some(0));
+
+    // A restart ends the record of the failure.
+    home.execute(Command::RestartAgent { name: name("db") });
+    home.run_for(LATER).unwrap();
+    home.assert_on(&TIED_TO_PROXY, Some(0));
+}
+
+#[test]
 fn edit_at_home_holds_back_only_the_tied_stacks() {
     let mut home = Household::new(0);
     home.world.power_off(0);
@@ -153,6 +176,8 @@ fn edit_at_home_holds_back_only_the_tied_stacks() {
     home.run_for(LATER).unwrap();
 
     home.assert_on(&TIED_TO_PROXY, Some(1));
+    let move_home = Command::MoveAgent { name: name("blog"), to: Some(home.world.id(0)) };
+    assert!(matches!(home.world.ask(1, move_home), Some(Err(CommandError::Tied { .. }))));
     home.assert_on(&["scanner", "archive", "vpn", "torrent", "clock", "files"], Some(0));
 }
 

@@ -135,7 +135,8 @@ async fn follow_group(client: &Client, out: &Out, request: GroupMove) -> CliResu
 
     if !staying.is_empty() {
         out.note(&format!(
-            "Staying behind, without the stacks that move: {}. `covey agent why` says why.",
+            "Staying behind: {}. One that uses a folder or a container of a moving stack stops until \
+             that stack is back.",
             list(&staying)
         ));
     }

@@ -153,7 +153,11 @@ async fn gather(
     let mut sources = Vec::new();
     for source in project.mount_sources() {
         let choice = agent.mount_choices.get(source).copied();
-        if is_undecided(source, choice, stored, &grants) && SystemPath::of(source).is_none() {
+        // Another stack may have its own copy of files that nobody has written to so far.
+        let becomes_writable = project.writes_to(source)
+            && stored.is_some_and(|old| old.data_path(source).is_some() && !old.writes_to(source));
+        let is_examined = becomes_writable || is_undecided(source, choice, stored, &grants);
+        if is_examined && SystemPath::of(source).is_none() {
             sources.push(source.to_owned());
         }
     }

@@ -243,7 +243,8 @@ fn label<'a>(container: &'a SurveyedContainer, name: &str) -> Option<&'a str> {
 
 /// Returns the mounts of another stack of Covey.
 fn stack_mounts(name: &Name, stack: &Project) -> Vec<OtherMount> {
-    let is_tool = stack.service_mounts().any(|mount| is_engine(mount.source))
+    // A proxy has the socket too, but its folders are its own like those of any stack.
+    let is_tool = stack.own_engine_socket().is_some()
         || stack
             .services
             .values()

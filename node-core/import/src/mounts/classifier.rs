@@ -211,7 +211,7 @@ impl<'a> Classifier<'a> {
     fn owner(&self, source: &str) -> Option<SharedFolder> {
         let facts = self.computer.mounts.get(source)?;
         let is_local = matches!(facts.kind, MountKind::Local | MountKind::WholeDisk);
-        if !is_local || self.enclosing_data(source).is_some() {
+        if !is_local || self.project.writes_to(source) || self.enclosing_data(source).is_some() {
             return None;
         }
 
@@ -336,6 +336,7 @@ impl<'a> Classifier<'a> {
         }
 
         let Some(class) = choice else {
+            self.check_new_writer(source, record)?;
             return self.check(source, record);
         };
 
@@ -374,6 +375,35 @@ impl<'a> Classifier<'a> {
         }
 
         self.check(source, record)
+    }
+
+    /// Refuses a mount that would begin to write to the data of another stack.
+    fn check_new_writer(&self, source: &str, record: &MountRecord) -> Result<(), String> {
+        let was_written = self.stored.is_some_and(|stored| stored.writes_to(source));
+        let Some(facts) = self.computer.mounts.get(source) else {
+            return Ok(());
+        };
+        let own = self.own_mount(source, facts);
+        if was_written || !own.is_writable {
+            return Ok(());
+        }
+
+        if let Some(SharedFolder { stack, .. }) = self.computer.owner(own) {
+            return Err(format!(
+                "{source} is data of {stack}, whose rollback would undo what this stack writes: add \
+                 `:ro`, or first give that folder the class stays_here in {stack}"
+            ));
+        }
+        if record.class == MountClass::Data
+            && let Some(reason) = self.computer.rival_copies(own)
+        {
+            return Err(format!(
+                "the stack would now write to {source}, which is {reason} as data: first give it \
+                 the class stays_here there"
+            ));
+        }
+
+        Ok(())
     }
 
     /// Checks that a record still fits the file.

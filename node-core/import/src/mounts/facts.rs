@@ -116,7 +116,7 @@ impl ComputerFacts {
             return Some(MountReason::CoveyFolder);
         }
 
-        if let Some(reason) = self.used_by(|other| other.has_rival_copy(own)) {
+        if let Some(reason) = self.rival_copies(own) {
             return Some(reason);
         }
 
@@ -143,12 +143,13 @@ impl ComputerFacts {
         self.used_by(|other| other.is_writable && other.lies_within(own))
     }
 
-    /// Returns the data of another stack that contains a read-only source.
-    pub(super) fn owner(&self, own: OwnMount<'_>) -> Option<SharedFolder> {
-        if own.is_writable {
-            return None;
-        }
+    /// Names the stacks whose snapshots would drift apart from those of a source.
+    pub(super) fn rival_copies(&self, own: OwnMount<'_>) -> Option<MountReason> {
+        self.used_by(|other| other.has_rival_copy(own))
+    }
 
+    /// Returns the data of another stack that contains a source, if that stack writes to it.
+    pub(super) fn owner(&self, own: OwnMount<'_>) -> Option<SharedFolder> {
         self.others
             .iter()
             .filter(|other| other.is_writable)

@@ -120,6 +120,24 @@ fn reader_gets_the_copy_of_the_owner_and_never_its_own() {
 }
 
 #[test]
+fn second_writer_of_data_is_refused_but_a_file_manager_is_not() {
+    let reader = plan("/certificates:/a:ro", &[], None);
+    assert_eq!(classes(&reader), [Data]);
+
+    for (mounts, old, is_refused) in [
+        ("/inbox/new:/a", None, true),
+        ("/certificates:/a", Some(&reader), true),
+        ("/mail:/a", None, false),
+    ] {
+        assert_eq!(
+            plan(mounts, &[], old).mount_obstacles().len(),
+            usize::from(is_refused),
+            "{mounts}"
+        );
+    }
+}
+
+#[test]
 fn socket_follows_the_kind_of_tool_unless_a_person_chooses() {
     const SOCKET: &str = "/var/run/docker.sock";
 
@@ -197,8 +215,9 @@ fn plan(
     let other = |user: &str, source: &str| OtherMount {
         user: user.to_owned(),
         source: source.to_owned(),
-        is_writable: !matches!(user, "backup" | "player"),
-        data_path: (user == "scanner").then(|| "mounts/inbox".to_owned()),
+        is_writable: !matches!(user, "backup" | "player" | "reader"),
+        data_path: matches!(user, "scanner" | "reader" | "postfix")
+            .then(|| "mounts/inbox".to_owned()),
         ..OtherMount::default()
     };
     let computer = ComputerFacts {
@@ -213,6 +232,8 @@ fn plan(
             other("files", "/stacks"),
             other("player", "/subtitles"),
             other("scanner", "/inbox"),
+            other("reader", "/certificates"),
+            other("postfix", "/mail/spool"),
         ],
         ..ComputerFacts::default()
     };

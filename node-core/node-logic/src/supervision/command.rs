@@ -25,7 +25,6 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use self::failover_groups::check_ties;
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
@@ -261,7 +260,7 @@ impl Supervision {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         if let Some(node) = to {
-            check_ties(self.failover_groups(), &name, node, view.gossip)?;
+            self.check_ties(&name, node, view)?;
         }
 
         let moved = self.pin(&name, to, view)?;

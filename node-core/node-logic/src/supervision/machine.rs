@@ -455,6 +455,7 @@ impl Supervision {
         for hosted in self.hosted.values() {
             proven_host::record(self.me, hosted, view, out);
             move_trial::judge(self.me, hosted, view, out);
+            move_trial::follow_failure(&hosted.spec.name, self.failover_groups(), view, out);
             learned_answers::record(hosted, view.gossip, out);
         }
         self.undo_failed_moves(view, out);

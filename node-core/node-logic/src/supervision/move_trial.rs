@@ -21,7 +21,7 @@ use crate::{
     outbox::Outbox,
     records::MoveOutcome,
     supervision::{
-        HostedAgent, LocalView, Supervision, Update,
+        FailoverGroups, HostedAgent, LocalView, Supervision, Update,
         desired::{amend, amendment_of, chosen_pin, requested_intent},
         desired_state,
         proven_host::lasting_fault,
@@ -108,6 +108,35 @@ pub(super) fn judge(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out: 
         );
     } else if do_crashes_count && let Some(fault) = fault_after_move(hosted, view.gossip) {
         fail(name, me, hosted.status.serial, &fault, view, out);
+    }
+}
+
+/// Undoes the move of a stack, even after its trial, if the same move has failed for a stack that
+/// it is tied to. Its pin would otherwise draw the others there again one day.
+pub(super) fn follow_failure(
+    name: &Name,
+    groups: &FailoverGroups,
+    view: LocalView<'_>,
+    out: &mut Outbox,
+) {
+    let gossip = view.gossip;
+    let Some((request, intent)) = requested_intent(gossip, name) else {
+        return;
+    };
+    if intent.moved_from.is_none() || failed_move(gossip, name).is_some() {
+        return;
+    }
+
+    for (other, _) in groups.neighbours_of(name, gossip) {
+        if let Some(failed) = failed_move(gossip, other)
+            && Some(failed.to) == intent.pin
+            && failed.at >= request.wall
+        {
+            let reason = Excerpt::new(&format!("{other}, which it is tied to, could not move"));
+            let outcome = MoveOutcome::Failed { at: failed.at, reason };
+            amend(gossip, name, |amendment| amendment.move_outcome = Some(outcome), out);
+            return;
+        }
     }
 }
 

@@ -12,7 +12,9 @@ use super::{NamedTarget, write_move};
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
-    supervision::{FailoverGroups, LocalView, Supervision, intent_of},
+    supervision::{
+        FailoverGroups, LocalView, Supervision, desired_state, intent_of, placement::Exclusion,
+    },
 };
 
 impl Supervision {
@@ -88,20 +90,33 @@ impl Supervision {
         groups.record_spec(&spec.name, Some(spec));
         refuse_parting(&groups, &spec.name, node, gossip)
     }
-}
 
-/// Refuses the move of a running stack to `to`, unless the stacks that it is tied to belong there.
-pub(super) fn check_ties(
-    groups: &FailoverGroups,
-    name: &Name,
-    to: NodeId,
-    gossip: &GossipState,
-) -> Result<(), CommandError> {
-    // A stopped stack joins its neighbours when it starts.
-    if intent_of(gossip, name).is_some_and(|intent| intent.run) {
-        refuse_parting(groups, name, to, gossip)
-    } else {
-        Ok(())
+    /// Refuses the move of a stack to `to`, unless the stacks that it is tied to belong there.
+    pub(super) fn check_ties(
+        &self,
+        name: &Name,
+        to: NodeId,
+        view: LocalView<'_>,
+    ) -> Result<(), CommandError> {
+        let groups = self.failover_groups();
+        let Some(desired) = desired_state(view.gossip, name) else {
+            return Ok(());
+        };
+
+        // A stopped stack with any other pin would draw its neighbours away when it starts.
+        if !desired.intent.run && groups.home_of(name) == Some(to) {
+            return Ok(());
+        }
+        refuse_parting(groups, name, to, view.gossip)?;
+
+        // The others may belong there, but be held back. They would then fetch this stack again.
+        let candidates = self.candidates(view);
+        match self.decision_inputs(view, &candidates).tie_exclusion(&desired) {
+            Some((Exclusion::Tied(other, part), [site, _])) if site != to => {
+                Err(CommandError::Tied { name: name.clone(), node: to, other, part })
+            }
+            _ => Ok(()),
+        }
     }
 }
 

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentSpec, MountClass, Project, Requirement, ServiceNetwork, SharedFolder, SystemPath,
-        path_within,
+        AgentSpec, MountClass, Project, Requirement, ServiceNetwork, SharedFolder, path_within,
     },
     ids::{Name, NodeId},
 };
@@ -376,10 +375,7 @@ impl Member {
         }
 
         // A tool that manages containers mounts the folders of all stacks, and needs none of them.
-        if project
-            .service_mounts()
-            .any(|mount| SystemPath::is_engine_socket(mount.source))
-        {
+        if project.own_engine_socket().is_some() {
             member.foreign.retain(|mount| mount.owner.is_some());
         }
         Some(member)
