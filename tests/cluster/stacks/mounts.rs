@@ -31,7 +31,7 @@ fn class_decides_snapshots_and_failover() {
     plug_in();
     let image = format!("{}/web:1", home.registry.address());
     desk.engine
-        .run(&["create", "--name", "player", "-v", &format!("{films}:/films:ro"), &image]);
+        .run(&["create", "--name", "player", "-v", &format!("{films}:/films"), &image]);
 
     node.cli_ok(&["apply", "--yes", &file]);
     let row = desk.site(8080).add_row();

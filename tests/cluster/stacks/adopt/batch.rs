@@ -43,5 +43,6 @@ fn all_stacks_are_adopted_and_released_in_order_although_one_fails() {
     for file in &files[..3] {
         desk.engine.compose(file, &["up", "-d"]);
     }
-    assert_eq!(desk.engine.run(&["ps", "-q"]).lines().count(), STACKS.len());
+    let of_compose = ["ps", "-q", "--filter", "label=com.docker.compose.project"];
+    assert_eq!(desk.engine.run(&of_compose).lines().count(), STACKS.len());
 }
