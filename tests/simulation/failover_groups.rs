@@ -176,6 +176,8 @@ fn edit_at_home_holds_back_only_the_tied_stacks() {
     home.run_for(LATER).unwrap();
 
     home.assert_on(&TIED_TO_PROXY, Some(1));
+    let proxy_host = home.world.node(1).unwrap().main_site();
+    assert_eq!(proxy_host, Some(home.world.id(1)));
     let move_home = Command::MoveAgent { name: name("blog"), to: Some(home.world.id(0)) };
     assert!(matches!(home.world.ask(1, move_home), Some(Err(CommandError::Tied { .. }))));
     home.assert_on(&["scanner", "archive", "vpn", "torrent", "clock", "files"], Some(0));

@@ -110,6 +110,12 @@ impl Node {
         spec
     }
 
+    /// Returns the node that the cluster's address follows, because it runs the stacks.
+    #[must_use]
+    pub fn main_site(&self) -> Option<NodeId> {
+        self.supervision.main_site(self.local_view())
+    }
+
     /// Returns the stacks that a move of the whole group of `name` takes along, and the running ones
     /// that stay behind. Both are empty unless `name` is a stack.
     #[must_use]

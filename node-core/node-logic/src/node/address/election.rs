@@ -132,7 +132,7 @@ impl Node {
 
     /// Returns the candidates. A suspect is none, so a takeover does not wait until it is down.
     fn contenders(&self, ip: Ipv4Addr) -> Vec<Contender> {
-        let site = self.supervision.main_site(self.local_view());
+        let site = self.main_site();
 
         let mut contenders = Vec::new();
         for node in self.admins() {

@@ -11,7 +11,7 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use super::FailoverGroups;
+use super::{FailoverGroups, index::Importance};
 use crate::{
     records::{SharedKey, SharedValue},
     supervision::{
@@ -84,8 +84,9 @@ impl<'a> DecisionInputs<'a> {
         has_begun.then_some(site)
     }
 
-    /// Returns the node that runs most stacks of the largest failover group. Stacks that stay on
-    /// their computer count only if no other stack of that group runs.
+    /// Returns the node that runs the largest failover group. While that group is apart, it is the
+    /// node with its proxies and DNS servers, whose ports no other node can forward, and otherwise the
+    /// node with most of its movable stacks.
     #[must_use]
     pub fn main_site(&self) -> Option<NodeId> {
         let mut sizes: BTreeMap<NodeId, usize> = BTreeMap::new();
@@ -97,16 +98,16 @@ impl<'a> DecisionInputs<'a> {
         let mut counts: BTreeMap<NodeId, (usize, usize)> = BTreeMap::new();
         for (name, member) in self.groups().members().filter(|(_, it)| it.home == home) {
             if let Some((host, _)) = self.host_of(name) {
-                let (movable, all) = counts.entry(host).or_default();
+                let (entrances, movable) = counts.entry(host).or_default();
+                *entrances += usize::from(member.importance <= Importance::Proxy);
                 *movable += usize::from(!member.is_pinned);
-                *all += 1;
             }
         }
 
-        let busiest = counts
+        let best = counts
             .into_iter()
-            .max_by_key(|(node, (movable, all))| (*movable, *node == home, *all, *node));
-        busiest.map(|(node, _)| node)
+            .max_by_key(|(node, counts)| (*counts, *node == home, *node));
+        best.map(|(node, _)| node)
     }
 
     /// Returns `true` if a stack is tied to other stacks that move with it.
