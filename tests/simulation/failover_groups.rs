@@ -1,14 +1,18 @@
 //! Stacks of one home computer, machine 0, fail over and return together (S19 and S20).
 
+mod drills;
 mod generated;
 mod household;
+mod partitions;
+mod returns;
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, CommandError, Input};
-use covey_types::agent::Requirement;
+use covey_node_logic::{Command, CommandError, Input, supervision::FailoverGroups};
+use covey_types::agent::{Project, Requirement};
+use serde_json::json;
 
-use self::household::{Household, LATER, MOVABLE, SOON, TIED_TO_PROXY};
+use self::household::{Household, LATER, MOVABLE, SOON, TIED_TO_PROXY, spec_of};
 use crate::harness::{each_seed, name, starts};
 
 #[test]
@@ -225,4 +229,111 @@ fn reader_stays_at_home_once_its_folder_has_no_owner() {
     home.world.power_off(0);
     home.run_for(LATER).unwrap();
     home.assert_on(&["archive"], None);
+}
+
+#[test]
+fn proxy_and_database_start_before_the_applications() {
+    let mut home = Household::new(0);
+    let earlier = home.world.starts.len();
+
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+
+    let starts = &home.world.starts[earlier..];
+    let position = |stack| starts.iter().position(|start| start.name == name(stack)).unwrap();
+    assert!(position("edge").max(position("db")) < position("blog").min(position("wiki")));
+}
+
+#[test]
+fn stack_continues_without_the_service_that_has_a_device() {
+    let mut home = Household::movable(0);
+    let project = json!({
+        "compose_name": "house",
+        "services": {
+            "radio": { "image": "radio", "privileges": { "devices": ["/dev/ttyUSB0"] } },
+            "web": { "image": "web", "network": "host" },
+        },
+        "home_services": ["radio"],
+    });
+    let project =
+        Project { home: Some(home.world.id(0)), ..serde_json::from_value(project).unwrap() };
+    home.adopt(project.into_spec(name("house"), Vec::new()), 0);
+    let lack = (Requirement::Path("/dev/ttyUSB0".to_owned()), "there is no device".to_owned());
+    home.world.send_input(1, Input::Unmet([lack].into()));
+    home.run_for(SOON).unwrap();
+    let verdict = home.world.node(1).unwrap().forecast().verdict.unwrap();
+    assert!(
+        verdict
+            .text
+            .ends_with("all 10 agents continue, 1 of them without some services.")
+    );
+
+    home.world.power_off(0);
+    home.run_for(LATER).unwrap();
+    home.assert_on(&["house"], Some(1));
+    let problems = home.world.node(1).unwrap().problems();
+    assert!(
+        problems
+            .iter()
+            .any(|problem| problem.text == "house runs without radio")
+    );
+
+    // The waiting service is a reason not to wait for the night.
+    home.world.boot(0);
+    home.run_for(LATER).unwrap();
+    home.assert_on(&["house", "edge", "clock"], Some(0));
+}
+
+#[test]
+fn proxy_of_a_second_home_keeps_its_place_in_either_loss() {
+    for (lost, survivor) in [(0, 1), (1, 0)] {
+        let proxies = ["edge", "second-edge"];
+        let mut home = Household::movable(0);
+        home.adopt(spec_of(proxies[1], home.world.id(1)), 1);
+        for (machine, foreign) in [(0, proxies[1]), (1, proxies[0])] {
+            let clash = (Requirement::NoClash(name(foreign)), "port 80 is in use".to_owned());
+            home.world.send_input(machine, Input::Unmet([clash].into()));
+        }
+        home.run_for(SOON).unwrap();
+        assert!(home.reason("wiki").contains("without its reverse proxy edge"));
+
+        home.world.power_off(lost);
+        home.run_for(LATER).unwrap();
+        assert_eq!(home.machine_of(proxies[lost]), None);
+        assert_eq!(home.machine_of("wiki"), Some(survivor));
+
+        home.world.boot(lost);
+        home.run_for(LATER).unwrap();
+        home.assert_on(&MOVABLE, Some(0));
+        home.assert_on(&proxies[1..], Some(1));
+        assert_eq!(starts(&home.world, &name(proxies[survivor])), 1);
+    }
+}
+
+#[test]
+fn verdict_names_what_stops_besides_agents() {
+    let mut home = Household::new(0);
+    let voter = home.world.id(0);
+
+    home.world
+        .send_input(0, Input::OutsideServers(vec!["Samba".to_owned()]));
+    home.world.send_input(1, Input::VotingMembers([voter].into()));
+    home.run_for(SOON).unwrap();
+
+    let verdict = home.world.node(1).unwrap().forecast().verdict.unwrap();
+    assert!(verdict.also_stops[0].ends_with("stay behind: Samba."), "{verdict:?}");
+    assert!(verdict.also_stops[1].starts_with("Votes, auctions and locks pause"), "{verdict:?}");
+}
+
+#[test]
+fn outlook_of_a_plan_agrees_with_the_verdict() {
+    let home = Household::new(0);
+    let node = home.world.node(1).unwrap();
+    let specs: Vec<_> = node.specs().map(AsRef::as_ref).collect();
+
+    let outlook = FailoverGroups::outlook(&specs);
+
+    let mut down = node.failover_targets(home.world.id(0)).unwrap();
+    down.retain(|target| !target.continues());
+    assert!(outlook.keys().eq(down.iter().map(|target| &target.agent)), "{outlook:?}");
 }

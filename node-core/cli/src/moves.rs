@@ -70,6 +70,16 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
     client
         .request(&MoveAgent { name: name.clone(), to: Some(to), group, force })
         .await?;
+    for agent in client.request(&ListAgents {}).await? {
+        if let Runtime::Project(project) = &agent.runtime
+            && !project.home_services.is_empty()
+            && project.home != Some(to)
+            && (agent.id == name || (group && agent.pin == Some(to)))
+        {
+            let services = Vec::from_iter(project.home_services.iter().map(String::as_str));
+            out.note(&format!("{} runs without {} on {node}", agent.id, services.join(", ")));
+        }
+    }
     if group {
         return follow_group(client, out, GroupMove { name, to, node, position, wait }).await;
     }

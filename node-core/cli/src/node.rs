@@ -4,6 +4,7 @@
 //! members of the cluster. Other commands also use this module to fetch the names of the members.
 
 mod exposure;
+mod failover;
 mod headless;
 mod retirement;
 mod scheduling;
@@ -18,7 +19,7 @@ use std::time::Duration;
 use covey_backup::GetBackup;
 use covey_node::control::{
     FreezePlacement, GetStatus, LabelNode, ListNodes, NamePerson, ReadNodeLog, RenameNode,
-    ReplaceToken, RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
+    ReplaceToken, RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode,
 };
 use covey_node_logic::{
     node::{FreezeView, NetworkView, NodeView, StatusView, VerdictView},
@@ -106,7 +107,10 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Logs { node, lines, search } => {
             log(&selector.client()?, out, node.as_deref(), lines, search).await
         }
-        NodeVerb::WhatIf { node } => what_if(&selector.client()?, out, &node).await,
+        NodeVerb::WhatIf { node } => failover::what_if(&selector.client()?, out, &node).await,
+        NodeVerb::Drill { node, yes } => {
+            failover::drill(&selector.client()?, out, &node, yes).await
+        }
         NodeVerb::Rebalance { verb } => scheduling::rebalance(&selector.client()?, out, verb).await,
         NodeVerb::Store { verb } => store::run(&selector.options()?, out, &verb).await,
         NodeVerb::Stop { force } => {
@@ -466,30 +470,6 @@ async fn log(
 
     let request = ReadNodeLog { node, lines: Some(lines), search };
     client.show(out, &request, |lines| lines.join("\n")).await
-}
-
-/// Prints where each agent of a node would run if that node were lost.
-async fn what_if(client: &Client, out: &Out, member: &str) -> CliResult<()> {
-    let nodes = client.request(&ListNodes {}).await?;
-    let node = find_node::node(member, &find_node::named(&nodes))?;
-    let targets = client.request(&WhatIfLost { node }).await?;
-    let names = NodeNameTable::new(nodes);
-
-    out.result(&targets, || {
-        if targets.is_empty() {
-            return format!("{member} runs no agents");
-        }
-
-        let mut rows = Vec::new();
-        for target in &targets {
-            let to = text::or_dash(target.to.map(|node| names.of(node)));
-            let address = text::or_dash(target.address.map(|ip| ip.to_string()));
-            let loss = text::or_dash(target.max_loss_s.map(|seconds| format!("{seconds} s")));
-            rows.push(vec![target.agent.to_string(), to, address, loss, target.waiting.join("; ")]);
-        }
-        table(&["AGENT", "NEW COMPUTER", "FLOATING IP", "CAN LOSE", "REASON"], &rows)
-    });
-    Ok(())
 }
 
 /// Implements `covey api`: sends any control command, such as `node.wake`, and prints the reply.

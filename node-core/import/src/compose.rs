@@ -226,6 +226,8 @@ fn project_agent(
         let mut addresses = spec.bindings().filter_map(|binding| binding.address);
         agent.pinning_address = addresses.find(|ip| !ip.is_unspecified() && !ip.is_loopback());
     }
+    agent.is_pinned_by_default =
+        agent.spec.placement.strategy != declared.strategy && agent.pinning_address.is_none();
 
     if !ties.is_empty() {
         let restriction = if agent.spec.placement.strategy == PlacementStrategy::Pinned {

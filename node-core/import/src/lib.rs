@@ -21,6 +21,7 @@ mod files;
 mod format;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
+mod home_services;
 mod mounts;
 mod own_address;
 mod passwords;

@@ -94,6 +94,10 @@ pub struct ImportedAgent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub pinning_address: Option<IpAddr>,
+    /// `true` if the stack is pinned only because a service needs something from its computer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub is_pinned_by_default: bool,
     /// What a stack's file says about synchronous replication; `None` if it says nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -222,6 +226,7 @@ impl ImportedAgent {
             taken_over: BTreeSet::new(),
             adoption: None,
             pinning_address: None,
+            is_pinned_by_default: false,
             sync_replication: None,
             access: Vec::new(),
             secrets: Vec::new(),

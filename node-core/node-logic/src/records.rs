@@ -12,6 +12,7 @@ mod clock;
 mod data;
 mod device;
 mod domain;
+mod drill;
 mod images;
 mod invite;
 mod item;
@@ -45,6 +46,7 @@ pub use data::{
 };
 pub use device::{DeviceId, DeviceRecord, DeviceRole};
 pub use domain::{DomainAttempts, DomainCertificate, DomainConfig, DomainRound};
+pub use drill::{DrillPhase, DrillRecord, DrilledStack};
 pub use images::{ImageCheck, ImageFinding, ImagePresence, ImageReport};
 pub use invite::{InviteId, InviteKey, InviteRecord};
 pub use item::{

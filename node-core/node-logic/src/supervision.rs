@@ -70,6 +70,10 @@
 //!   cannot run there.
 //! - **S20 One copy.** A stack that mounts the data of another stack runs only on the node where
 //!   that data is current.
+//! - **S21 Fenced.** A stack with a tunnel or a writable share stops while its node reaches neither
+//!   a member nor its router, before another node may take it over.
+//! - **S22 One side.** Stacks that share a folder or a database don't continue from different sides
+//!   of a partition, unless a person decides so.
 //!
 //! # Not here
 //!

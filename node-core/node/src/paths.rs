@@ -4,6 +4,7 @@
 //! connection from another member, because a firewall lets this computer's own connections pass. A
 //! route of a reverse proxy gets a `GET` from here, and so does a web port that the gateway forwards.
 
+mod outside_servers;
 mod ports;
 mod routes;
 mod tracker;
@@ -37,6 +38,7 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc, gateway: Gateway) {
     rpc.register(move |from, query: ConnectQuery| query.answer(from, requests.clone()));
 
     base.supervise("checks of paths", move |base| run(base, gateway.clone()));
+    base.supervise("search for other servers", outside_servers::watch);
 }
 
 /// Checks the paths and reports each change, until the node stops.

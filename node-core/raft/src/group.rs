@@ -597,6 +597,17 @@ impl RaftGroup {
         *self.state.applied().borrow()
     }
 
+    /// Returns the members that vote, reachable or not.
+    #[must_use]
+    pub fn voting_members(&self) -> BTreeSet<NodeId> {
+        let config = Arc::clone(&self.raft.metrics().borrow().membership_config);
+        let members = config.membership();
+        members
+            .voter_ids()
+            .filter_map(|id| Some(members.get_node(&id)?.node()))
+            .collect()
+    }
+
     /// Returns the number of reachable voters, and the number required for a majority.
     ///
     /// `have` is below `need` exactly when [`Self::propose`] would fail with

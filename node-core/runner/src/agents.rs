@@ -43,7 +43,9 @@ use tokio::{
 use tracing::{Instrument as _, Span};
 
 pub use self::measure::{AgentMeasure, HealthReport};
-pub use self::requirements::{abandoned_folder, check_requirement, engine_folder};
+pub use self::requirements::{
+    abandoned_folder, check_requirement, engine_folder, foreign_containers,
+};
 pub use self::stacks::StoppedServicesReport;
 use crate::{
     call::{LocalCall, LocalCallError},

@@ -62,7 +62,7 @@ mod wait_meter;
 
 pub use agents::{
     AgentMeasure, HealthReport, Host, StoppedServicesReport, abandoned_folder, check_requirement,
-    engine_folder,
+    engine_folder, foreign_containers,
 };
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;

@@ -59,6 +59,10 @@ pub struct NodeSummary {
     /// `true` if the system can confine programs.
     #[serde(default)]
     pub can_confine: bool,
+    /// Servers outside of Covey that devices may use at this computer's address, such as "Samba" or
+    /// "the container plex". Only a computer that is the home of a stack looks for them.
+    #[serde(default)]
+    pub outside_servers: Vec<String>,
 }
 
 impl NodeSummary {
@@ -93,6 +97,7 @@ impl NodeSummary {
             networks: Vec::new(),
             sensors: SensorReadings::default(),
             can_confine: false,
+            outside_servers: Vec::new(),
         }
     }
 }

@@ -87,6 +87,7 @@ services:
     let client = "
 services:
   inside: { image: 'REGISTRY/web:1', command: sleep 1000, init: true, network_mode: 'container:tunnel' }
+  radio: { image: 'REGISTRY/web:1', init: true, devices: ['/dev/zero:/dev/radio'] }
   beside:
     { image: 'REGISTRY/web:1', init: true, networks: [vpn_default], volumes: ['../inbox:/inbox:ro'] }
 networks: { vpn_default: { external: true } }";
@@ -129,7 +130,7 @@ networks: { vpn_default: { external: true } }";
             .await_agent(stack, "has a standby", |agent| agent.takeover.is_some());
     }
     let status = desk.node.cli_ok(&["status"]).to_string();
-    assert!(status.contains("If desk fails, both of its agents continue."), "{status}");
+    assert!(status.contains("If desk fails, both of its agents continue, 1 of them"), "{status}");
 
     desk.node.cli_ok(&["move", "client", "attic", "--group"]);
     reach_vpn(&attic);
@@ -137,6 +138,52 @@ networks: { vpn_default: { external: true } }";
     attic
         .engine
         .run(&["exec", "client-beside-1", "test", "-e", "/inbox/first"]);
+
+    // The service with the device runs only at home.
+    let has_radio = |computer: &Computer| computer.engine.run(&["ps"]).contains("client-radio-1");
+    assert!(!has_radio(&attic) && !has_radio(&desk));
+    desk.node.cli_ok(&["move", "client", "desk", "--group"]);
+    assert!(has_radio(&desk));
+    desk.engine
+        .run(&["exec", "client-beside-1", "test", "-e", "/inbox/second"]);
+}
+
+mod variants {
+    use super::{EngineKind, Household, Image, await_state};
+
+    #[test]
+    fn drill_probes_the_stacks_on_the_standby_and_brings_them_back() {
+        let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+            return;
+        };
+        home.registry.publish("web:1", Image::Busybox);
+        let _attic = home.pair_second(&desk);
+        for (stack, port) in [("wiki", 8_080), ("notes", 8_081)] {
+            let text = format!(
+                "services: {{ web: {{ image: 'REGISTRY/web:1', init: true, ports: ['{port}:80'], \
+                 volumes: ['./data:/data'] }} }}"
+            );
+            let file = home.write(&format!("{stack}/compose.yaml"), &text);
+            desk.node.cli_ok(&["apply", &file, "--yes"]);
+        }
+        let row = desk.site(8_080).add_row();
+        for stack in ["wiki", "notes"] {
+            desk.node
+                .await_agent(stack, "has a standby", |agent| agent.takeover.is_some());
+        }
+
+        let report = desk.node.cli_ok(&["node", "drill", "desk", "--yes"]).to_string();
+
+        assert_eq!(report.matches("answered after").count(), 2, "{report}");
+        desk.node.await_running_on("wiki", &desk.node);
+        await_state("the row is there", || desk.site(8_080).rows(), |rows| rows.contains(&row));
+        assert!(
+            desk.node
+                .cli_ok(&["node", "what-if", "desk"])
+                .to_string()
+                .contains("Drill of")
+        );
+    }
 }
 
 #[test]

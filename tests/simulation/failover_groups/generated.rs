@@ -1,9 +1,9 @@
 //! Generated histories of a household: power losses and partitions at any moment of a takeover, a
-//! return or a move.
+//! return, a move or a drill.
 
 use std::time::Duration;
 
-use covey_node_logic::Command;
+use covey_node_logic::{Command, node::DrillState};
 use covey_simulator::{invariant::Violation, rng::SimRng};
 
 use super::household::{Household, LATER, MOVABLE, TIED_TO_PROXY};
@@ -27,6 +27,7 @@ fn tied_stacks_end_on_one_computer_and_the_verdict_holds_for_every_seed() {
 
         home.world.heal();
         home.run_for(LATER * 2)?;
+        await_end_of_drill(&mut home)?;
         for set in [&TIED_TO_PROXY[..], &["scanner", "archive"], &["vpn", "torrent"], &["clock"]] {
             let site = home.machine_of(set[0]);
             assert!(site.is_some(), "{:?}", home.world.agent(1, &name(set[0])).unwrap().waiting);
@@ -49,12 +50,26 @@ fn disturb(home: &mut Household, rng: &mut SimRng) {
         world.boot(machine);
         return;
     }
-    match rng.below(7) {
+    match rng.below(9) {
         0..=2 => world.power_off(machine),
         3 => drop(world.isolate(&[machine])),
         4 => drop(world.command(machine, Command::RestartAgent { name: stack })),
+        5 => world.unplug(machine),
+        6 => drop(world.command(machine, Command::StartDrill { node: world.id(0) })),
         _ => drop(world.command(machine, Command::MoveGroup { name: stack, to })),
     }
+}
+
+/// Waits for a drill in which a stack has to reach its timeout, on the way out and on the way back.
+fn await_end_of_drill(home: &mut Household) -> Result<(), Violation> {
+    for _ in 0..10 {
+        let drill = home.world.node_view(1, 0).unwrap().drill;
+        if drill.is_none_or(|drill| drill.state != DrillState::Running) {
+            return Ok(());
+        }
+        home.run_for(LATER)?;
+    }
+    Err(Violation::new("S19", "the drill does not end".to_owned()))
 }
 
 /// Cuts the power of the computer that runs the proxy, and compares the result with the verdict.

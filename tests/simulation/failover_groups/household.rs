@@ -52,15 +52,7 @@ impl Household {
         let mut home = Self { world, checked_starts: 0 };
         let node = home.world.id(0);
         for stack in MOVABLE.into_iter().chain(STAYING) {
-            let spec = Box::new(spec_of(stack, node));
-            if spec.data.is_some() {
-                home.world.grant_folder(0, &spec.name);
-                home.world.edit_original(0, &spec.name);
-            }
-
-            let pin = (spec.data.is_some() || spec.is_pinned()).then_some(node);
-            home.execute(Command::StartAgent { spec, pin, replace: false });
-            assert!(all_run(&mut home.world, slice::from_ref(&name(stack)), SOON), "{stack}");
+            home.adopt(spec_of(stack, node), 0);
         }
 
         home.world.run_for(SOON);
@@ -68,6 +60,35 @@ impl Household {
         home.world.run_for(Duration::from_secs(5));
         home.checked_starts = home.world.starts.len();
         home
+    }
+
+    /// Like [`Self::new`], without the stacks that stay at home.
+    pub(super) fn movable(seed: u64) -> Self {
+        let mut home = Self::new(seed);
+        for stack in STAYING {
+            home.execute(Command::RemoveAgent { name: name(stack) });
+        }
+        home.world.run_for(SOON);
+        home
+    }
+
+    /// Starts a stack whose home is `machine`, and has all nodes find its images.
+    pub(super) fn adopt(&mut self, spec: AgentSpec, machine: usize) {
+        let (stack, images) = (spec.name.clone(), spec.runtime.images());
+        if spec.data.is_some() {
+            self.world.grant_folder(machine, &stack);
+            self.world.edit_original(machine, &stack);
+        }
+
+        let pin = (spec.data.is_some() || spec.is_pinned()).then_some(self.world.id(machine));
+        self.execute(Command::StartAgent { spec: Box::new(spec), pin, replace: false });
+        assert!(all_run(&mut self.world, slice::from_ref(&stack), SOON), "{stack}");
+
+        for machine in 0..self.world.machines().len() {
+            let finding = ImageFinding::Presence(images.clone(), ImagePresence::Present);
+            self.world
+                .send_input(machine, Input::Images { name: stack.clone(), finding });
+        }
     }
 
     /// Has every running node find the images of all stacks.
@@ -162,7 +183,7 @@ fn check_start(world: &World, stack: &str, machine: usize) -> Option<Violation> 
     (!is_beside && !is_current_at_home()).then(|| Violation::new("S20", text))
 }
 
-fn spec_of(stack: &str, home: NodeId) -> AgentSpec {
+pub(super) fn spec_of(stack: &str, home: NodeId) -> AgentSpec {
     let own_folder = format!("/srv/{stack}");
     let data = format!("{own_folder}:/data");
     let inbox = json!({
@@ -176,8 +197,9 @@ fn spec_of(stack: &str, home: NodeId) -> AgentSpec {
     let (mut service, mut mounts) = (json!({ "image": stack }), json!({}));
     let mut set = |key: &str, value: Value| service[key] = value;
     match stack {
-        "edge" => set("image", json!("traefik")),
+        "edge" | "second-edge" => set("image", json!("traefik")),
         "db" => set("image", json!("mariadb")),
+        "vpn" => set("image", json!("gluetun")),
         "blog" => set("env", json!({ "DB_HOST": "db-app-1" })),
         "archive" => mounts["/srv/scanner"] = inbox,
         "torrent" => set("network", json!({ "container": "vpn-app-1" })),
@@ -187,7 +209,7 @@ fn spec_of(stack: &str, home: NodeId) -> AgentSpec {
         _ => {}
     }
     match stack {
-        "edge" | "wiki" | "zigbee" => set("networks", json!({ "proxy": {} })),
+        "edge" | "second-edge" | "wiki" | "zigbee" => set("networks", json!({ "proxy": {} })),
         "blog" => set("networks", json!({ "proxy": {}, "db": {} })),
         "db" => set("networks", json!({ "db": {} })),
         _ => {}

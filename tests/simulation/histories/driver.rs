@@ -375,7 +375,10 @@ impl Driver for SimulatedHome {
                 Some(RemedyAction::DiscardData { name, id }) => {
                     Command::DiscardSnapshot { name, id: id.parse().unwrap() }
                 }
-                Some(RemedyAction::MoveAgent { name, to }) => {
+                Some(RemedyAction::MoveAgent { name, to, group: true }) => {
+                    Command::MoveGroup { name, to: Some(to) }
+                }
+                Some(RemedyAction::MoveAgent { name, to, group: false }) => {
                     Command::MoveAgent { name, to: Some(to) }
                 }
                 Some(_) | None => continue,

@@ -202,6 +202,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::Cordon { node, .. } | Command::Drain { node, .. } => {
             vec![SharedKey::Scheduling(*node)]
         }
+        Command::StartDrill { node } => vec![SharedKey::Drill(*node)],
         Command::Rebalance(_) => vec![SharedKey::Rebalance],
         Command::Freeze { .. } => vec![SharedKey::Freeze],
         Command::Backup(command) => match **command {

@@ -59,7 +59,7 @@ pub(super) async fn classify_after(
             (None, None) => stored.and_then(|old| old.home).is_none_or(|home| home == node.id()),
         };
 
-        let facts = if is_home {
+        let mut facts = if is_home {
             let mut stacks = other_stacks(node, &contents, &agent.spec.name, &here);
             stacks.extend(earlier.iter().filter_map(planned_stack));
             let mut facts = Box::pin(gather(node, agent, project, stored, &stacks)).await;
@@ -68,7 +68,15 @@ pub(super) async fn classify_after(
         } else {
             ComputerFacts::default()
         };
+        if let Some(stored) = stored.filter(|stored| stored.home_services.is_empty()) {
+            let name = agent.spec.name.clone();
+            let pin = node.read(move |node| node.preferred_node(&name)).await?;
+            // A stack that can fail over has only been moved for a while.
+            let is_bound = old.is_some_and(|old| old.spec.is_pinned());
+            facts.has_moved_whole = is_bound && pin.is_some() && pin != stored.home;
+        }
         agent.classify_mounts(stored, &facts);
+        agent.add_failover_notes(&mut plan.notes);
 
         if is_home {
             add_address_notes(agent, &contents, &mut plan.notes).await;

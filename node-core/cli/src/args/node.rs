@@ -293,6 +293,14 @@ pub(crate) enum NodeVerb {
         /// The computer's name or id
         node: String,
     },
+    /// Test the failover: move a computer's stacks to another computer, and back
+    Drill {
+        /// The computer's name or id
+        node: String,
+        /// Don't ask for confirmation
+        #[arg(long, short = 'y')]
+        yes: bool,
+    },
     /// Spread the agents evenly over your computers
     Rebalance {
         #[command(subcommand)]

@@ -185,6 +185,13 @@ fn describe_adoptions(
     if !plans.is_empty() {
         parts.push(text::describe(&merged));
     }
+    if let Some(outlook) = &preview.outlook {
+        let mut lines = vec![outlook.clone()];
+        for (name, reason) in &preview.without_failover {
+            lines.push(clean(&format!("  {name} can't: {reason}")));
+        }
+        parts.push(lines.join("\n"));
+    }
     parts.extend(describe_left_out(left_out, "adopted"));
     parts.join("\n\n")
 }

@@ -109,6 +109,15 @@ impl ClusterContents {
             && spec.check().is_ok()
         {
             spec.set_document(edited.spec.document().cloned());
+
+            // A plan has split the stack instead of pinning it. That is no outside change, and the
+            // next classification decides it anew.
+            if current.spec.fails_over_in_part()
+                && let Runtime::Project(project) = &mut spec.runtime
+            {
+                project.home_services.clear();
+                spec.placement.strategy = edited.spec.placement.strategy;
+            }
             edited.spec = spec;
         }
 

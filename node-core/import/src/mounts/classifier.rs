@@ -11,8 +11,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::agent::{
-    DataFolder, MountClass, MountReason, MountRecord, PlacementStrategy, Project, Runtime,
-    SharedFolder, SystemPath, path_within,
+    DataFolder, MountClass, MountReason, MountRecord, Project, Runtime, SharedFolder, SystemPath,
+    path_within,
 };
 
 use super::facts::{ComputerFacts, MountFacts, MountKind, OwnMount};
@@ -74,19 +74,11 @@ impl ImportedAgent {
             self.spec.data.get_or_insert_with(DataFolder::default);
         }
 
-        // A stack that mounts part of the system can't move. The compose reader has already pinned
-        // it for well-known paths, but others, such as a socket, show only when we examine them.
-        let has_other_system_path = project.mounts.iter().any(|(source, record)| {
-            record.class == MountClass::System && SystemPath::of(source).is_none()
-        });
-        if has_other_system_path && !shared_folders {
-            self.spec.placement.strategy = PlacementStrategy::Pinned;
-        }
-
         self.mounts = outcomes
             .into_iter()
             .map(|(source, outcome)| PlannedMount::new(project, source, outcome, computer))
             .collect();
+        self.choose_home_services(computer);
     }
 
     /// Returns a sentence for each mount, or choice of a class, that prevents the plan.

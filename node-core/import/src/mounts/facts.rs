@@ -29,6 +29,9 @@ pub struct ComputerFacts {
     pub others: Vec<OtherMount>,
     /// Settings of the bridge networks that the stack joins as external ones, by name.
     pub networks: BTreeMap<String, ProjectNetwork>,
+    /// `true` if a person has moved the stack away from its home with all its services. Its devices
+    /// and libraries have then gone along, so no service may be tied to the home.
+    pub has_moved_whole: bool,
 }
 
 /// Facts about a folder, a file or a volume of the engine.

@@ -336,6 +336,7 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::SecretReaders(..)
         | SharedKey::WrappedKey(..)
         | SharedKey::Freeze
+        | SharedKey::Drill(_)
         | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
 

@@ -4,6 +4,8 @@
 //! later. Once the member has been up for a while, this node looks for such agents periodically and
 //! moves them back. A return that fails is repeated with growing pauses.
 //!
+//! A failover group that has left nothing behind waits longer, for the night.
+//!
 //! Stacks that are tied to each other don't wait that long once one of them has gone ahead, because
 //! they don't work apart. This is called *gathering*.
 
@@ -27,8 +29,7 @@ use crate::{
     },
     outbox::{InternalEvent, Outbox, StopReason},
     supervision::{
-        DesiredState, FailoverGroups, LocalView, desired_state, freeze_of, moves_by_hand_off,
-        status_of,
+        DesiredState, LocalView, desired_state, freeze_of, moves_by_hand_off, status_of,
     },
 };
 
@@ -156,7 +157,7 @@ impl Returns {
         let me = self.me;
         let view = context.view;
         let groups = context.supervision.failover_groups();
-        self.queue_displaced_agents(view, groups);
+        self.queue_displaced_agents(context);
         self.queue_parted_stacks(context);
 
         let limit = if self
@@ -245,7 +246,9 @@ impl Returns {
     }
 
     /// Queues the agents that belong on a node whose check is due.
-    fn queue_displaced_agents(&mut self, view: LocalView<'_>, groups: &FailoverGroups) {
+    fn queue_displaced_agents(&mut self, context: MigrationContext<'_>) {
+        let MigrationContext { view, supervision } = context;
+        let groups = supervision.failover_groups();
         let now = view.now.at;
         if self.returned.values().all(|returned| returned.due > now) {
             return;
@@ -263,6 +266,9 @@ impl Returns {
             }
         }
 
+        let mut postponed: BTreeSet<NodeId> = self.returned.keys().copied().collect();
+        postponed.retain(|home| supervision.postpones_return(*home, view));
+
         self.waiting.clear();
         for (name, _) in view.gossip.agents_of(self.me) {
             let Some(desired) = desired_state(view.gossip, name) else {
@@ -270,10 +276,17 @@ impl Returns {
             };
 
             for (node, returned) in self.returned.iter().filter(|(_, node)| node.is_stable) {
-                // A stack without data has no pin, and would otherwise be left behind by its group.
-                let returns_with_group =
-                    desired.intent.pin.is_none() && groups.shared_home(name) == Some(*node);
-                if (returns_with_group || is_displaced(&desired, *node, returned))
+                let is_home = groups.home_of(name) == Some(*node);
+                if is_home && postponed.contains(node) {
+                    continue;
+                }
+
+                // A stack without data has no pin. It would otherwise be left behind by its group,
+                // or by its own home services.
+                let is_missed =
+                    groups.shared_home(name).is_some() || desired.spec.fails_over_in_part();
+                let returns_unpinned = is_home && is_missed && desired.intent.pin.is_none();
+                if (returns_unpinned || is_displaced(&desired, *node, returned))
                     && !returned.is_paused(name, now)
                 {
                     self.waiting.push_back((name.clone(), *node));

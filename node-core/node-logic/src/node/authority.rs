@@ -51,6 +51,7 @@ impl Command {
             | Self::ResumeAgent { .. }
             | Self::MoveAgent { .. }
             | Self::MoveGroup { .. }
+            | Self::StartDrill { .. }
             | Self::RemoveAgent { .. }
             | Self::AcceptDataLoss { .. }
             | Self::DiscardSnapshot { .. }
@@ -277,6 +278,7 @@ impl Node {
                 self.supervision
                     .move_agent(actor, name, to, local_view!(self), &mut self.out)?;
             }
+            Command::StartDrill { node } => self.start_drill(actor, node)?,
             Command::MoveGroup { name, to } => {
                 self.supervision
                     .move_group(actor, &name, to, local_view!(self), &mut self.out)?;

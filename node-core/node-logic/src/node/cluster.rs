@@ -258,6 +258,7 @@ impl Node {
             networks: self.networks.clone(),
             sensors: self.sensors.clone(),
             can_confine: self.machine.can_confine,
+            outside_servers: self.outside_servers.clone(),
         }
     }
 

@@ -90,6 +90,8 @@ pub enum Command {
     /// Moves all stacks that have the same home computer as `name`, except those that must stay;
     /// `None` moves them home.
     MoveGroup { name: Name, to: Option<NodeId> },
+    /// Moves the stacks of the home computer `node` to their standby and back, and reports on that.
+    StartDrill { node: NodeId },
     /// Stops an agent and deletes its specification.
     RemoveAgent { name: Name },
     /// Lets an agent that waits for its absent node continue from the newest reachable snapshot.

@@ -218,6 +218,11 @@ impl Node {
             return with_note(AgentHealth::Unhealthy, "is unreachable");
         }
 
+        if status.phase == AgentPhase::Running && !desired.spec.services_missing_on(node).is_empty()
+        {
+            return with_note(AgentHealth::Waiting, "runs without some services");
+        }
+
         if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {
             (AgentHealth::Healthy, None)
         } else {

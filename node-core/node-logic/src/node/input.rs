@@ -209,6 +209,12 @@ pub enum Input {
     ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
     /// Working sets of the instances on this node, in MiB.
     AgentMemory(Vec<(Name, Epoch, u32)>),
+    /// `true` if it is night in this computer's time zone; reported on change.
+    Night(bool),
+    /// Servers outside of Covey on this computer, as phrases; reported on change.
+    OutsideServers(Vec<String>),
+    /// Members that vote in the Raft group; reported on change.
+    VotingMembers(BTreeSet<NodeId>),
     /// Probes of an instance on this node, reported about once a second.
     Probes { name: Name, epoch: Epoch, probes: Vec<ProbeStatus> },
     /// Progress of an instance on this node that is not ready yet; reported with every sample.

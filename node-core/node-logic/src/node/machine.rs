@@ -99,6 +99,10 @@ pub struct Node {
     /// Latest sensor readings, which may be newer than the published ones.
     pub(super) sensors: SensorReadings,
     pub(super) disk: DiskState,
+    /// Servers outside of Covey on this computer.
+    pub(super) outside_servers: Vec<String>,
+    /// Members that vote in the Raft group; empty before the first report.
+    pub(super) voting_members: BTreeSet<NodeId>,
     /// Earliest time of the next published load.
     load_due: Instant,
 
@@ -303,6 +307,12 @@ impl Node {
                     .on_project_health(now, &name, epoch, health, &mut self.out);
             }
             Input::AgentMemory(usage) => self.supervision.on_memory(&usage, &mut self.out),
+            Input::Night(is_night) => self.supervision.set_night(is_night),
+            Input::OutsideServers(servers) => {
+                self.outside_servers = servers;
+                self.publish_summary();
+            }
+            Input::VotingMembers(members) => self.voting_members = members,
             Input::StartProgress { name, epoch, progress } => {
                 self.supervision.on_start_progress(&name, epoch, progress);
             }
@@ -376,6 +386,7 @@ impl Node {
 
         self.finish_leave_if_synced(now);
         self.expire_hand_over(now);
+        self.advance_drills();
         self.leave_cluster_if_due(now);
         self.finish(now);
     }

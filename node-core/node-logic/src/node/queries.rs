@@ -310,6 +310,8 @@ impl Node {
             gpus: sensors.gpus.into_iter().map(Into::into).collect(),
             person: self.person_name(id, None),
             device_people: self.device_people(id),
+            verdict: None,
+            drill: self.drill_view(id),
         }
     }
 

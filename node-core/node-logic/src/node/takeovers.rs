@@ -13,10 +13,10 @@ use covey_types::{
 
 use crate::{
     node::{FailoverTargetView, Node, TakeoverView, VerdictView},
-    problems::{DataAtStake, Operation},
+    problems::DataAtStake,
     records::ReplicationStatus,
     supervision::{
-        DecisionInputs, FailoverTarget, HoldReason, Lineage, data_record, desired_state,
+        DecisionInputs, FailoverTarget, HoldReason, Lineage, data_record, desired_state, summary_of,
     },
 };
 
@@ -25,6 +25,8 @@ use crate::{
 pub struct Forecast {
     /// Node that would take over each agent that continues on a definite one.
     pub takeovers: BTreeMap<Name, NodeId>,
+    /// Verdict about each online computer that has agents.
+    pub verdicts: BTreeMap<NodeId, VerdictView>,
     /// Verdict about the computer with the most agents.
     pub verdict: Option<VerdictView>,
 }
@@ -37,8 +39,15 @@ impl FailoverTargetView {
     }
 
     fn stranded(agent: Name, reason: String) -> Self {
-        let waiting = vec![reason];
-        Self { agent, to: None, waiting, is_random: false, address: None, max_loss_s: None }
+        Self {
+            agent,
+            to: None,
+            waiting: vec![reason],
+            is_random: false,
+            address: None,
+            max_loss_s: None,
+            without_services: Vec::new(),
+        }
     }
 }
 
@@ -63,12 +72,13 @@ impl Node {
                 host.is_some_and(|(host, _)| host == node)
             });
 
-            if targets.len() > most_agents && self.roster.iter().nth(1).is_some() {
-                most_agents = targets.len();
-                let continuing = targets.iter().filter(|target| target.continues()).count();
-                let text = count_sentence(&self.computer_name(node), continuing, most_agents);
-                let is_complete = continuing == most_agents;
-                forecast.verdict = Some(VerdictView { node, text, is_complete });
+            if !targets.is_empty() && self.roster.iter().nth(1).is_some() {
+                let verdict = self.verdict(node, &targets);
+                if targets.len() > most_agents {
+                    most_agents = targets.len();
+                    forecast.verdict = Some(verdict.clone());
+                }
+                forecast.verdicts.insert(node, verdict);
             }
             for FailoverTargetView { agent, to, .. } in targets {
                 forecast.takeovers.extend(to.map(|to| (agent, to)));
@@ -76,6 +86,61 @@ impl Node {
         }
 
         forecast
+    }
+
+    /// Sums up the `targets` of the agents that run on `node`.
+    fn verdict(&self, node: NodeId, targets: &[FailoverTargetView]) -> VerdictView {
+        let continuing = targets.iter().filter(|target| target.continues()).count();
+        let partial = targets.iter().filter(|it| !it.without_services.is_empty()).count();
+
+        let mut text = format!(
+            "If {} fails, {}",
+            self.computer_name(node),
+            count_phrase(continuing, targets.len())
+        );
+        let end = match (partial, continuing) {
+            (0, _) => ".".to_owned(),
+            (1, 1) => ", without some of its services.".to_owned(),
+            _ => format!(", {partial} of them without some services."),
+        };
+        text.push_str(&end);
+
+        VerdictView {
+            node,
+            text,
+            is_complete: continuing == targets.len() && partial == 0,
+            also_stops: self.other_outages(node),
+            drill_warning: self.plan_drill(node, targets).ok().map(|plan| plan.warning),
+        }
+    }
+
+    /// Lists what stops with `node` besides agents, as sentences.
+    fn other_outages(&self, node: NodeId) -> Vec<String> {
+        let name = self.computer_name(node);
+        let mut sentences = Vec::new();
+
+        if let Some(summary) = summary_of(&self.gossip, node)
+            && !summary.outside_servers.is_empty()
+        {
+            let servers = summary.outside_servers.join(", ");
+            sentences.push(format!("Covey doesn't run these, so they stay behind: {servers}."));
+        }
+
+        let voters = self.supervision.voters();
+        if self.voting_members.contains(&node) && voters.have <= voters.need {
+            sentences.push(format!("Votes, auctions and locks pause until {name} is back."));
+        }
+
+        let has_other_admin = self.backup_admins().iter().any(|admin| *admin != node);
+        let needs_node = self.backup_config().is_some_and(|config| {
+            let is_in_its_folder = config.folder_hash.is_some() && self.backup_home() == Some(node);
+            is_in_its_folder || (!has_other_admin && self.backup_admins().contains(&node))
+        });
+        if needs_node {
+            sentences.push(format!("Backups pause until {name} is back."));
+        }
+
+        sentences
     }
 
     /// Returns the verdict for each agent of a node, ordered by name. An agent has no target if only
@@ -92,7 +157,7 @@ impl Node {
         }
 
         // Data at risk overrides whatever was found above.
-        for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {
+        for DataAtStake { agent, text, .. } in self.stakes_of_loss(node, &self.nodes()) {
             let reason = format!("Data at risk. {text}");
             targets.insert(agent.clone(), FailoverTargetView::stranded(agent, reason));
         }
@@ -114,7 +179,13 @@ impl Node {
             .find(|it| it.agent == *name)?;
 
         let outcome = match target.to {
-            Some(to) => format!("continues on {}", self.computer_name(to)),
+            Some(to) if target.without_services.is_empty() => {
+                format!("continues on {}", self.computer_name(to))
+            }
+            Some(to) => {
+                let services = target.without_services.join(", ");
+                format!("continues on {}, without {services}", self.computer_name(to))
+            }
             None if target.is_random => "continues on another computer".to_owned(),
             None => format!("is down: {}", target.waiting.join("; ")),
         };
@@ -140,7 +211,12 @@ impl Node {
             return FailoverTargetView::stranded(name, reason.to_owned());
         }
 
+        let missing = self
+            .spec(&name)
+            .zip(to)
+            .map(|(spec, to)| spec.services_missing_on(to));
         FailoverTargetView {
+            without_services: missing.into_iter().flatten().map(str::to_owned).collect(),
             waiting: hold_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
             is_random,
             address: to.and_then(|to| self.address_after_takeover(&name, to)),
@@ -163,28 +239,14 @@ impl Node {
             .filter(|target| target.to.is_some())
             .find_map(|target| {
                 let name = &target.agent;
-                let stays_behind =
-                    |other: &&Name| targets.get(*other).is_some_and(|it| it.to != target.to);
+                let stay_behind =
+                    |other: &Name| targets.get(other).is_some_and(|it| it.to != target.to);
+                let is_running = |other: &Name| targets.contains_key(other);
+                let uses_database = |other: &Name| self.names_database(name, other);
 
-                if let Some(provider) = groups.providers(name).find(stays_behind) {
-                    let reason = format!("waits for {provider}, whose folder or container it uses");
-                    return Some((name.clone(), reason));
-                }
-
-                // Reading the settings may decrypt secrets, so that comes last.
-                let mut databases = groups.databases_near(name).filter(stays_behind);
-                if let Some(database) = databases.find(|other| self.names_database(name, other)) {
-                    let reason = format!("it would start, but without its database in {database}");
-                    return Some((name.clone(), reason));
-                }
-
-                let mut proxies = groups.proxies_of(name);
-                proxies.retain(|proxy| targets.contains_key(*proxy));
-                let proxy = proxies.first().filter(|_| proxies.iter().all(stays_behind))?;
-                Some((
-                    name.clone(),
-                    format!("it would start, but without its reverse proxy {proxy}"),
-                ))
+                let reason =
+                    groups.missing_neighbour(name, stay_behind, is_running, uses_database)?;
+                Some((name.clone(), reason))
             })
     }
 
@@ -269,8 +331,8 @@ impl Node {
 }
 
 /// Says how many of the `total` agents of a computer would continue without it.
-fn count_sentence(computer: &str, continuing: usize, total: usize) -> String {
-    let outcome = match (continuing, total) {
+fn count_phrase(continuing: usize, total: usize) -> String {
+    match (continuing, total) {
         (1, 1) => "its agent continues".to_owned(),
         (0, 1) => "its agent is down".to_owned(),
         (0, _) => format!("none of its {total} agents continues"),
@@ -278,6 +340,5 @@ fn count_sentence(computer: &str, continuing: usize, total: usize) -> String {
         (2, 2) => "both of its agents continue".to_owned(),
         _ if continuing == total => format!("all {total} agents continue"),
         _ => format!("{continuing} of {total} agents continue"),
-    };
-    format!("If {computer} fails, {outcome}.")
+    }
 }

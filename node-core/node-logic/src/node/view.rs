@@ -100,6 +100,14 @@ pub struct VerdictView {
     pub text: String,
     /// `true` if all agents of the computer continue.
     pub is_complete: bool,
+    /// Other things that stop with the computer, as sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub also_stops: Vec<String>,
+    /// What a drill would do and stop, in whole sentences; `None` if no stack could take part.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub drill_warning: Option<String>,
 }
 
 /// Local network of a computer.
@@ -207,6 +215,15 @@ pub struct NodeView {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[ts(optional, as = "Option<BTreeMap<String, String>>")]
     pub device_people: BTreeMap<Name, String>,
+    /// What would continue if this computer failed; `None` unless it is online and has agents.
+    /// `covey-node` fills this in from [`Node::forecast`](super::Node::forecast).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub verdict: Option<VerdictView>,
+    /// Progress or report of the latest drill of this computer's stacks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub drill: Option<super::DrillView>,
 }
 
 /// GPU of a member. Values that are not measured are absent, as while the GPU is suspended.
@@ -530,4 +547,8 @@ pub struct FailoverTargetView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional, as = "Option<u32>")]
     pub max_loss_s: Option<u64>,
+    /// Services of a stack that would wait for its home computer, while the others continue.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub without_services: Vec<String>,
 }

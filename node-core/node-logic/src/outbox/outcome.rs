@@ -64,6 +64,9 @@ pub enum CommandError {
     /// The stack would be parted from `other`, with which it shares `part`: move the whole group.
     #[error("{name} shares {part} with {other}, which does not run on {node:?}")]
     Tied { name: Name, node: NodeId, other: Name, part: String },
+    /// No drill can begin, for this reason.
+    #[error("{reason}")]
+    NoDrill { reason: String },
     /// Too few reachable voters to rule out that a different node runs an exclusive agent or holds
     /// a name.
     #[error("too few computers are reachable: the cluster needs {need} and has {have}")]

@@ -81,6 +81,10 @@ pub enum StopReason {
     DependencyLost(Name),
     /// This stack no longer has a container, or current data, that the agent uses.
     ProviderLost(Name),
+    /// The stack shares data with this one, which has continued on the other side of a partition.
+    OtherSide(Name),
+    /// The stack must run only once, and this node reaches neither its router nor a member.
+    CutOff,
     /// This dependency has restarted.
     DependencyRestarted(Name),
     /// Another agent of the supervision group has exited.

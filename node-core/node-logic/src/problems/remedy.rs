@@ -60,7 +60,14 @@ pub enum RemedyAction {
     QuarantineGroup {},
     /// Moves an agent.
     #[serde(rename = "agent.move")]
-    MoveAgent { name: Name, to: NodeId },
+    MoveAgent {
+        name: Name,
+        to: NodeId,
+        /// `true` moves all stacks of its home computer.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        #[ts(as = "Option<bool>", optional)]
+        group: bool,
+    },
     /// Decides about an update that waits.
     #[serde(rename = "agent.decide")]
     DecideUpdate { name: Name, decision: UpdateDecision },
@@ -241,8 +248,17 @@ impl Remedy {
     /// Moves an agent to the member `to`, whose name is `computer`.
     #[must_use]
     pub fn move_agent(agent: &Name, to: NodeId, computer: &str) -> Self {
-        let action = RemedyAction::MoveAgent { name: agent.clone(), to };
+        let action = RemedyAction::MoveAgent { name: agent.clone(), to, group: false };
         Self::button(format!("Try on {computer}"), &format!("move {agent} {}", to.short()), action)
+    }
+
+    /// Moves all stacks of the group of `stack` to their `home`, which has the name `computer`.
+    #[must_use]
+    pub fn move_group_back(stack: &Name, home: NodeId, computer: &str) -> Self {
+        let action = RemedyAction::MoveAgent { name: stack.clone(), to: home, group: true };
+        let line = format!("move {stack} {} --group", home.short());
+        let warning = Some(format!("All stacks of {computer} that run elsewhere restart there."));
+        Self { warning, ..Self::button("Move back now", &line, action) }
     }
 
     /// Decides about an update that waits.

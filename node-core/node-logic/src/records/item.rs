@@ -310,6 +310,8 @@ pub enum SharedKey {
     UnusedTrials(Name),
     /// Answers of an agent or a replica to its probes, when it last worked.
     LearnedAnswers(Name),
+    /// Latest drill of the stacks of this home computer.
+    Drill(NodeId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -469,6 +471,8 @@ pub enum SharedValue {
     UnusedTrials(Arc<Vec<(Stamp, NodeId)>>),
     /// Answers of an agent or a replica to its probes, when it last worked.
     LearnedAnswers(Arc<Vec<LearnedAnswer>>),
+    /// Progress or report of a drill.
+    Drill(Arc<super::DrillRecord>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

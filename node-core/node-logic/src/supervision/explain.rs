@@ -196,6 +196,9 @@ impl DecisionInputs<'_> {
             HoldReason::Provider(name) => {
                 format!("waits for {name}, whose folder or container it uses")
             }
+            HoldReason::OtherSide(name) => {
+                format!("its data may not fit that of {name}; see `covey status`")
+            }
             HoldReason::NoMemory { node, needed_mib } => format!(
                 "{} has too little memory for its {needed_mib} MiB, beside the other stacks",
                 title(node)

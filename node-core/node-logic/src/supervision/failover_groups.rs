@@ -13,7 +13,11 @@
 
 mod index;
 mod memory;
+mod outlook;
+mod partition;
 mod providers;
+mod return_time;
 mod site;
 
 pub use index::FailoverGroups;
+pub(crate) use index::Importance;

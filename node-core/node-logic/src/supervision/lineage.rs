@@ -16,6 +16,7 @@
 
 mod loss;
 mod originals;
+mod sides;
 mod synchronous;
 
 use covey_types::{

@@ -386,6 +386,7 @@ impl Supervision {
 
     /// Handles the end of a synchronization, after which we have all records of `node`.
     fn on_synced(&mut self, node: NodeId, view: LocalView<'_>) {
+        self.partition.record_sync(node);
         if view.membership.is_present(node) {
             self.reporters.forget_returning_stacks(node);
         }
@@ -461,6 +462,7 @@ impl Supervision {
         self.undo_failed_moves(view, out);
         self.offer_retries(view, out);
         self.update_leases(view, out);
+        self.schedule_fencing(view);
 
         self.dirty.append(&mut self.waiting);
     }
@@ -499,7 +501,11 @@ impl Supervision {
         let own_index = candidates.iter().position(|candidate| candidate.node == self.me);
         let may_place = self.may_place(view);
 
-        for name in std::mem::take(&mut self.dirty) {
+        // The sort is stable, and moves only stacks.
+        let mut names = Vec::from_iter(std::mem::take(&mut self.dirty));
+        names.sort_by_cached_key(|name| self.failover_groups().importance(name));
+
+        for name in names {
             // If we have just offered to retry a failed start, other nodes may have done the same.
             // We hold back until their offers have arrived, so that only one node starts the agent.
             let is_announcing =
@@ -557,6 +563,9 @@ impl Supervision {
             Decision::Renew(None) => self.stop(now, name, StopReason::Outdated, out),
             Decision::Update(step) => self.execute_update(now, name, step, gossip, out),
             Decision::Finish => amend(gossip, name, |amendment| amendment.finished = true, out),
+            Decision::Start { lost: Some(_), .. } if self.yields_to_starting_stack(name, now) => {
+                self.waiting.insert(name.clone());
+            }
             Decision::Start { spec, serials, rule, lost } => {
                 out.log(LogEntry::Placed { name: name.clone(), rule, lost });
                 let reason = match lost {

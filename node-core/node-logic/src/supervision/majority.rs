@@ -5,7 +5,10 @@
 //! cannot observe that, so it waits for a safety margin before it starts the agent. This file
 //! tracks the times from which that margin is measured.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_types::{
     agent::AgentSpec,
@@ -33,6 +36,8 @@ pub struct PartitionTracker {
     losses: BTreeMap<NodeId, MemberLoss>,
     /// Latest return of a member that had fallen silent.
     last_return: Option<Instant>,
+    /// Members that have been offline since the last synchronization with them.
+    unsynced: BTreeSet<NodeId>,
     majority: MajorityState,
 }
 
@@ -74,6 +79,7 @@ impl PartitionTracker {
             started: now.at,
             losses: BTreeMap::new(),
             last_return: None,
+            unsynced: BTreeSet::new(),
             majority: MajorityState::Minority,
         }
     }
@@ -94,6 +100,7 @@ impl PartitionTracker {
                     .peer(node)
                     .is_some_and(|peer| peer.state == PeerState::Down && peer.refused.is_none());
                 self.losses.insert(node, MemberLoss { at, silent });
+                self.unsynced.insert(node);
             }
         }
     }
@@ -122,6 +129,16 @@ impl PartitionTracker {
         }
 
         false
+    }
+
+    /// Records that this node has all records of a member.
+    pub(super) fn record_sync(&mut self, node: NodeId) {
+        self.unsynced.remove(&node);
+    }
+
+    /// Returns `true` if a member is back, but its records from the time of its absence are not.
+    pub(super) fn lacks_records(&self, view: LocalView<'_>) -> bool {
+        self.unsynced.iter().any(|node| view.membership.is_present(*node))
     }
 
     /// Records the gain or loss of a majority. `is_spec_change` is `true` if the call follows a

@@ -33,6 +33,8 @@ pub enum HoldReason {
     Affinity(Name),
     /// The stack needs a container or a folder of this stack, which has not arrived.
     Provider(Name),
+    /// The stack shares data with this one, which has continued on the other side of a partition.
+    OtherSide(Name),
     /// The standby has too little memory for the stack, beside more important ones.
     NoMemory { node: NodeId, needed_mib: u32 },
     /// Another agent in the same supervision group has to start first.
@@ -128,6 +130,8 @@ impl DecisionInputs<'_> {
             holds.extend(self.wait_for_containers(desired));
             holds.extend(self.wait_for_state(desired));
             holds.extend(self.awaited_provider(desired).map(HoldReason::Provider));
+            holds.extend(self.wait_for_other_copy(&desired.name));
+            holds.extend(self.partner_on_other_side(&desired.name).map(HoldReason::OtherSide));
             if desired.spec.data.is_some() {
                 holds.extend(self.missing_data(desired));
             } else if desired.spec.class == PartitionClass::Witnessed {
@@ -262,6 +266,12 @@ impl DecisionInputs<'_> {
             return Some(StopReason::DataSuperseded);
         }
 
+        if self.is_fenced(&desired.name) {
+            return Some(StopReason::CutOff);
+        }
+        if let Some(partner) = self.partner_on_other_side(&desired.name) {
+            return Some(StopReason::OtherSide(partner));
+        }
         if let Some(provider) = self.lost_provider(&desired.name) {
             return Some(StopReason::ProviderLost(provider));
         }

@@ -149,7 +149,7 @@ impl DecisionInputs<'_> {
 
     /// Returns the reason to wait for the return of an offline member; `None` once its time has
     /// passed.
-    fn return_wait(&self, node: NodeId) -> Option<HoldReason> {
+    pub(super) fn return_wait(&self, node: NodeId) -> Option<HoldReason> {
         let now = self.view.now;
         let membership = self.view.membership;
 

@@ -301,7 +301,12 @@ pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult
 
 /// Checks that the target is not reserved and can run the agent, and that neither the move nor
 /// pinning the agent there would lose data or leave it behind.
-async fn check_move(control: &Control, name: &Name, to: NodeId, force: bool) -> ApiResult<()> {
+pub(super) async fn check_move(
+    control: &Control,
+    name: &Name,
+    to: NodeId,
+    force: bool,
+) -> ApiResult<()> {
     let no_constraints = Placement::default();
     check_unreserved(control, name, Some(to), &no_constraints).await?;
     precondition::check(&control.node, Operation::Move(name.clone()), force).await?;

@@ -363,6 +363,9 @@ crate::commands! {
     "node.what_if" node::what_if: WhatIfLost => Vec<FailoverTargetView>,
         Observer Read "Preview the loss of a computer" "List the new computer of each agent if this \
         computer were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];
+    "node.drill" scheduling::drill: StartDrill => (),
+        Operator T1 "Test the failover of a computer" "Move its stacks to another computer, check \
+        them there, and move them back." ["drill", "failover", "test", "rehearse"];
     "node.log" node::log: ReadNodeLog => Vec<String>,
         Operator Read "Read a computer's log" "Read or search the newest log lines of a computer."
         ["output", "stderr", "search", "debug"];

@@ -1,4 +1,4 @@
-//! Commands to cordon and drain nodes, and to rebalance the cluster.
+//! Commands to cordon and drain nodes, to run a drill, and to rebalance the cluster.
 //!
 //! A cordoned node gets no new agents, and a drained node also hands over the agents that it has.
 //! A rebalance is a list of moves that a client first previews and then starts.
@@ -12,11 +12,21 @@ use covey_node_logic::{
     records::PlannedMove,
 };
 use covey_types::NodeId;
+use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, GetRebalance, PreviewRebalance};
+use super::{ApiResult, Control, GetRebalance, PreviewRebalance, agent::check_move};
 use crate::operations::retire::precondition;
+
+/// Moves the stacks of a computer to their standby and back. The `drill` of the computer's view
+/// shows the progress, and then the report.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct StartDrill {
+    /// Home computer of the stacks.
+    pub node: NodeId,
+}
 
 /// Default interval between two moves of a rebalance, so that the agents do not all pause at once.
 const MOVE_INTERVAL: Duration = Duration::from_millis(500);
@@ -99,6 +109,21 @@ pub(super) async fn drain(control: &Control, request: DrainNode) -> ApiResult<()
         None => control.node.settings().values().drain_deadline,
     };
     control.execute(Command::Drain { node: request.node, deadline }).await
+}
+
+/// Starts a drill, after the checks of a move for each of its stacks.
+pub(super) async fn drill(control: &Control, request: StartDrill) -> ApiResult<()> {
+    let StartDrill { node: home } = request;
+    let plan = control.node.read(move |node| node.drill_plan(home)).await??;
+
+    let force = false;
+    let checks = plan
+        .stacks
+        .iter()
+        .map(|stack| check_move(control, stack, plan.to, force));
+    try_join_all(checks).await?;
+
+    control.execute(Command::StartDrill { node: home }).await
 }
 
 pub(super) async fn freeze(control: &Control, request: FreezePlacement) -> ApiResult<()> {

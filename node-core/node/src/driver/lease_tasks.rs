@@ -7,7 +7,11 @@
 //! `Epoch`. Each claim gets a task that acquires the lease and keeps renewing it. The task reports
 //! every renewal to the state machine, and also the loss of the lease.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use covey_cluster_logic::{
     cluster_state::{ApplyError, ApplyResponse, LeaseUpdate, NameCommandError, Voters},
@@ -76,6 +80,7 @@ const VOTERS_INTERVAL: Duration = Duration::from_millis(100);
 /// Reports the number of reachable voters to the node, until the node stops.
 pub(super) async fn watch_voters(base: Base) {
     let mut reported = Voters::default();
+    let mut reported_members = BTreeSet::new();
 
     while !base.inputs.is_closed() {
         let voters = base.consensus.group().map(|group| group.voters()).unwrap_or_default();
@@ -83,6 +88,17 @@ pub(super) async fn watch_voters(base: Base) {
             return;
         }
         reported = voters;
+
+        let members = base
+            .consensus
+            .group()
+            .map(|group| group.voting_members())
+            .unwrap_or_default();
+        if members != reported_members {
+            reported_members.clone_from(&members);
+            // A closed queue ends the loop.
+            let _ = base.inputs.send(Input::VotingMembers(members)).await;
+        }
 
         timer::pause_lazily(VOTERS_INTERVAL).await;
     }

@@ -31,8 +31,9 @@ impl TakeoverCache {
     /// at most 0.5 % of its time on this.
     const LIFETIME_PER_COST: u32 = 200;
 
-    /// Sets the `takeover` field of each agent's view, after recomputing the cache if it is stale.
-    pub(super) fn fill(&mut self, node: &Node, nodes: &[NodeView], agents: &mut [AgentView]) {
+    /// Sets the `verdict` of each node's view and the `takeover` of each agent's, after recomputing
+    /// the cache if it is stale.
+    pub(super) fn fill(&mut self, node: &Node, nodes: &mut [NodeView], agents: &mut [AgentView]) {
         let hash = hash_inputs(nodes, agents);
         let now = Instant::now();
 
@@ -46,6 +47,9 @@ impl TakeoverCache {
             self.validity = Some((hash, now + lifetime));
         }
 
+        for member in nodes {
+            member.verdict = self.forecast.verdicts.get(&member.id).cloned();
+        }
         for agent in agents {
             agent.takeover = self
                 .forecast
@@ -71,6 +75,10 @@ fn hash_inputs(nodes: &[NodeView], agents: &[AgentView]) -> u64 {
         discriminant(&node.state).hash(&mut hasher);
         node.scheduling.is_some().hash(&mut hasher);
         node.labels.hash(&mut hasher);
+        node.drill
+            .as_ref()
+            .map(|drill| discriminant(&drill.state))
+            .hash(&mut hasher);
     }
 
     for agent in agents {

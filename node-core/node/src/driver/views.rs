@@ -270,9 +270,9 @@ impl ViewPublisher {
         }
 
         let started_at = Instant::now();
-        let nodes = node.nodes();
+        let mut nodes = node.nodes();
         let mut agents = self.agents(node);
-        self.takeovers.fill(node, &nodes, &mut agents);
+        self.takeovers.fill(node, &mut nodes, &mut agents);
 
         let views = Arc::new(Views {
             status: self.status(node, &nodes, &agents),

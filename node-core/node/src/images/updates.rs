@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 use chrono::{DateTime, Timelike as _};
 use chrono_tz::Tz;
-use covey_node_logic::{Command, Node, node::SpecVersionState};
+use covey_node_logic::{Command, Input, Node, node::SpecVersionState};
 use covey_os::clock;
 use covey_runner::StartOccasion;
 use covey_types::{
@@ -85,8 +85,17 @@ fn unpinned(node: &Node, me: NodeId) -> Vec<(Name, Wall)> {
 pub(super) async fn update_at_night(base: Base, rpc: NodeRpc) {
     let mut attempts: BTreeMap<Name, Wall> = BTreeMap::new();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+    let mut was_night = None;
 
     while ticks.next().await {
+        // Stacks return to their home in the same hours.
+        let is_night = is_night(clock::wall(), local_zone());
+        if was_night.replace(is_night) != Some(is_night)
+            && base.inputs.send(Input::Night(is_night)).await.is_err()
+        {
+            return;
+        }
+
         let Ok(mut due) = base.requests.read(Node::automatic_updates).await else {
             return;
         };
@@ -96,7 +105,7 @@ pub(super) async fn update_at_night(base: Base, rpc: NodeRpc) {
         let Some((name, services)) = due.pop_first() else {
             continue;
         };
-        if !is_night(clock::wall(), local_zone()) {
+        if !is_night {
             continue;
         }
 

@@ -25,7 +25,8 @@ impl Host {
             return;
         };
 
-        if let Err(error) = preparation::prepare(project, self.inner.programs.node).await {
+        let node = self.inner.programs.node;
+        if let Err(error) = preparation::prepare(&project.part_on(node), node).await {
             tracing::debug!(agent = %spec.name, %error, "could not prepare the networks");
         }
     }
@@ -34,6 +35,13 @@ impl Host {
 /// Checks a requirement on this computer. Starts no program, and pulls no image.
 pub async fn check_requirement(requirement: &Requirement) -> RequirementCheck {
     preflight::check(requirement).await
+}
+
+/// Returns the names of the running containers that Covey does not manage; none without an engine.
+pub async fn foreign_containers() -> Vec<String> {
+    crate::runtime::container::published_ports::foreign_containers()
+        .await
+        .unwrap_or_default()
 }
 
 /// Returns the folder of the engine's images, containers and volumes; `None` without an engine.

@@ -149,11 +149,16 @@ impl Prober {
     }
 }
 
-/// Returns `true` if a service has ended on purpose, or one that serves at its ports has.
+/// Returns `true` if a service has stayed at home or ended on purpose, or if one that serves at its
+/// ports has ended so.
 fn is_halted(spec: &AgentSpec, name: &str, statuses: &BTreeMap<String, ServiceStatus>) -> bool {
     let Runtime::Project(project) = &spec.runtime else {
         return false;
     };
+
+    if project.home_services.contains(name) && !statuses.contains_key(name) {
+        return true;
+    }
 
     project.services.iter().any(|(other, service)| {
         match statuses.get(other).map(|status| status.phase) {

@@ -134,6 +134,10 @@ pub struct FolderState {
     /// `true` if the folder has [`OutsideEdits`] that still wait for a person's decision.
     #[serde(default)]
     pub has_edits: bool,
+    /// `true` if the folder was closed after a crash. Its last snapshot does not show that if
+    /// nothing had changed since the one before.
+    #[serde(default)]
+    pub has_crashed: bool,
 }
 
 impl FolderState {
@@ -145,6 +149,7 @@ impl FolderState {
             confirmation: Confirmation::Confirmed,
             amendment: Amendment::default(),
             has_edits: false,
+            has_crashed: false,
         }
     }
 
@@ -501,6 +506,9 @@ impl Catalog {
             self.add_empty(&folder, capture);
         }
 
+        if folder.is_open() || !keeps_version {
+            folder.has_crashed = capture.cause == SnapshotCause::Crashed && !folder.is_behind;
+        }
         folder.is_behind = false;
         if capture.cause != SnapshotCause::Running {
             // A change to a closed folder starts a new round, so that the new primary record

@@ -168,7 +168,8 @@ impl DataSnapshot {
     }
 
     /// Returns `true` if this side has more than incidental changes since it forked from `other`.
-    fn has_worked_beyond(&self, other: &Self) -> bool {
+    #[must_use]
+    pub fn has_worked_beyond(&self, other: &Self) -> bool {
         self.precedence
             .worked
             .is_some_and(|change| !other.version.may_contain(change))

@@ -10,6 +10,8 @@ mod compose_container;
 mod document;
 mod engine_option;
 mod engine_socket;
+mod home_services;
+mod image_roles;
 mod lease;
 mod mount;
 mod mount_class;
@@ -116,6 +118,10 @@ pub struct Project {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[ts(as = "Option<BTreeMap<String, ProjectNetwork>>", optional)]
     pub external_networks: BTreeMap<String, ProjectNetwork>,
+    /// Services that run only on the home computer. Elsewhere, the project starts without them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[ts(as = "Option<BTreeSet<String>>", optional)]
+    pub home_services: BTreeSet<String>,
 }
 
 impl Project {

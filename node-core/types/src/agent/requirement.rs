@@ -124,8 +124,17 @@ impl AgentSpec {
     }
 
     fn project_requirements(&self, project: &Project) -> Vec<Requirement> {
+        // What only the home services need must not exclude another computer.
+        let portable = project.portable_part();
         let mut requirements = project.mount_requirements();
-        for path in project.node_paths() {
+        if !project.home_services.is_empty() {
+            let needed = portable.mount_requirements();
+            requirements.retain(|it| {
+                needed.contains(it) || matches!(it, Requirement::Disk { only_on: Some(_), .. })
+            });
+        }
+
+        for path in portable.node_paths() {
             requirements.push(Requirement::Path(path.to_owned()));
         }
         for service in project.services.values() {

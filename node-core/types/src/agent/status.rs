@@ -77,6 +77,14 @@ impl AgentStatus {
         })
     }
 
+    /// Returns `true` if the instance runs, and neither a service nor a probe has a lasting fault.
+    #[must_use]
+    pub fn is_serving(&self) -> bool {
+        self.phase == AgentPhase::Running
+            && self.service_fault.is_none()
+            && self.probe_in(ProbeState::Down).is_none()
+    }
+
     /// Returns the oldest probe in the given state; `None` unless the instance is running.
     #[must_use]
     pub fn probe_in(&self, state: ProbeState) -> Option<&ProbeStatus> {

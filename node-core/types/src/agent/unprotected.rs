@@ -132,21 +132,37 @@ impl AgentSpec {
             return self.host_locations();
         };
 
+        let is_split = self.fails_over_in_part();
         project.places_without_snapshots(|mount| {
-            // A path without a stored class is `StaysHere` merely by default. It pins the agent
-            // only if the agent can write to it.
-            let is_classified = project.mounts.contains_key(mount.source);
-            project.mount_class(mount.source) == MountClass::StaysHere
-                && (is_classified || !mount.is_read_only)
+            project.is_pinning_mount(*mount)
+                && (!is_split || project.portable_mounts().any(|it| it.source == mount.source))
         })
     }
 
     /// Returns `true` if the agent runs only on its chosen computer.
     #[must_use]
     pub fn is_pinned(&self) -> bool {
+        let is_pinned_stack = self.compose_project().is_some_and(|project| {
+            // A proxy may share the socket with a tool that is a home service.
+            let is_needed = |socket| {
+                project.home_services.is_empty() || !project.portable_suit_any_engine(socket)
+            };
+            let cannot_split = !project.home_services.is_empty() && !self.fails_over_in_part();
+            cannot_split || project.own_engine_socket().is_some_and(is_needed)
+        });
+
         self.placement.strategy == PlacementStrategy::Pinned
+            || is_pinned_stack
             || !self.pinning_places().is_empty()
-            || self.compose_project().and_then(Project::own_engine_socket).is_some()
+    }
+
+    /// Lists what keeps the home services of a stack on their computer, like
+    /// [`Self::pinning_causes`].
+    #[must_use]
+    pub fn home_causes(&self) -> Option<String> {
+        let mut whole = self.clone();
+        whole.placement.strategy = PlacementStrategy::Pinned;
+        whole.pinning_causes()
     }
 
     /// Lists what keeps a stack on its computer, as in `/dev/ttyUSB0, the volume films`. Returns
@@ -156,7 +172,8 @@ impl AgentSpec {
         let project = self.compose_project()?;
 
         let mut causes = Vec::new();
-        if self.placement.strategy == PlacementStrategy::Pinned {
+        if self.placement.strategy == PlacementStrategy::Pinned || !project.home_services.is_empty()
+        {
             causes = project.computer_ties();
         }
         causes.extend(project.own_engine_socket().map(str::to_owned));
@@ -172,6 +189,16 @@ impl AgentSpec {
 }
 
 impl Project {
+    /// Returns `true` if a mount leads to files that only the home computer has.
+    #[must_use]
+    pub fn is_pinning_mount(&self, mount: Mount<'_>) -> bool {
+        // A path without a stored class is `StaysHere` merely by default. It pins the agent only if
+        // the agent can write to it.
+        let is_classified = self.mounts.contains_key(mount.source);
+        self.mount_class(mount.source) == MountClass::StaysHere
+            && (is_classified || !mount.is_read_only)
+    }
+
     /// Returns the path or engine volume that a service can write to through `mount`. Returns
     /// `None` for a read-only mount, a system path, or one of the project's own data volumes.
     #[must_use]

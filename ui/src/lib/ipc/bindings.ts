@@ -271,6 +271,16 @@ note: string | null,
 computers: Array<AddressComputerView>, };
 
 /**
+ * Adopts stacks one after another. A stack that fails, or that no longer matches its plan, stays
+ * under Compose and does not stop the rest. Continues even if the client disconnects.
+ */
+export type AdoptStacks = { 
+/**
+ * Plans from the preview, in its order.
+ */
+plans: Array<ImportPlan>, };
+
+/**
  * Name and labels of the container that ran a service before Covey adopted it from Compose.
  */
 export type AdoptedContainer = { 
@@ -308,6 +318,52 @@ written_files: { [key in string]: WrittenFiles },
  * Reasons why the adoption is not possible, as sentences that each name a remedy.
  */
 obstacles: Array<string>, };
+
+/**
+ * Part of an `AdoptionsPreview` for one stack.
+ */
+export type AdoptionPreview = { 
+/**
+ * Name of the project in Compose.
+ */
+stack: string, 
+/**
+ * `None` if its compose file could not be read.
+ */
+plan: ImportPlan | null, 
+/**
+ * Reasons why the stack cannot be adopted now; empty if it can.
+ */
+obstacles: Array<string>, 
+/**
+ * Variables for which the stack has no value.
+ */
+variables: Array<string>, 
+/**
+ * File that is missing or unreadable, and whose text can be supplied.
+ */
+unreadable: string | null, };
+
+/**
+ * Plan for the adoption of several stacks.
+ */
+export type AdoptionsPreview = { 
+/**
+ * Stacks in the order of their adoption.
+ */
+stacks: Array<AdoptionPreview>, 
+/**
+ * Notes of all stacks that can be adopted, each once.
+ */
+notes: ImportNotes, 
+/**
+ * How many of the computer's stacks could then fail over, as a sentence; `None` without stacks.
+ */
+outlook: string | null, 
+/**
+ * Stacks that could not, each with the reason as a phrase.
+ */
+without_failover: { [key in string]: string }, };
 
 /**
  * Availability of an agent. A service with replicas is up while any replica is.
@@ -648,9 +704,14 @@ health_note?: string,
 probes?: Array<string>, 
 /**
  * Node that would take over after the loss of the hosting node; `None` without a definite
- * one. `covey-node` fills this in from [`Node::takeovers`](super::Node::takeovers).
+ * one. `covey-node` fills this in from [`Node::forecast`](super::Node::forecast).
  */
 takeover?: TakeoverView, 
+/**
+ * Running stacks with which this one shares a network, a container or a folder. It then moves
+ * only with its whole group.
+ */
+tied_to?: Array<string>, 
 /**
  * Phase on the hosting node; `None` if no live node hosts the agent.
  */
@@ -2437,6 +2498,15 @@ export type ConfirmRestore = Record<symbol, never>;
 export type ConfirmationLevel = "read" | "t0" | "t1" | "t2" | "t3";
 
 /**
+ * Release of one stack, as a person has confirmed it.
+ */
+export type ConfirmedRelease = { name: string, 
+/**
+ * The `diffs` of its preview. The stack is not released if they have changed since.
+ */
+diffs: Array<FileDiff>, };
+
+/**
  * One of several concurrent writes.
  */
 export type ConflictView = { value: string, 
@@ -3173,6 +3243,24 @@ moved: number,
 failed: Array<MigrationFailure>, };
 
 /**
+ * Overall state of a drill.
+ */
+export type DrillState = "running" | "passed" | "failed";
+
+/**
+ * Latest drill of a computer's stacks.
+ */
+export type DrillView = { started: number, state: DrillState, 
+/**
+ * Progress or outcome, as a sentence.
+ */
+text: string, 
+/**
+ * Each stack with its result so far, as a phrase. Those that have failed come first.
+ */
+stacks: Array<[string, string]>, };
+
+/**
  * Changes the backup. Omitted fields keep their values.
  */
 export type EditBackup = { 
@@ -3701,7 +3789,24 @@ to: string | null,
 /**
  * Reasons why no node qualifies, as sentences.
  */
-waiting: Array<string>, };
+waiting: Array<string>, 
+/**
+ * `true` if the agent continues on a node that is drawn at random.
+ */
+is_random?: boolean, 
+/**
+ * Floating IP at which clients would reach the agent on the target; `None` without one.
+ */
+address?: string, 
+/**
+ * Maximum age of the changes that the takeover may lose, in seconds; `None` without data, and 0
+ * with synchronous replication.
+ */
+max_loss_s?: number, 
+/**
+ * Services of a stack that would wait for its home computer, while the others continue.
+ */
+without_services?: Array<string>, };
 
 /**
  * Reaction to a participant that is lost, silent, or gives an invalid response.
@@ -4911,6 +5016,10 @@ adoption?: Adoption,
  * The address in the stack's `ports`, if it is the only reason why the stack is pinned.
  */
 pinning_address?: string, 
+/**
+ * `true` if the stack is pinned only because a service needs something from its computer.
+ */
+is_pinned_by_default?: boolean, 
 /**
  * What a stack's file says about synchronous replication; `None` if it says nothing.
  */
@@ -6546,12 +6655,12 @@ program: string, };
 /**
  * Treatment of the source of a mount.
  */
-export type MountClass = "data" | "network_share" | "stays_here" | "system";
+export type MountClass = "data" | "network_share" | "stays_here" | "system" | "shared";
 
 /**
  * Why a mount got its class. The reason held at that time, and may no longer be true.
  */
-export type MountReason = "unexamined" | "chosen" | "own" | "share" | "too_large" | "too_many_files" | { "used_by": Array<string> } | "home_folder" | "whole_disk" | { "other_disk": string } | "covey_folder" | { "driver": string } | "system";
+export type MountReason = "unexamined" | "chosen" | "own" | "share" | "too_large" | "too_many_files" | { "used_by": Array<string> } | "home_folder" | "whole_disk" | { "other_disk": string } | "covey_folder" | { "driver": string } | "system" | "own_engine";
 
 /**
  * Stored class of a mount, with the location of its files on the home computer.
@@ -6576,7 +6685,11 @@ disk?: string,
 /**
  * Address of the files on a network share, such as `nas:/export/films`.
  */
-share?: string, };
+share?: string, 
+/**
+ * Location of the files in the data of their owner, for the class `Shared`.
+ */
+owner?: SharedFolder, };
 
 /**
  * Mount of a stack, with its protection.
@@ -6624,6 +6737,11 @@ export type MoveAgent = { name: string,
  * Preferred node while the node is up; `None` lets the cluster choose.
  */
 to: string | null, 
+/**
+ * `true` moves all stacks that have the same home computer as this one, except those that must
+ * stay there; default `false`. Without `to`, they move home.
+ */
+group?: boolean, 
 /**
  * `true` proceeds even if data would be lost or stranded; default `false`.
  */
@@ -7148,7 +7266,16 @@ person?: string,
 /**
  * Names of the people who open the computer's panel on a paired device, by device.
  */
-device_people?: { [key in string]: string }, };
+device_people?: { [key in string]: string }, 
+/**
+ * What would continue if this computer failed; `None` unless it is online and has agents.
+ * `covey-node` fills this in from [`Node::forecast`](super::Node::forecast).
+ */
+verdict?: VerdictView, 
+/**
+ * Progress or report of the latest drill of this computer's stacks.
+ */
+drill?: DrillView, };
 
 /**
  * Journal entry.
@@ -7700,7 +7827,11 @@ waiting: Array<string>,
 /**
  * Limits that synchronous replication would have; only in the preview of an agent with data.
  */
-sync_coverage?: SyncCoverage, };
+sync_coverage?: SyncCoverage, 
+/**
+ * What would become of the agent if its computer failed, as a sentence; `None` unless it runs.
+ */
+verdict?: string, };
 
 /**
  * Plans the import of a file, and starts nothing.
@@ -7990,6 +8121,27 @@ amount: Credits, };
 export type Precedence = "epoch" | "earlier" | "smaller_id";
 
 /**
+ * Plans the adoption of several Compose projects, and changes nothing.
+ */
+export type PreviewAdoptions = { 
+/**
+ * Names of the projects on this computer.
+ */
+stacks: Array<string>, 
+/**
+ * Values of variables. A stack gets only those for which its own files have no value.
+ */
+variables?: { [key in string]: string }, 
+/**
+ * Contents of the files that this computer cannot read, by absolute path.
+ */
+files?: { [key in string]: string }, 
+/**
+ * Class chosen for each source, in every stack that mounts it.
+ */
+mounts?: { [key in string]: MountClass }, };
+
+/**
  * Previews the placement of an agent, and starts nothing.
  */
 export type PreviewAgent = { spec: SpecDraft, 
@@ -8026,9 +8178,13 @@ export type PreviewMap = { command: string, inputs: Array<string>, pattern?: str
 export type PreviewRebalance = Record<symbol, never>;
 
 /**
- * Shows what releasing a stack would do, and changes nothing.
+ * Shows what releasing stacks would do and in which order, and changes nothing.
  */
-export type PreviewRelease = { names?: Array<string>, };
+export type PreviewRelease = { 
+/**
+ * Default: all stacks whose files are on this computer.
+ */
+names?: Array<string>, };
 
 /**
  * Computes the next planned times of a cron line.
@@ -8216,7 +8372,16 @@ document?: ProjectDocument,
  * Reaction to newer images. `None` keeps the previous version's policy; the default is to show
  * a notice.
  */
-updates?: UpdatePolicy, };
+updates?: UpdatePolicy, 
+/**
+ * Settings of the external bridge networks, by their name in the engine, as a plan has found
+ * them on the home computer. A computer that lacks such a network creates it from these.
+ */
+external_networks?: { [key in string]: ProjectNetwork }, 
+/**
+ * Services that run only on the home computer. Elsewhere, the project starts without them.
+ */
+home_services?: Array<string>, };
 
 /**
  * Origin of the compose text of a project, and the secrets that hold the text.
@@ -8413,7 +8578,15 @@ labels: { [key in string]: string }, privileges: ServicePrivileges, files?: Arra
  * Further settings, by their field in the API of Docker, such as `PidsLimit`. In their values,
  * `service:NAME` stands for the container of a service.
  */
-options?: Record<string, unknown>, };
+options?: Record<string, unknown>, 
+/**
+ * Commands that run in the container, in order, after each start.
+ */
+post_start?: Array<ServiceHook>, 
+/**
+ * Commands that run in the container, in order, before it gets the stop signal.
+ */
+pre_stop?: Array<ServiceHook>, };
 
 /**
  * Proposes an answer to a question; the first committed answer is final.
@@ -9036,19 +9209,20 @@ export type ReleaseReservation = {
  */
 reservation: number, };
 
-export type ReleaseStacks = { stacks: Array<ConfirmedRelease>, write_files: boolean, };
-
-export type ConfirmedRelease = { name: string, diffs: Array<FileDiff>, };
-
-export type StackOutcome = { name: string, error: string | null, };
-
-export type AdoptStacks = { plans: Array<ImportPlan>, };
-
-export type PreviewAdoptions = { stacks: Array<string>, variables?: { [key in string]: string }, files?: { [key in string]: string }, mounts?: { [key in string]: MountClass }, };
-
-export type AdoptionsPreview = { stacks: Array<AdoptionPreview>, notes: ImportNotes, };
-
-export type AdoptionPreview = { stack: string, plan: ImportPlan | null, obstacles: Array<string>, variables: Array<string>, unreadable: string | null, };
+/**
+ * Stops stacks one after another, and hands them back to Compose. A stack that fails does not stop
+ * the rest. Continues even if the client disconnects.
+ */
+export type ReleaseStacks = { 
+/**
+ * Stacks in the order of the preview.
+ */
+stacks: Array<ConfirmedRelease>, 
+/**
+ * `true` writes the compose text and variables that each stack last ran with back to their
+ * files.
+ */
+write_files: boolean, };
 
 /**
  * Step that a user can take to solve a problem.
@@ -9078,7 +9252,11 @@ snapshot_taken: number | null, };
 /**
  * Effect of a button: it opens a page of the panel, or runs a command of the control interface.
  */
-export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, } } | { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } };
+export type RemedyAction = { "command": "open", "arguments": { place: string, } } | { "command": "agent.restart", "arguments": { name: string, } } | { "command": "agent.resume", "arguments": { name: string, } } | { "command": "schedule.run", "arguments": { name: string, } } | { "command": "data.accept_loss", "arguments": { name: string, } } | { "command": "data.send", "arguments": { name: string, } } | { "command": "data.discard", "arguments": { name: string, id: string, } } | { "command": "task.cancel", "arguments": { tasks: Array<number>, } } | { "command": "coordination.quarantine", "arguments": Record<symbol, never> } | { "command": "agent.move", "arguments": { name: string, to: string, 
+/**
+ * `true` moves all stacks of its home computer.
+ */
+group?: boolean, } } | { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } };
 
 /**
  * Error with which an agent answered a call, as in JSON-RPC 2.0.
@@ -10134,6 +10312,27 @@ export type ServiceCondition = "started" | "healthy" | "completed";
 export type ServiceGpus = "all" | { "count": number } | { "ids": Array<string> };
 
 /**
+ * Command that runs in the container of a service. An empty value leaves that of the container.
+ */
+export type ServiceHook = { 
+/**
+ * Program and arguments.
+ */
+command: Array<string>, user: string | null, 
+/**
+ * Absolute path of the working folder.
+ */
+folder: string | null, 
+/**
+ * Variables in addition to those of the container.
+ */
+environment: { [key in string]: string }, 
+/**
+ * `true` for all capabilities.
+ */
+privileged: boolean, };
+
+/**
  * Image of one service.
  */
 export type ServiceImageView = { service: string, 
@@ -10845,6 +11044,19 @@ in_flight: number,
 tasks: number, };
 
 /**
+ * Folder or file within the data of a stack.
+ */
+export type SharedFolder = { 
+/**
+ * The stack that writes the files, and has them in its snapshots.
+ */
+stack: string, 
+/**
+ * Relative path in the data folder of that stack.
+ */
+data_path: string, };
+
+/**
  * Field of the recovery sheet. Debug output omits the value.
  */
 export type SheetField = { 
@@ -11087,6 +11299,15 @@ export type StackFile = {
 name: string, text: string, };
 
 /**
+ * Outcome of the adoption or the release of one stack.
+ */
+export type StackOutcome = { name: string, 
+/**
+ * Description of the failure and of the state of the stack; `None` after a success.
+ */
+error: string | null, };
+
+/**
  * Progress of an adoption or a release.
  */
 export type StackProgress = { name: string, step: StackStep, 
@@ -11197,6 +11418,16 @@ export type StartBackup = Record<symbol, never>;
  * Starts the demo unless it is running. A demo that this command starts ends with this node.
  */
 export type StartDemo = Record<symbol, never>;
+
+/**
+ * Moves the stacks of a computer to their standby and back. The `drill` of the computer's view
+ * shows the progress, and then the report.
+ */
+export type StartDrill = { 
+/**
+ * Home computer of the stacks.
+ */
+node: string, };
 
 /**
  * Applies a plan: compares it with the cluster, and makes the resulting changes in order. Stops at
@@ -11488,6 +11719,11 @@ headline: string,
  * State of the computers and of the data, in whole sentences.
  */
 summary: string, 
+/**
+ * What would continue if the computer with the most agents failed; `None` without a second
+ * computer or without agents. `covey-node` fills this in from [`Node::forecast`](super::Node::forecast).
+ */
+verdict?: VerdictView, 
 /**
  * Open problems and notices, most severe first. Consequences are inside their causes.
  */
@@ -12226,8 +12462,8 @@ export type UpdateMode = "off" | "notify" | "automatic";
  */
 export type UpdatePolicy = { mode: UpdateMode, 
 /**
- * Paths, volumes and excluded files that an automatic update may change, although no rollback
- * restores them.
+ * Paths, volumes, excluded files and other stacks that an automatic update may change,
+ * although no rollback restores them.
  */
 without_rollback: Array<string>, };
 
@@ -12348,6 +12584,27 @@ history: Array<WrittenView>, };
  * Verdict of a check, in increasing severity.
  */
 export type Verdict = "unknown" | "ok" | "warn" | "fail";
+
+/**
+ * Answer to "what happens if this computer fails now?", in one line.
+ */
+export type VerdictView = { node: string, 
+/**
+ * Sentence such as "If kitchen fails, 22 of 27 agents continue."
+ */
+text: string, 
+/**
+ * `true` if all agents of the computer continue.
+ */
+is_complete: boolean, 
+/**
+ * Other things that stop with the computer, as sentences.
+ */
+also_stops?: Array<string>, 
+/**
+ * What a drill would do and stop, in whole sentences; `None` if no stack could take part.
+ */
+drill_warning?: string, };
 
 /**
  * Waits at a barrier until all parties have arrived.
@@ -12770,6 +13027,7 @@ export type Commands = {
   "succession.accept": { args: AcceptSuccessor; reply: null };
   "node.links": { args: ListLinks; reply: Array<NodeLinks> };
   "node.what_if": { args: WhatIfLost; reply: Array<FailoverTargetView> };
+  "node.drill": { args: StartDrill; reply: null };
   "node.log": { args: ReadNodeLog; reply: Array<string> };
   "node.rename": { args: RenameNode; reply: null };
   "node.label": { args: LabelNode; reply: null };
@@ -13105,6 +13363,7 @@ export const COMMANDS = [
   {"description":"Make this computer an admin after all admins are lost, or confirm another one.","keywords":["last admin","take over","recover","successor","stolen"],"name":"succession.accept","role":"observer","tier":"t2","title":"Replace a lost admin"},
   {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"read","title":"List links"},
   {"description":"List the new computer of each agent if this computer were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"read","title":"Preview the loss of a computer"},
+  {"description":"Move its stacks to another computer, check them there, and move them back.","keywords":["drill","failover","test","rehearse"],"name":"node.drill","role":"operator","tier":"t1","title":"Test the failover of a computer"},
   {"description":"Read or search the newest log lines of a computer.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"operator","tier":"read","title":"Read a computer's log"},
   {"description":"Change the name of this computer.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this computer"},
   {"description":"Replace the labels of this computer, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this computer"},
@@ -13280,8 +13539,8 @@ export const COMMANDS = [
   {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"operator","tier":"t0","title":"Cancel an adoption"},
   {"description":"Plan the adoption of several stacks of Docker Compose, and their order.","keywords":["docker","compose","all"],"name":"stack.preview_adoptions","role":"operator","tier":"read","title":"Preview adoptions"},
   {"description":"Take over several stacks of Docker Compose with their data, one after another.","keywords":["docker","compose","all"],"name":"stack.adopt","role":"operator","tier":"t1","title":"Adopt stacks"},
-  {"description":"List the files that the release of a stack would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
-  {"description":"Stop a stack, and leave its data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release a stack"},
+  {"description":"List the files that the release of stacks would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
+  {"description":"Stop stacks, and leave their data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release stacks"},
   {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},
   {"description":"Choose whether a folder or volume gets snapshots, and follows its stack.","keywords":["bind","volume","share","failover"],"name":"data.set_mount","role":"operator","tier":"t1","title":"Change the class of a mount"},
   {"description":"List the DNS providers through which Covey can get a certificate.","keywords":["acme","cloudflare","domain"],"name":"domain.providers","role":"observer","tier":"read","title":"List DNS providers"},
@@ -13323,4 +13582,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: 21f31df8c4ea5a4a
+// Checksum of this file and its sources: 6de8edf806f0e2be

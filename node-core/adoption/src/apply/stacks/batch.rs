@@ -11,8 +11,11 @@ use covey_import::{
     ImportedAgent, StackOrder,
 };
 use covey_node::{NodeHandle, control::Control};
-use covey_node_logic::Node;
-use covey_types::{Name, NodeId, agent::MountClass};
+use covey_node_logic::{Node, supervision::FailoverGroups};
+use covey_types::{
+    Name, NodeId,
+    agent::{AgentSpec, MountClass},
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -43,6 +46,10 @@ pub struct AdoptionsPreview {
     pub stacks: Vec<AdoptionPreview>,
     /// Notes of all stacks that can be adopted, each once.
     pub notes: ImportNotes,
+    /// How many of the computer's stacks could then fail over, as a sentence; `None` without stacks.
+    pub outlook: Option<String>,
+    /// Stacks that could not, each with the reason as a phrase.
+    pub without_failover: BTreeMap<Name, String>,
 }
 
 /// Part of an `AdoptionsPreview` for one stack.
@@ -107,7 +114,42 @@ pub(crate) async fn preview_adoptions(
         }
     }
 
-    AdoptionsPreview { stacks, notes }
+    let (outlook, without_failover) = outlook(node, &earlier).await.unzip();
+    AdoptionsPreview {
+        stacks,
+        notes,
+        outlook,
+        without_failover: without_failover.unwrap_or_default(),
+    }
+}
+
+/// Returns the verdict about this computer's stacks once the `planned` ones are among them: a
+/// sentence, and the stacks that would be down.
+async fn outlook(
+    node: &NodeHandle,
+    planned: &[ImportedAgent],
+) -> Option<(String, BTreeMap<Name, String>)> {
+    let stored = node.read(|node| Vec::from_iter(node.specs().cloned())).await.ok()?;
+
+    let mut specs: Vec<&AgentSpec> = planned.iter().map(|agent| &agent.spec).collect();
+    for spec in &stored {
+        let is_local = spec.compose_project().is_some_and(|it| it.home == Some(node.id()));
+        if is_local && planned.iter().all(|agent| agent.spec.name != spec.name) {
+            specs.push(spec);
+        }
+    }
+    if planned.is_empty() {
+        return None;
+    }
+
+    let down = FailoverGroups::outlook(&specs);
+    let text = format!(
+        "If this computer fails, {} of its {} stacks can continue on a second computer that has \
+         room for them.",
+        specs.len().saturating_sub(down.len()),
+        specs.len()
+    );
+    Some((text, down))
 }
 
 /// Reads the compose files of a project.

@@ -71,6 +71,8 @@ impl Node {
             load: MachineLoad::default(),
             sensors: SensorReadings::default(),
             disk: DiskState::Healthy,
+            outside_servers: Vec::new(),
+            voting_members: BTreeSet::new(),
             load_due: now.at,
             addresses: Vec::new(),
             lobby: Vec::new(),

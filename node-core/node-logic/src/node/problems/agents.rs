@@ -14,6 +14,7 @@ use covey_types::{
 use crate::{
     node::{
         Node,
+        headline::list_or_count,
         health::{crash_state, has_failed_check, service_fault},
         requirements::{failed_move_problem, no_failover_problem},
     },
@@ -68,7 +69,35 @@ impl Node {
         }
         service_problem(&desired.name, status)
             .or_else(failed_probe)
+            .or_else(|| self.missing_services_problem(desired, host))
             .or_else(|| no_failover_problem(desired, host, inputs))
+    }
+
+    /// Returns the problem of a stack that runs on `host` without its home services.
+    fn missing_services_problem(
+        &self,
+        desired: &DesiredState<'_>,
+        host: NodeId,
+    ) -> Option<ProblemView> {
+        let services = desired.spec.services_missing_on(host);
+        if services.is_empty() {
+            return None;
+        }
+        let name = &desired.name;
+        let home = desired.spec.compose_project()?.home?;
+        let computer = self.computer_name(home);
+
+        let text = format!("{name} runs without {}", list_or_count(&services, "services"));
+        let detail = format!(
+            "Only {computer} has {}. The whole stack runs again when it is back there.",
+            desired.spec.home_causes()?
+        );
+        let problem = placement_problem(name, text).detail(detail).waiting_for(home);
+        Some(if self.membership.is_present(home) {
+            problem.remedy(Remedy::move_group_back(name, home, &computer))
+        } else {
+            problem
+        })
     }
 
     /// Returns the problem of an agent without a node; `None` if the agent will start without
@@ -87,6 +116,9 @@ impl Node {
         let assume_caught_up = true;
         let reasons = inputs.waiting_reasons(desired, assume_caught_up);
         for reason in &reasons {
+            if let HoldReason::OtherSide(partner) = reason {
+                return Some(other_side_problem(name, partner));
+            }
             if let Some(problem) = self.dependency_problem(name, reason, inputs) {
                 return Some(problem);
             }
@@ -172,6 +204,18 @@ impl Node {
             .find(|node| self.membership.is_present(node.id) && node.scheduling.is_some())?;
         Some(Remedy::uncordon(node.id, &node.name))
     }
+}
+
+/// Returns the problem of two stacks whose data comes from different sides of a partition.
+fn other_side_problem(name: &Name, partner: &Name) -> ProblemView {
+    let text = format!("{name} waits for your decision: its data may not fit that of {partner}");
+    let detail = "While your network was split, both stacks ran on two computers, and they would now \
+         continue with the data of different ones. Restore the other version of one stack. To \
+         continue as it is, discard that version instead. Both stacks then start.";
+
+    ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text)
+        .detail(detail)
+        .remedy(Remedy::view_conflicts(name))
 }
 
 fn placement_problem(name: &Name, text: String) -> ProblemView {

@@ -175,14 +175,25 @@ impl Node {
             Operation::Pin(name, to) => self
                 .local_files(&nodes, |agent, home| self.is_instance_of(agent, name) && home != *to),
             Operation::Retire(node) => {
-                let mut stakes = self.data_lost_with(*node, &nodes);
-                stakes.extend(self.local_files(&nodes, |_, home| home == *node));
+                let mut stakes = self.stakes_of_loss(*node, &nodes);
+                stakes.extend(self.home_services_of(*node));
                 stakes
             }
             Operation::Leave if nodes.len() <= 1 => Vec::new(),
             Operation::Leave => self.stakes_of_leaving(&nodes),
             Operation::Stop => self.stakes_of_stopping(&nodes),
         }
+    }
+
+    /// Returns the agents that could not continue without `node`, because it has their only data.
+    pub(in crate::node) fn stakes_of_loss(
+        &self,
+        node: NodeId,
+        nodes: &[NodeView],
+    ) -> Vec<DataAtStake> {
+        let mut stakes = self.data_lost_with(node, nodes);
+        stakes.extend(self.local_files(nodes, |_, home| home == node));
+        stakes
     }
 
     /// Returns `true` if `agent` is the agent `name`, or one of its replicas.

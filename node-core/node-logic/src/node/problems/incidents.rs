@@ -189,7 +189,9 @@ impl Node {
     fn follows_return(&self, returned: NodeId, cause: &ProblemView, problem: &ProblemView) -> bool {
         let is_leftover = problem.is_notice() && problem.waits_for == Some(returned);
         if !self.is_settling(cause) {
-            return is_leftover && problem.kind == ProblemKind::DataConflict;
+            let awaits_return =
+                problem.kind == ProblemKind::OriginalsDiffer && cause.next.is_some();
+            return is_leftover && (awaits_return || problem.kind == ProblemKind::DataConflict);
         }
 
         let is_catching_up = problem.kind == ProblemKind::DataUnprotected

@@ -16,7 +16,7 @@ use crate::{
     membership::Loss,
     migration::RETURN_DELAY,
     node::{Node, NodeView, headline::list_or_count},
-    problems::{ProblemKey, ProblemKind, ProblemView},
+    problems::{ProblemKey, ProblemKind, ProblemView, Remedy},
     records::AlertState,
     supervision::{
         DecisionInputs, DesiredState, HoldReason, TargetChoice, desired_state, freeze_of,
@@ -47,6 +47,8 @@ struct Fates<'a> {
     starting: Vec<&'a str>,
     /// Agents that cannot run until the member returns or a person steps in.
     stranded: Vec<&'a str>,
+    /// `true` if the stacks among them will return at night, rather than soon.
+    returns_at_night: bool,
 }
 
 impl Node {
@@ -100,15 +102,17 @@ impl Node {
     /// next step if the outage is long past, or did not touch any agent.
     pub(super) fn return_notice(&self, node: &NodeView) -> Option<ProblemView> {
         let key = ProblemKey { rule: AlertRule::NodeLost, subject: Subject::Node(node.id) };
-        let alert = key
-            .alert(&self.gossip)
-            .filter(|_| self.membership.is_present(node.id))?;
+        let alert = key.alert(&self.gossip);
+        let waits_for_night = self.supervision.returns_at_night(node.id, self.local_view());
+        if !self.membership.is_present(node.id) || (alert.is_none() && !waits_for_night) {
+            return None;
+        }
 
         let text = format!("{} is back", node.name);
         let mut notice = ProblemView::new(ProblemKind::NodeDown, key.subject, text).quiet();
-        if let AlertState::Ended { at, .. } = alert.state {
-            notice.since = Some(at);
-            if self.now.wall.since(at) >= OUTCOME_TIME {
+        if let Some(AlertState::Ended { at, .. }) = alert.map(|alert| &alert.state) {
+            notice.since = Some(*at);
+            if self.now.wall.since(*at) >= OUTCOME_TIME && !waits_for_night {
                 return Some(notice);
             }
         }
@@ -121,7 +125,8 @@ impl Node {
             let Some(desired) = desired_state(&self.gossip, &name) else {
                 continue;
             };
-            if !desired.intent.run || desired.intent.pin != Some(node.id) {
+            let belongs_on = desired.intent.pin.or(inputs.groups().shared_home(&name));
+            if !desired.intent.run || belongs_on != Some(node.id) {
                 continue;
             }
 
@@ -140,6 +145,18 @@ impl Node {
         }
 
         let names = list_or_count(&Vec::from_iter(returning.iter().map(Name::as_str)), "agents");
+        let stack = returning
+            .iter()
+            .find(|it| inputs.groups().home_of(it) == Some(node.id));
+        if let Some(stack) = stack.filter(|_| waits_for_night) {
+            let text = format!(
+                "To disturb nobody, Covey moves your stacks back to {} at about 3 at night",
+                node.name
+            );
+            let remedy = Remedy::move_group_back(stack, node.id, &node.name);
+            return Some(notice.next(text, None).remedy(remedy));
+        }
+
         let text = format!("With a short interruption, Covey moves {names} back to {}", node.name);
         let due = node.since + RETURN_DELAY;
         Some(notice.next(text, (due > self.now.wall).then_some(due)))
@@ -198,7 +215,8 @@ impl Node {
             .filter_map(|problem| problem.subject.agent())
             .collect();
 
-        let mut fates = Fates::default();
+        let returns_at_night = self.supervision.returns_at_night(lost, self.local_view());
+        let mut fates = Fates { returns_at_night, ..Fates::default() };
         for name in self.agents_affected_by(lost, problems) {
             let Some(desired) = desired_state(&self.gossip, name) else {
                 continue;
@@ -307,6 +325,8 @@ impl Fates<'_> {
             format!("Covey tries to start {names} on another computer")
         } else if let Some(names) = list(&self.stranded) {
             format!("Covey waits for {lost} to run {names}")
+        } else if self.returns_at_night {
+            format!("Covey moves {} back in the night after {lost} returns", list(&self.displaced)?)
         } else {
             let minutes = RETURN_DELAY.as_secs() / 60;
             format!(

@@ -140,6 +140,27 @@ impl Node {
         self.membership.is_present(node) && unmet_of(&self.gossip, node).is_some()
     }
 
+    /// Warns about the stacks whose home services would never run again without `home`.
+    pub(super) fn home_services_of(&self, home: NodeId) -> Vec<DataAtStake> {
+        let mut stakes = Vec::new();
+        for spec in self.specs().filter(|spec| spec.fails_over_in_part()) {
+            if spec
+                .compose_project()
+                .is_some_and(|project| project.home == Some(home))
+                && let Some(causes) = spec.home_causes()
+            {
+                let text = format!(
+                    "Some services of {} need {causes} on {}, and Covey doesn't move that",
+                    spec.name,
+                    self.computer_name(home)
+                );
+                stakes.push(DataAtStake { agent: spec.name.clone(), text, is_lasting: true });
+            }
+        }
+
+        stakes
+    }
+
     /// Warns about agents that depend on files which exist only on their chosen node. `is_affected`
     /// gets each agent and its node, and selects those that the planned operation would separate.
     pub(super) fn local_files(

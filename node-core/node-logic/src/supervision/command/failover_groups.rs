@@ -8,7 +8,7 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use super::{NamedTarget, write_move};
+use super::{NamedTarget, write_intent, write_move};
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
@@ -48,19 +48,21 @@ impl Supervision {
             });
         }
 
+        self.move_stacks(actor, stacks, node, view, out)
+    }
+
+    /// Pins all `stacks` to `node`, or none of them, regardless of their ties.
+    pub(crate) fn move_stacks(
+        &self,
+        actor: NodeId,
+        stacks: Vec<Name>,
+        node: NodeId,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
         let mut moves = Vec::new();
         for stack in stacks {
-            let Some(intent) = intent_of(view.gossip, &stack) else {
-                continue;
-            };
-
-            // A stack that is in place already must not be restarted.
-            let is_there = self.host_of(&stack, view).is_some_and(|(host, _)| host == node);
-            let mut moved = self.pin(&stack, Some(node), view)?;
-            if is_there {
-                moved.intent.serial = intent.serial;
-                moved.intent.moves = intent.moves;
-            }
+            let moved = self.pin_stack(&stack, node, view)?;
             moves.push((stack, moved));
         }
 
@@ -68,6 +70,39 @@ impl Supervision {
             write_move(actor, stack, &moved, out);
         }
         Ok(())
+    }
+
+    /// Pins a stack to its `home` for good. Unlike a move, this has no trial that could undo it.
+    pub(crate) fn send_home(
+        &self,
+        name: &Name,
+        home: NodeId,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        let mut moved = self.pin_stack(name, home, view)?;
+        moved.intent.moved_from = None;
+
+        write_intent(name.clone(), moved.intent, out);
+        Ok(())
+    }
+
+    /// Like [`Self::pin`], but never restarts a stack that is on `node` already.
+    fn pin_stack(
+        &self,
+        name: &Name,
+        node: NodeId,
+        view: LocalView<'_>,
+    ) -> Result<NamedTarget, CommandError> {
+        let mut moved = self.pin(name, Some(node), view)?;
+        if let Some(intent) = intent_of(view.gossip, name)
+            && self.host_of(name, view).is_some_and(|(host, _)| host == node)
+        {
+            moved.intent.serial = intent.serial;
+            moved.intent.moves = intent.moves;
+        }
+
+        Ok(moved)
     }
 
     /// Refuses a new pin in a start or an edit, if the ties of the stack would overrule it. Its home

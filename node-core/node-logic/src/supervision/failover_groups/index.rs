@@ -7,20 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentSpec, MountClass, Project, Requirement, ServiceNetwork, SharedFolder, path_within,
+        AgentSpec, MountClass, NamedHosts, Project, ProjectService, Requirement, ServiceNetwork,
+        SharedFolder, path_within,
     },
     ids::{Name, NodeId},
 };
 
 use crate::{gossip::GossipState, supervision::intent_of};
-
-/// Parts of the names of images that are reverse proxies or tunnels.
-const PROXY_IMAGES: [&str; 7] =
-    ["caddy", "cloudflared", "haproxy", "nginx-proxy", "npmplus", "swag", "traefik"];
-/// Parts of the names of images that are DNS servers.
-const DNS_IMAGES: [&str; 6] = ["adguard", "blocky", "dns-server", "dnsmasq", "pihole", "unbound"];
-/// Parts of the names of images that are databases.
-const DATABASE_IMAGES: [&str; 6] = ["mariadb", "mongo", "mysql", "postgres", "redis", "valkey"];
 
 /// Stacks by their home computer, with their ties.
 #[derive(Clone, Debug, Default)]
@@ -37,13 +30,20 @@ pub(super) struct Member {
     pub(super) is_pinned: bool,
     pub(super) requirements: Vec<Requirement>,
     pub(super) importance: Importance,
-    /// `true` if a service has the image of a database.
-    has_database: bool,
+    /// `true` if the stack must not run on both sides of a partition, and another node may run it.
+    pub(super) runs_once: bool,
+    /// Hosts of the stack, if a service has the image of a database.
+    database_hosts: Option<NamedHosts>,
+    /// Hosts that its settings name, apart from those in secrets.
+    named_hosts: NamedHosts,
+    has_secret_address: bool,
     entry: Entry,
     /// Names of the networks that the services are in.
     networks: BTreeSet<String>,
     /// Names of the stack's own containers.
     containers: BTreeSet<String>,
+    /// Names of those containers that run only at home.
+    home_containers: BTreeSet<String>,
     /// Names of the containers of other stacks that the services join.
     joined: BTreeSet<String>,
     /// Data that the stack writes: its path or volume at home, and its path in the data folder.
@@ -52,9 +52,10 @@ pub(super) struct Member {
     foreign: Vec<ForeignMount>,
 }
 
-/// Rank of a stack on a standby that is too small for all; the first ones are needed by the rest.
+/// Rank of a stack in a takeover. The first ones are needed by the rest, so they start first, and get
+/// the memory of a standby that is too small for all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Importance {
+pub(crate) enum Importance {
     Dns,
     Proxy,
     Database,
@@ -86,6 +87,9 @@ pub(super) struct Tie {
     pub(super) kind: TieKind,
     /// The shared thing as a phrase, such as "the network proxy".
     pub(super) part: String,
+    /// `true` if the data of the two stacks must fit together: one uses a folder or the database of
+    /// the other.
+    shares_data: bool,
 }
 
 /// Kind of a tie, as seen from its first stack.
@@ -164,6 +168,18 @@ impl FailoverGroups {
             .filter(|home| self.group_of(*home).nth(1).is_some())
     }
 
+    /// Returns the rank of a stack; other agents rank like applications.
+    pub(crate) fn importance(&self, name: &Name) -> Importance {
+        self.members
+            .get(name)
+            .map_or(Importance::Application, |member| member.importance)
+    }
+
+    /// Returns `true` if a stack must not run on both sides of a partition.
+    pub(crate) fn runs_once(&self, name: &Name) -> bool {
+        self.members.get(name).is_some_and(|member| member.runs_once)
+    }
+
     pub(super) fn member(&self, name: &Name) -> Option<&Member> {
         self.members.get(name)
     }
@@ -224,7 +240,18 @@ impl FailoverGroups {
         self.ties_of(name)
             .filter(|(_, tie)| tie.kind == TieKind::Network)
             .map(|(other, _)| other)
-            .filter(|other| self.members.get(*other).is_some_and(|member| member.has_database))
+            .filter(|other| {
+                self.members
+                    .get(*other)
+                    .is_some_and(|member| member.database_hosts.is_some())
+            })
+    }
+
+    /// Iterates over the stacks with which `name` shares a folder or a database.
+    pub(crate) fn data_partners(&self, name: &Name) -> impl Iterator<Item = &Name> {
+        self.ties_of(name)
+            .filter(|(_, tie)| tie.shares_data)
+            .map(|(other, _)| other)
     }
 
     /// Returns the containers that a stack joins, and that another stack brings along.
@@ -265,9 +292,13 @@ impl FailoverGroups {
         }
 
         dependents.push(name);
-        let is_movable = self
-            .providers_of(name)
-            .all(|(other, _)| self.is_movable_after(other, dependents));
+        let is_movable = self.providers_of(name).all(|(other, _)| {
+            let takes_containers_along = self
+                .members
+                .get(other)
+                .is_some_and(|provider| provider.home_containers.is_disjoint(&member.joined));
+            takes_containers_along && self.is_movable_after(other, dependents)
+        });
         dependents.pop();
         is_movable
     }
@@ -326,24 +357,28 @@ impl Member {
         let project = spec.compose_project()?;
         let no_prefix = "";
         let services = || project.services.values();
+        let container_of = |service: &String| project.container_name(no_prefix, service);
+        let no_secrets = |_: &_| None;
 
         let mut member = Self {
             home: project.home?,
             is_pinned: spec.is_pinned(),
             requirements: spec.requirements(),
             importance: Importance::of(project),
-            has_database: services().any(|service| service.has_image_like(&DATABASE_IMAGES)),
+            runs_once: !spec.is_pinned() && project.single_use_resource().is_some(),
+            database_hosts: services()
+                .any(ProjectService::is_database)
+                .then(|| project.own_hosts()),
+            named_hosts: project.named_hosts(no_secrets),
+            has_secret_address: project.has_secret_address(),
             entry: Entry::of(project),
             networks: project
                 .used_networks()
                 .keys()
                 .map(|key| project.network_name(no_prefix, key))
                 .collect(),
-            containers: project
-                .services
-                .keys()
-                .map(|service| project.container_name(no_prefix, service))
-                .collect(),
+            containers: project.services.keys().map(container_of).collect(),
+            home_containers: project.home_services.iter().map(container_of).collect(),
             joined: services()
                 .flat_map(|it| it.joined_containers())
                 .map(str::to_owned)
@@ -390,26 +425,40 @@ impl Member {
         if let Some(tie) = self.need_of(other) {
             return Some(tie);
         }
-        if let Some(Tie { part, .. }) = other.need_of(self) {
-            return Some(Tie { kind: TieKind::Provides, part });
+        if let Some(tie) = other.need_of(self) {
+            return Some(Tie { kind: TieKind::Provides, ..tie });
         }
         if let Some(network) = self.networks.intersection(&other.networks).next() {
-            return Some(Tie { kind: TieKind::Network, part: format!("the network {network}") });
+            let part = format!("the network {network}");
+            let shares_data = self.uses_database_of(other) || other.uses_database_of(self);
+            return Some(Tie { kind: TieKind::Network, part, shares_data });
         }
 
         let folder = self.enclosed_data(other)?;
-        Some(Tie { kind: TieKind::Encloses, part: folder.to_owned() })
+        Some(Tie { kind: TieKind::Encloses, part: folder.to_owned(), shares_data: false })
+    }
+
+    /// Returns `true` if this stack probably keeps its rows in `other`, with which it shares a
+    /// network. All nodes must agree on that, so an address in a secret is not read.
+    pub(super) fn uses_database_of(&self, other: &Self) -> bool {
+        let Some(hosts) = &other.database_hosts else {
+            return false;
+        };
+        let serves_only_others = other.importance == Importance::Database;
+        self.named_hosts.meets(hosts) || (self.has_secret_address && serves_only_others)
     }
 
     fn need_of(&self, other: &Self) -> Option<Tie> {
         // A folder comes first, because it is the tie that could split data.
         let mut mounts = self.foreign.iter();
         if let Some(mount) = mounts.find(|it| !other.data_paths_of(&it.location).is_empty()) {
-            return Some(Tie { kind: TieKind::UsesFolder, part: mount.location.clone() });
+            let part = mount.location.clone();
+            return Some(Tie { kind: TieKind::UsesFolder, part, shares_data: true });
         }
 
         let container = self.joined.intersection(&other.containers).next()?;
-        Some(Tie { kind: TieKind::JoinsContainer, part: format!("the container {container}") })
+        let part = format!("the container {container}");
+        Some(Tie { kind: TieKind::JoinsContainer, part, shares_data: false })
     }
 
     /// Returns data of `other` that lies within a mount of this stack.
@@ -437,12 +486,12 @@ impl Member {
 
 impl Importance {
     fn of(project: &Project) -> Self {
-        let services = || project.services.values();
-        if services().any(|service| service.has_image_like(&DNS_IMAGES)) {
+        let services = || project.portable_services().map(|(_, service)| service);
+        if services().any(ProjectService::is_dns_server) {
             Self::Dns
         } else if Entry::of(project) == Entry::Proxy {
             Self::Proxy
-        } else if services().all(|service| service.has_image_like(&DATABASE_IMAGES)) {
+        } else if services().all(ProjectService::is_database) {
             Self::Database
         } else {
             Self::Application
@@ -452,8 +501,8 @@ impl Importance {
 
 impl Entry {
     fn of(project: &Project) -> Self {
-        let services = || project.services.values();
-        if services().any(|service| service.has_image_like(&PROXY_IMAGES)) {
+        let services = || project.portable_services().map(|(_, service)| service);
+        if services().any(ProjectService::is_proxy) {
             return Self::Proxy;
         }
 
@@ -463,6 +512,6 @@ impl Entry {
     }
 }
 
-fn should_run(gossip: &GossipState, name: &Name) -> bool {
+pub(super) fn should_run(gossip: &GossipState, name: &Name) -> bool {
     intent_of(gossip, name).is_some_and(|intent| intent.run)
 }

@@ -173,7 +173,8 @@ impl DecisionInputs<'_> {
             return false;
         };
         let lineage = Lineage::of(name, self.view);
-        if !lineage.are_originals_outdated() || desired.intent.pin != Some(home) {
+        let belongs_at_home = desired.intent.pin == Some(home) && self.keeps_agents(home);
+        if !lineage.are_originals_outdated() || !belongs_at_home {
             return false;
         }
 

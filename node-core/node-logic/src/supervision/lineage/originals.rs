@@ -58,7 +58,8 @@ impl<'a> Lineage<'a> {
         let conflict = self.conflicts().find(|tip| tip.version == folder.version)?;
         // A crash during a commit may leave nothing for a later snapshot to record.
         let is_last_commit = conflict.is_commit && conflict.is_unacknowledged_beyond(self.head?);
-        let is_crash_only = (conflict.cause == SnapshotCause::Crashed || is_last_commit)
+        let has_crashed = conflict.cause == SnapshotCause::Crashed || folder.has_crashed;
+        let is_crash_only = (has_crashed || is_last_commit)
             && conflict.version.work_beyond(&self.head?.version) <= MAX_CRASH_WORK_S;
 
         // A failed update or a rollback also leaves a conflict, but on purpose and without the

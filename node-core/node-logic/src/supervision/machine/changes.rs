@@ -121,8 +121,9 @@ impl Supervision {
             NodeRecordKey::Summary => self.on_summary(origin, view),
             NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
                 self.dirty.insert(name.clone());
-                self.dirty
-                    .extend(self.relations.failover_groups.dependents_of(name).cloned());
+                let groups = &self.relations.failover_groups;
+                self.dirty.extend(groups.dependents_of(name).cloned());
+                self.dirty.extend(groups.data_partners(name).cloned());
             }
             NodeRecordKey::Unmet => self.dirty.append(&mut self.waiting),
             NodeRecordKey::Spare(name) => self.spares.on_record(origin, name, view, out),

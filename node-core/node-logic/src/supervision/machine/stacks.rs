@@ -5,12 +5,16 @@
 //! A stack that no other computer could run has an unlimited lease. This file chooses the leases,
 //! detaches from stacks at a shutdown, and attaches to them at the next start.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_types::{
     agent::{AgentPhase, LeaseTimes, StackLease},
     event::PlacementReason,
-    ids::{Epoch, Name},
+    ids::{Epoch, Name, NodeId},
+    time::Now,
 };
 
 use super::instances::publish_status;
@@ -19,7 +23,7 @@ use crate::{
     outbox::Outbox,
     supervision::{
         HostedAgent, Lineage, LocalView, MigrationStage, Supervision, TargetChoice, desired_state,
-        stopped_services,
+        failover_groups::Importance, stopped_services,
     },
 };
 
@@ -51,9 +55,21 @@ pub(super) struct LocalStacks {
     pub(super) kept: BTreeSet<Name>,
     /// See [`StackLeases::is_decided`].
     is_decided: bool,
+    /// `true` during the local hours in which a restart of stacks disturbs nobody.
+    is_night: bool,
 }
 
 impl Supervision {
+    /// Records whether it is night at this computer.
+    pub(crate) fn set_night(&mut self, is_night: bool) {
+        self.stacks.is_night = is_night;
+    }
+
+    /// Returns `true` if the stacks of `home` stay on this node for now, although they could return.
+    pub(crate) fn postpones_return(&self, home: NodeId, view: LocalView<'_>) -> bool {
+        !self.stacks.is_night && self.returns_at_night(home, view)
+    }
+
     /// Takes over the stacks that the previous process of this node has left running. They need no
     /// placement, because the members have waited for them.
     pub(crate) fn attach(&mut self, names: &[Name], view: LocalView<'_>, out: &mut Outbox) {
@@ -140,6 +156,37 @@ impl Supervision {
                 status.memory_mib = *mib;
                 publish_status(name, Some(status), out);
             }
+        }
+    }
+
+    /// Returns `true` if the takeover of an application waits, because a DNS server, a proxy or a
+    /// database of its group has just begun to start here.
+    pub(super) fn yields_to_starting_stack(&self, name: &Name, now: Now) -> bool {
+        /// Time for which such a stack has the engine to itself, unless it is ready earlier. It is
+        /// short, so that a stack that never gets ready holds up nobody.
+        const HEAD_START: Duration = Duration::from_secs(4);
+
+        let groups = self.failover_groups();
+        let Some(home) = groups.home_of(name) else { return false };
+        let is_application = |stack: &Name| groups.importance(stack) == Importance::Application;
+
+        is_application(name)
+            && groups.group_of(home).filter(|it| !is_application(it)).any(|other| {
+                self.hosted.get(other).is_some_and(|hosted| {
+                    let status = &hosted.status;
+                    let is_first_start =
+                        status.phase == AgentPhase::Starting && status.restarts == 0;
+                    is_first_start && now.wall.since(status.since) < HEAD_START
+                })
+            })
+    }
+
+    /// Marks the stacks for evaluation that have to stop while this node is cut off.
+    pub(super) fn schedule_fencing(&mut self, view: LocalView<'_>) {
+        if view.cut_off_from(self.me).is_some() {
+            let groups = &self.relations.failover_groups;
+            let names = self.hosted.keys().filter(|name| groups.runs_once(name));
+            self.dirty.extend(names.cloned());
         }
     }
 

@@ -83,6 +83,7 @@ impl From<CommandError> for ApiError {
                 let code = ErrorCode::CannotPlace { name, node, reasons: vec![why.clone()] };
                 return Self { why: why.into(), next: next.into(), ..code.into() };
             }
+            CommandError::NoDrill { reason } => ErrorCode::Unavailable { reason },
             CommandError::NoQuorum { have, need } => ErrorCode::NoQuorum { have, need },
             CommandError::NameTaken { name, owner } => ErrorCode::NameTaken { name, owner },
             CommandError::NotRegistered { name } => ErrorCode::NotRegistered { name },

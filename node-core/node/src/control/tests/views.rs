@@ -123,6 +123,8 @@ pub(super) fn node(id: NodeId, name: &str) -> NodeView {
         gpus: Vec::new(),
         person: None,
         device_people: BTreeMap::new(),
+        verdict: None,
+        drill: None,
     }
 }
 

@@ -33,6 +33,10 @@ pub(super) fn stop(reason: &StopReason, node: &Node) -> String {
         StopReason::ProviderLost(name) => {
             return format!("{name}, whose folder or container it uses, no longer has it here");
         }
+        StopReason::OtherSide(name) => {
+            return format!("{name}, with which it shares data, continued on another computer");
+        }
+        StopReason::CutOff => "this computer is cut off, and another one may take it over",
         StopReason::DependencyLost(name) => return format!("its dependency {name} does not run"),
         StopReason::DependencyRestarted(name) => {
             return format!("its dependency {name} has restarted");

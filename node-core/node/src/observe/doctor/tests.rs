@@ -641,6 +641,8 @@ fn node(id: NodeId, name: &str) -> NodeView {
         gpus: Vec::new(),
         person: None,
         device_people: std::collections::BTreeMap::new(),
+        verdict: None,
+        drill: None,
     }
 }
 

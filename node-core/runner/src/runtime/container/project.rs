@@ -118,7 +118,8 @@ async fn run(
         .map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
 
     let engine = Engine::find().await?;
-    let containers = &Arc::new(ProjectContainers::new(programs, engine, context, project));
+    let local_part = project.part_on(programs.node);
+    let containers = &Arc::new(ProjectContainers::new(programs, engine, context, &local_part));
     let workload = Workload::Containers(Arc::<ProjectContainers>::clone(containers));
 
     // The workload is what a snapshot pauses. Containers that the previous instance has left are
@@ -304,8 +305,13 @@ impl RunningProject<'_> {
 
         // Compose files often publish ports at which nothing listens. A stack's port is therefore
         // only checked if the specification gives it a path to check.
-        let mut ports = self.ports.clone();
-        ports.retain(|port| self.project.standalone || port.local.has_path());
+        let mut ports = Vec::new();
+        for (port, declared) in self.ports.iter().zip(&self.context.spec.ports) {
+            let has_service = self.project.target_of(&declared.name).is_some();
+            if self.project.standalone || (port.local.has_path() && has_service) {
+                ports.push(port.clone());
+            }
+        }
 
         // Readiness is awaited only once for a set of containers. Otherwise a service that has
         // become unhealthy later would fail the start of an instance that merely attaches.

@@ -121,6 +121,24 @@ pub(crate) async fn describe_conflict(project: &str, numbers: &[u16]) -> Option<
     None
 }
 
+/// Returns the sorted names of the foreign containers that run; `None` without an engine.
+pub(crate) async fn foreign_containers() -> Option<Vec<String>> {
+    let engine = Engine::find().await.ok()?;
+    let containers: Vec<ListedPublisher> = engine.get("/containers/json").await.ok()?;
+
+    let mut names = Vec::new();
+    for container in containers.iter().filter(|it| it.label(NODE_LABEL).is_none()) {
+        names.extend(
+            container
+                .names
+                .first()
+                .map(|name| name.trim_start_matches('/').to_owned()),
+        );
+    }
+    names.sort();
+    Some(names)
+}
+
 impl ReservedPorts {
     /// Scans the containers after each event, until the engine fails.
     async fn follow_engine(

@@ -76,6 +76,21 @@ impl Project {
             )?;
         }
 
+        require(
+            self.has_valid_home_services(),
+            "home_services",
+            "a home computer, and some services of the stack on which no other service depends",
+        )?;
+        if !self.home_services.is_empty() {
+            let part = self.portable_part();
+            let mut sources = part.mount_sources().into_iter();
+            require(
+                sources.all(|source| part.data_path(source) == self.data_path(source)),
+                "each entry of mounts",
+                "a service that mounts it",
+            )?;
+        }
+
         // `stages` leaves out services that depend on each other, so a missing one means a cycle.
         let staged_count: usize = self.stages().iter().map(Vec::len).sum();
         require(

@@ -50,10 +50,13 @@ impl Project {
     /// unless a person chooses otherwise.
     #[must_use]
     pub fn suits_any_engine(&self, source: &str) -> bool {
-        self.services.values().all(|service| {
-            let mut mounts = service.volumes.iter().map(|text| Mount::parse(text));
-            mounts.all(|mount| mount.source != source || service.suits_any_engine(mount))
-        })
+        self.services.values().all(|service| service.suits_any_engine(source))
+    }
+
+    /// Like [`Self::suits_any_engine`], without the home services.
+    pub(in crate::agent) fn portable_suit_any_engine(&self, source: &str) -> bool {
+        self.portable_services()
+            .all(|(_, service)| service.suits_any_engine(source))
     }
 
     /// Returns the socket for whose sake the project stays on its computer.
@@ -73,7 +76,14 @@ impl ProjectService {
         parts.iter().any(|part| name.contains(part))
     }
 
-    fn suits_any_engine(&self, socket: Mount<'_>) -> bool {
+    /// Returns `true` unless the service needs the socket at `source` to be that of one computer.
+    #[must_use]
+    pub fn suits_any_engine(&self, source: &str) -> bool {
+        let mut mounts = self.volumes.iter().map(|text| Mount::parse(text));
+        let Some(socket) = mounts.find(|mount| mount.source == source) else {
+            return true;
+        };
+
         // A service that opens the socket through its group would be locked out elsewhere, because
         // each computer gives that group another number.
         if self.has_image_like(&COMPUTER_TOOLS) || !self.privileges.group_add.is_empty() {

@@ -244,9 +244,11 @@ impl Project {
                 continue;
             };
 
-            let can_be_root = outer.class == MountClass::Data
-                && outer.disk == inner.disk
-                && self.service_mounts().any(|mount| mount.source == name);
+            // The outer mount may be that of a service which has stayed at home.
+            let is_mounted =
+                self.is_part() || self.service_mounts().any(|mount| mount.source == name);
+            let can_be_root =
+                outer.class == MountClass::Data && outer.disk == inner.disk && is_mounted;
             // The outermost mount leaves the longest rest.
             if can_be_root && rest.len() >= longest_rest.len() {
                 root = name.as_str();

@@ -111,7 +111,12 @@ impl Project {
             }
         }
 
-        None
+        // A former home service would otherwise start wherever the stack is, without its library.
+        let released = previous.home_services.difference(&self.home_services);
+        released
+            .filter_map(|name| self.services.get(name))
+            .flat_map(|service| service.volume_sources())
+            .find(|source| self.mount_class(source) == MountClass::StaysHere)
     }
 
     /// Returns `true` if a plan has found the files of a source on a local disk.

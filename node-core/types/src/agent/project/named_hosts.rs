@@ -4,7 +4,7 @@
 //! a setting such as `DB_HOST=mariadb`, together with a network in which that name leads to a
 //! service of the other stack. Configuration files and the defaults of images are not seen here.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt};
 
 use super::{NetworkEndpoint, Project, ProjectService};
 use crate::secret::{SecretName, SecretValue};
@@ -15,11 +15,11 @@ const ADDRESS_WORDS: [&str; 8] =
     ["ADDR", "CONNECT", "DSN", "ENDPOINT", "HOST", "SERVER", "URI", "URL"];
 
 /// Words in the settings of a project that may be the hosts of another project. They may come from
-/// secrets, so the type cannot be printed.
-#[expect(missing_debug_implementations, reason = "the words may be parts of passwords")]
+/// secrets, so they are never printed.
+#[derive(Clone, PartialEq, Eq)]
 pub struct NamedHosts(BTreeSet<HostInNetwork>);
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct HostInNetwork {
     /// Name of the network in the engine.
     network: String,
@@ -48,6 +48,18 @@ impl Project {
         }
 
         NamedHosts(hosts)
+    }
+
+    /// Returns the hosts under which other projects can reach the services.
+    #[must_use]
+    pub fn own_hosts(&self) -> NamedHosts {
+        NamedHosts(self.hosts().into_iter().collect())
+    }
+
+    /// Returns `true` if a secret holds an address, so that not every member knows all hosts.
+    #[must_use]
+    pub fn has_secret_address(&self) -> bool {
+        self.secrets().iter().any(|name| is_address_variable(name.variable()))
     }
 
     /// Returns the names and fixed addresses under which other projects can reach the services.
@@ -87,7 +99,19 @@ impl NamedHosts {
     /// Returns `true` if a setting names a service of `other`, in a network that both join.
     #[must_use]
     pub fn names_service_of(&self, other: &Project) -> bool {
-        other.hosts().iter().any(|host| self.0.contains(host))
+        self.meets(&other.own_hosts())
+    }
+
+    /// Returns `true` if both have a host in common.
+    #[must_use]
+    pub fn meets(&self, other: &Self) -> bool {
+        !self.0.is_disjoint(&other.0)
+    }
+}
+
+impl fmt::Debug for NamedHosts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NamedHosts").finish_non_exhaustive()
     }
 }
 

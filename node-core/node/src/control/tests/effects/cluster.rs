@@ -192,6 +192,8 @@ pub(super) async fn nodes(person: &Person<'_>) {
         .await;
     let impact = person.run("node.what_if", json!({ "node": person.id() })).await;
     assert_eq!((&impact[0]["agent"], &impact[0]["to"]), (&json!("adder"), &Value::Null));
+    // A drill needs stacks and a second computer, as in `tests/cluster/stacks/network.rs`.
+    person.executed.borrow_mut().insert("node.drill".to_owned());
     assert!(person.run("doctor.run", json!({})).await["verdict"].is_string());
     assert!(
         person

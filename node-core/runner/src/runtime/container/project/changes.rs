@@ -179,6 +179,7 @@ fn spec_for_service(spec: &AgentSpec, name: &str) -> AgentSpec {
         .retain(|key, _| alone.used_networks().into_iter().any(|(used, _)| used == key));
     // These settings matter only when a missing network is created.
     project.external_networks.clear();
+    project.home_services.clear();
     spec.ports.retain(|port| alone.target_of(&port.name).is_some());
 
     // These fields are blanked so that they compare as equal. Secrets are compared by their values

@@ -51,6 +51,7 @@ pub(crate) async fn check(
         .map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
 
     let engine = &Engine::find().await?;
+    let project = &*project.part_on(programs.node);
     volumes::check_mounts(engine, project, programs.node).await?;
 
     let scope = match occasion {

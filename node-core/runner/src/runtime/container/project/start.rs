@@ -33,7 +33,7 @@ use crate::{
 /// Result of the steps that change no container and no data.
 #[derive(Debug)]
 pub(super) struct Preparation {
-    /// The project with its images resolved, and with the volumes that these images declare.
+    /// The part of the project that runs here, with its images resolved, and with the volumes that these images declare.
     pub(super) project: Project,
     pub(super) secrets: AgentSecrets,
     /// Services whose containers stay.
@@ -53,27 +53,31 @@ pub(super) async fn prepare(
     let engine = &containers.engine;
     let record = containers.record();
     let spec = context.spec;
+    let local_part = project.part_on(programs.node);
     let is_update = |kept: &BTreeSet<String>| {
-        kept.len() < project.services.len() || needs_restart(&record.spec, spec)
+        kept.len() < local_part.services.len() || needs_restart(&record.spec, spec)
     };
 
     // If all containers stay, as after a restart of the node, the checks below are skipped and
     // missing secrets are tolerated. A failure would only end a stack that works.
-    let kept = changes::unchanged_services(engine, &record, spec, project).await?;
+    let kept = changes::unchanged_services(engine, &record, spec, &local_part).await?;
     if !is_update(&kept) {
         let secrets = programs.secrets(&spec.secrets).await.unwrap_or_default();
-        return Ok(Preparation { project: project.clone(), secrets, kept, volumes: None });
+        let project = Project::clone(&local_part);
+        return Ok(Preparation { project, secrets, kept, volumes: None });
     }
 
     cleanup::sweep(&programs.ended, programs.node).await?;
     cleanup::make_way(engine, &programs.ended, &spec.name).await?;
-    volumes::check_computer(engine, project, programs.node).await?;
+    volumes::check_computer(engine, &local_part, programs.node).await?;
 
     let secrets = programs.secrets(&spec.secrets).await?;
     let project = &ImageStore::new(engine.clone(), programs)
         .resolve(project, context.log)
         .await?;
+    // The record of the volumes goes home with the data, so it covers the home services too.
     let (project, volumes) = image_volumes::add(engine, context, project).await?;
+    let project = project.part_on(programs.node).into_owned();
     volumes::check_writers(engine, spec, programs.node).await?;
 
     // `create` would find these obstacles only after the old containers have stopped.
@@ -147,7 +151,9 @@ pub(super) async fn create(
     let engine = &containers.engine;
     let spec = context.spec;
     let mut record = StackRecord { spec: spec.clone(), ..StackRecord::clone(&containers.record()) };
-    let (ports, relays) = relays::assign(spec, project, &relays::kept_numbers(&record)).await?;
+    // The agent has all its ports, even if some lead to services that have stayed at home.
+    let whole = spec.compose_project().unwrap_or(project);
+    let (ports, relays) = relays::assign(spec, whole, &relays::kept_numbers(&record)).await?;
     let networks = network::ensure(programs, engine, spec, project, &record.prefix).await;
     let listeners = relays::open(programs, context, engine, &record, &relays).await?;
 
