@@ -11,6 +11,7 @@
   import Reservations from "$features/market/Reservations.svelte";
   import Reserve from "$features/market/Reserve.svelte";
   import Draining from "$features/nodes/Draining.svelte";
+  import Drill from "$features/nodes/Drill.svelte";
   import Links from "$features/nodes/Links.svelte";
   import NodeActions from "$features/nodes/NodeActions.svelte";
   import NodeDetails from "$features/nodes/NodeDetails.svelte";
@@ -153,9 +154,10 @@
     <div class="columns">
       <div class="column">
         <ComputerAgents node={id} />
-        {#if hostedAgents.length > 0}
+        {#if hostedAgents.length > 0 || node.drill}
           <Section title="If {node.name} were lost" card>
             <WhatIf node={id} {basis} {nodeName} />
+            <Drill {node} reason={operatorReason()} />
           </Section>
         {/if}
         <Section title="History" card><ComputerCharts node={id} /></Section>

@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { describeVolumes, groupWarning } from "$lib/format/volumes";
+  import { describeVolumes } from "$lib/format/volumes";
   import type {
     AgentView,
     CandidateView,
@@ -111,17 +111,20 @@
           >{/if}{#if agent.replication?.state === "in_sync"}, with every confirmed HTTP write{:else if agent.data},
           with its data; only the latest changes can be missing{/if}
       </p>
+      {#if target.without_services}
+        <p>These services wait for {nodeName(host)}: {target.without_services.join(", ")}.</p>
+      {/if}
       {#if agent.data && !agent.replication && agent.kind === "web"}
         <p><a href={agentHref(name, { tab: "data" })}>Synchronous replication is off</a></p>
       {/if}
-      {#if target.to !== null && agent.phase === "running"}
+      {#if agent.tied_to}
+        <p><a href={nodeHref(host)}>Test all stacks with a drill</a></p>
+      {:else if target.to !== null && agent.phase === "running"}
         {@const to = target.to}
         {@const targetName = nodeName(to)}
         <Confirm
           action="Test on {targetName}"
-          sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address doesn't change. Keep this panel open. {groupWarning(
-            agent,
-          )}"
+          sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address doesn't change. Keep this panel open."
           reason={test ? "Another test is in progress." : reason}
           onconfirm={() => testFailover(name, to)}>Test the takeover</Confirm
         >

@@ -106,11 +106,23 @@
       </li>
     {/each}
   </ul>
+  {#each targets.filter(({ without_services: services }) => services) as target (target.agent)}
+    <p class="partial quiet">
+      <a href={agentHref(target.agent)}>{target.agent}</a> would run without {target.without_services?.join(
+        ", ",
+      )}.
+    </p>
+  {/each}
 {/if}
 
 <style>
   .sum {
     margin-bottom: var(--space-2);
+  }
+
+  .partial {
+    margin-top: var(--space-2);
+    overflow-wrap: anywhere;
   }
 
   .groups {

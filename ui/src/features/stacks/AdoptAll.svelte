@@ -128,6 +128,14 @@
           </li>
         {/each}
       </ol>
+      {#if batch.preview?.outlook}
+        <section aria-label="Failover">
+          <p>{batch.preview.outlook}</p>
+          {#each Object.entries(batch.preview.without_failover) as [name, cause] (name)}
+            <p class="quiet">{name} can't: {cause}.</p>
+          {/each}
+        </section>
+      {/if}
       <PlanNotes notes={batch.preview?.notes ?? []} />
     {/if}
   </form>

@@ -27,7 +27,10 @@ export const logPrefix = (service: string): string => `[${service}]`;
 
 /** Returns the folders and external volumes of a project, which do not move with it. */
 export function localVolumes(project: Project): string[] {
-  const volumes = servicesOf(project).flatMap(([, service]) => service.volumes);
+  // The services that run only at home never miss their mounts.
+  const volumes = servicesOf(project)
+    .filter(([name]) => project.home_services?.includes(name) !== true)
+    .flatMap(([, service]) => service.volumes);
   const sources = new Set(volumes.map((volume) => volume.split(":")[0] ?? ""));
   return [...sources].filter((source) => {
     const record = project.mounts?.[source];

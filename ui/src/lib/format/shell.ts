@@ -58,6 +58,7 @@ const LINES = {
   "node.cordon": `covey node cordon NODE`,
   "node.uncordon": `covey node uncordon NODE`,
   "node.drain": `covey node drain NODE`,
+  "node.drill": `covey node drill NODE`,
   "node.retire": `covey node retire NODE`,
   "node.stop": `covey node stop`,
   "demo.start": `covey demo`,

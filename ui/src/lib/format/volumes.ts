@@ -46,7 +46,8 @@ export function strategyOf(
       ? localVolumes(runtime).length > 0
       : places.some(({ kind }) => kind === "path" || kind === "volume");
   const mounts = runtime?.kind === "project" ? Object.values(runtime.mounts ?? {}) : [];
-  if (mounts.some(({ reason }) => reason === "own_engine")) return "pinned";
+  const isSplit = runtime?.kind === "project" && runtime.home_services !== undefined;
+  if (!isSplit && mounts.some(({ reason }) => reason === "own_engine")) return "pinned";
   return placement.shared_folders !== true && isBound ? "pinned" : placement.strategy;
 }
 
@@ -73,7 +74,12 @@ export function moveWarning(agents: readonly Agent[]): string {
     .filter((agent) => describeVolumes(agent) !== "")
     .map((agent) => `${agent.id} moves without the data in ${describeVolumes(agent)}.`)
     .map((text) => `${text} That data stays behind.`);
-  return [...(group ? [group] : []), ...volumes].join(" ");
+  const services = agents.flatMap(({ id, runtime, node }) =>
+    runtime.kind === "project" && runtime.home_services && runtime.home === node
+      ? [`On another computer, ${id} runs without ${runtime.home_services.join(", ")}.`]
+      : [],
+  );
+  return [...(group ? [group] : []), ...services, ...volumes].join(" ");
 }
 
 /** Returns every container with volumes, because the events may not show all that ran on `node`. */

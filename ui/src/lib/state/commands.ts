@@ -307,6 +307,8 @@ export const cordonNode = (node: string, on: boolean, name: string): Promise<boo
   );
 export const drainNode = (node: string, deadline_ms: number, name: string) =>
   runCommand(`Moving the agents off ${name}…`, "node.drain", { node, deadline_ms });
+export const startDrill = (node: string) =>
+  runCommand("The drill has begun", "node.drill", { node });
 export const replaceToken = () => runCommand("Access token replaced", "token.replace", {});
 export const readMetricsToken = () => tryCommand("metrics.token", {});
 export const stopNode = () => runCommand("Covey stops on this computer…", "node.stop", {});

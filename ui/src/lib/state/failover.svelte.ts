@@ -3,7 +3,7 @@
 import type { AgentView } from "$lib/ipc/bindings";
 
 import { cluster } from "./cluster.svelte";
-import { moveArguments, tryCommand, pinOf, notifyError } from "./commands";
+import { tryCommand, pinOf, notifyError } from "./commands";
 import { notify } from "./notices.svelte";
 
 export type FailoverTest = {
@@ -48,9 +48,7 @@ export async function testFailover(agent: string, to: string): Promise<void> {
   const warnBeforeUnload = (event: Event): void => event.preventDefault();
   // If the page closes anyway, restore the agent's preferred node. The agent keeps running where it
   // is, and can fail over again.
-  const groupMove = moveArguments(agent, pin ?? homeNode);
-  const restoring = groupMove.group ? groupMove : { name: agent, to: pin };
-  const restorePin = (): void => void tryCommand("agent.move", restoring);
+  const restorePin = (): void => void tryCommand("agent.move", { name: agent, to: pin });
   addEventListener("beforeunload", warnBeforeUnload);
   addEventListener("pagehide", restorePin);
   if (await move(agent, to)) {
@@ -74,7 +72,7 @@ export async function testFailover(agent: string, to: string): Promise<void> {
 }
 
 async function move(name: string, to: string | null): Promise<boolean> {
-  const result = await tryCommand("agent.move", moveArguments(name, to));
+  const result = await tryCommand("agent.move", { name, to });
   if (!result.ok) notifyError(result);
   return result.ok;
 }
