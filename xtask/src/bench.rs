@@ -11,9 +11,9 @@ use crate::{
         headless::{self, Architecture},
     },
     javascript,
-    packages::{self, BROWSER, DISPLAY, NETWORKS, PYTHON, WINDOW},
+    packages::{self, APPS, BROWSER, DISPLAY, DOCKER, NETWORKS, PYTHON, WINDOW},
     panel, places,
-    shell::{Failure, cargo, cmd, print_line, redirect_output},
+    shell::{Cmd, Failure, cargo, cmd, print_line, redirect_output},
 };
 
 /// Returns `true` if the tree contains benchmarks.
@@ -25,6 +25,8 @@ pub(crate) fn exists() -> bool {
 const SCALE: &str = "scale";
 /// Name of the only area that runs the app.
 const START: &str = "start";
+/// Name of the area that runs the apps of a home server.
+const HOUSEHOLD: &str = "household";
 /// Option that installs comparable programs of other projects, and measures them alternately with
 /// Covey.
 const PEERS: &str = "--peers";
@@ -74,11 +76,36 @@ fn measure_release(arguments: &[String], areas: &[&str]) -> Result<(), Failure> 
     bench_arguments.retain(|argument| argument != SCALE && argument != PEERS);
 
     // The benchmark runs scripts, so it needs Node.js in its `PATH`.
-    let command = javascript::js(&bench.to_string_lossy())?.args(&bench_arguments);
+    let mut command = javascript::js(&bench.to_string_lossy())?.args(&bench_arguments);
+    if is_selected(areas, HOUSEHOLD) {
+        command = with_home_apps(command)?;
+    }
+
     match peers {
         Some(folder) => command.arg(PEERS).arg(folder).run_redirected(),
         None => command.run_redirected(),
     }
+}
+
+/// Installs Compose and the apps of a home server, and passes them to the benchmark. Without
+/// micromamba it installs nothing, and the benchmark reports their figures as absent.
+fn with_home_apps(bench: Cmd) -> Result<Cmd, Failure> {
+    let Some(compose) = packages::from_conda_forge("docker-compose", "5.5") else {
+        return Ok(bench);
+    };
+    let compose = compose.into_command();
+    packages::ensure(&[DOCKER, APPS].concat())?;
+
+    // The tests use the same folder, so the apps are installed once for both.
+    let folder = places::target().join("tmp/home-apps");
+    cmd("sh")
+        .arg("tests/cluster/home_apps/install.sh")
+        .arg(&folder)
+        .run()?;
+
+    Ok(bench
+        .env("COVEY_COMPOSE", compose.get_program())
+        .env("COVEY_APPS", folder.join("apps.tar")))
 }
 
 /// Builds the benchmark and the programs that it measures, and returns their folder.

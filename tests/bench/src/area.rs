@@ -10,6 +10,7 @@ mod data;
 mod economics;
 mod events;
 mod gateway;
+mod household;
 mod idle;
 mod jobs;
 mod join;
@@ -22,7 +23,7 @@ mod start;
 mod store;
 mod supervision;
 
-use std::path::Path;
+use std::{path::Path, time::Duration};
 
 use clap::ValueEnum;
 
@@ -71,6 +72,8 @@ pub(crate) enum Area {
     Gateway,
     /// Virtual IP: gap for a client when the holder stops or fails, beside keepalived
     Address,
+    /// Ten stacks of a home server on two computers: wait after a power loss, beside Compose
+    Household,
     /// Jobs: duration of one, and rate of many beside GNU parallel
     Jobs,
     /// Snapshots: pause of the program, age, traffic, gap of a move, first snapshot beside restic
@@ -90,7 +93,7 @@ pub(crate) enum Area {
 }
 
 impl Area {
-    pub(crate) const ALL: [Self; 23] = [
+    pub(crate) const ALL: [Self; 24] = [
         Self::Start,
         Self::Idle,
         Self::Join,
@@ -106,6 +109,7 @@ impl Area {
         Self::Balancer,
         Self::Gateway,
         Self::Address,
+        Self::Household,
         Self::Jobs,
         Self::Data,
         Self::DataSync,
@@ -133,12 +137,21 @@ impl Area {
             Self::Balancer => "balancer",
             Self::Gateway => "gateway",
             Self::Address => "address",
+            Self::Household => "household",
             Self::Jobs => "jobs",
             Self::Data | Self::DataSync | Self::DataLarge => "data",
             Self::Backup => "backup",
             Self::Store => "store",
             Self::Mcp => "mcp",
             Self::Models => "models",
+        }
+    }
+
+    /// Returns the time limit of the area.
+    pub(crate) fn timeout(self) -> Duration {
+        match self {
+            Self::Household => Duration::from_hours(1),
+            _ => Duration::from_mins(10),
         }
     }
 
@@ -168,6 +181,7 @@ impl Area {
             Self::Balancer => Box::pin(balancer::measure(report)).await,
             Self::Gateway => gateway::measure(report, peers.is_some()).await,
             Self::Address => address::measure(report, peers.is_some()).await,
+            Self::Household => household::measure(report).await,
             Self::Jobs => jobs::measure(report, peers.is_some()).await,
             Self::Data => data::measure(report, private, peers).await,
             Self::DataSync => data::sync::measure(report).await,

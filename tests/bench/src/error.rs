@@ -36,7 +36,7 @@ pub(crate) enum BenchError {
     #[error(transparent)]
     Call(#[from] AgentCallError),
     /// The area exceeded its time limit.
-    #[error("an area exceeded its limit of ten minutes")]
+    #[error("an area exceeded its time limit")]
     AreaTimedOut,
 }
 

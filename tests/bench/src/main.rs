@@ -25,7 +25,7 @@ mod site;
 mod wait;
 mod worker;
 
-use std::{path::PathBuf, process::ExitCode, time::Duration};
+use std::{path::PathBuf, process::ExitCode};
 
 use clap::Parser;
 
@@ -35,9 +35,6 @@ use crate::{area::Area, error::BenchError, figure::Report};
 #[cfg(target_os = "linux")]
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-/// Time limit of an area.
-const AREA_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Measures a release build of Covey.
 #[derive(Debug, Parser)]
@@ -112,7 +109,7 @@ fn run(arguments: Arguments) -> Result<ExitCode, BenchError> {
         let measurement = runtime.block_on(async {
             let peers = arguments.peers.as_deref();
             let measurement = area.measure(&mut report, arguments.private, peers);
-            tokio::time::timeout(AREA_TIMEOUT, Box::pin(measurement)).await
+            tokio::time::timeout(area.timeout(), Box::pin(measurement)).await
         });
         report.end();
         if let Err(error) = measurement.unwrap_or(Err(BenchError::AreaTimedOut)) {

@@ -1,7 +1,8 @@
 #!/bin/sh
-# Packs Home Assistant, Gitea, WordPress and MariaDB into FOLDER/apps.tar, as the files of one image.
+# Packs the apps of a home server into FOLDER/apps.tar, as the files of one image. The test uses Home
+# Assistant, Gitea, WordPress and MariaDB; the area `household` of the benchmark uses all of them.
 # Usage: install.sh FOLDER
-# The programs come unchanged from PyPI, conda-forge and Debian. The archive has about 1 GB, and is
+# The programs come unchanged from PyPI, conda-forge and Debian. The archive has about 1.5 GB, and is
 # kept until this script changes.
 set -eu
 script=$(realpath "$0") folder=$1
@@ -31,7 +32,8 @@ add_debian() {
     unshare --mount mmdebstrap --variant=essential --aptopt=apt.conf --dpkgopt=force-unsafe-io \
         --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/locale/*' \
         --include=git,python3,tzdata,mariadb-server,apache2,libapache2-mod-php \
-        --include=wordpress,wordpress-theme-twentytwentythree bookworm root
+        --include=wordpress,wordpress-theme-twentytwentythree,curl,redis-server,prometheus \
+        --include=mosquitto,syncthing,transmission-daemon,minidlna bookworm root
 
     # As in the official image, WordPress is a plain folder that the first start copies to a volume.
     chroot root cp -rL /usr/share/wordpress /usr/src
@@ -42,6 +44,37 @@ add_debian() {
     ln -sf /dev/stderr root/var/log/apache2/error.log
 }
 
+# These commands do what the official images do at their start.
+add_start_commands() {
+    add_command start-gitea <<'END'
+[ -e /data/git ] || { mkdir /data/git; chown -R git: /data; }
+export GITEA_WORK_DIR=/data HOME=/data/git USER=git
+exec setpriv --reuid git --regid git --clear-groups gitea web --config /data/app.ini
+END
+
+    add_command start-wordpress <<'END'
+cd /var/www/html
+[ -e index.php ] || { cp -rn /usr/src/wordpress/. .; chown -R www-data: .; }
+. /etc/apache2/envvars
+mkdir -p $APACHE_RUN_DIR
+rm -f $APACHE_PID_FILE
+exec apache2 -DFOREGROUND
+END
+
+    add_command start-mariadb <<'END'
+install -d -o mysql /run/mysqld
+[ -e /var/lib/mysql/mysql ] || mariadb-install-db --user=mysql --skip-test-db
+echo "CREATE DATABASE IF NOT EXISTS wp;
+    GRANT ALL ON wp.* TO wp IDENTIFIED BY 'secret';" > /run/init.sql
+exec mariadbd --user=mysql --bind-address=0.0.0.0 --skip-name-resolve --init-file=/run/init.sql
+END
+}
+
+add_command() {
+    { echo '#!/bin/sh -e'; cat; } > "root/usr/bin/$1"
+    chmod 755 "root/usr/bin/$1"
+}
+
 if cmp -s "$script" "$folder/installed.sh"; then
     exit
 fi
@@ -50,10 +83,11 @@ mkdir -p "$folder/build"
 cd "$folder/build"
 
 add_home_assistant
-micromamba create -q -y -p "$PWD/gitea" -c conda-forge --no-deps gitea=1.25
+micromamba create -q -y -p "$PWD/conda" -c conda-forge --no-deps gitea=1.25 traefik=3.7
 add_debian
+add_start_commands
 
-cp gitea/bin/gitea root/usr/bin
+cp conda/bin/gitea conda/bin/traefik root/usr/bin
 chroot root useradd --uid 1000 --home-dir /data/git git
 mv home-assistant root/opt
 # The import compiles the modules, which every new container would do otherwise.

@@ -1,0 +1,4 @@
+global: { scrape_interval: 15s }
+scrape_configs:
+  - job_name: self
+    static_configs: [{ targets: ["localhost:9090"] }]
