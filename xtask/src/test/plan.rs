@@ -121,6 +121,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::stacks::clients::variants::",
         "::stacks::editor::variants::",
         "::stacks::network::stacks_that_share",
+        "::stacks::network::variants::",
         "::sync_replication::variants::",
         "::watch::variants::",
     ],
