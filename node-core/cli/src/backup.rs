@@ -11,8 +11,6 @@ mod tables;
 #[cfg(test)]
 mod tests;
 
-use std::io::{self, IsTerminal as _};
-
 use covey_backup::{
     BackupOptionChanges, CancelBackup, CancelRestore, CheckBackup, EditBackup, ForgetBackups,
     GetBackup, GetRecoverySheet, GetRestoreStatus, SetUpBackup, StartBackup, TurnOffBackup,
@@ -80,7 +78,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<BackupVerb>) ->
         BackupVerb::Discard { yes } => restore::discard(client, out, yes).await,
         BackupVerb::Forget { name, yes } => forget(client, out, name, yes).await,
         BackupVerb::Off { yes } => {
-            confirm(out, yes, "Stop making backups?")?;
+            out.require_consent(yes, "Stop making backups?")?;
             let text = "backups are off; keep the recovery sheet for the existing ones";
             client.change(out, &TurnOffBackup {}, text).await
         }
@@ -235,7 +233,7 @@ async fn cancel(client: &Client, out: &Out) -> CliResult<()> {
 }
 
 async fn forget(client: &Client, out: &Out, name: Name, yes: bool) -> CliResult<()> {
-    confirm(out, yes, &format!("Permanently delete this cluster's backups of {name}?"))?;
+    out.require_consent(yes, &format!("Permanently delete this cluster's backups of {name}?"))?;
 
     let request = ForgetBackups { name };
     let count = client.request_within(&request, MAX_TIMEOUT).await?;
@@ -243,21 +241,5 @@ async fn forget(client: &Client, out: &Out, name: Name, yes: bool) -> CliResult<
         let backups = count_with_noun(count as u64, "backup");
         format!("deleted {backups} of {}", request.name)
     });
-    Ok(())
-}
-
-/// Fails unless the user agrees, with `--yes` or in a terminal.
-pub(super) fn confirm(out: &Out, yes: bool, question: &str) -> CliResult<()> {
-    if yes {
-        return Ok(());
-    }
-    if out.json || !io::stdin().is_terminal() {
-        return Err(CliError::Usage(format!(
-            "nothing was changed. {question} Add `--yes` to confirm."
-        )));
-    }
-    if !out.confirm(question) {
-        return Err(CliError::Failed("nothing was changed".to_owned()));
-    }
     Ok(())
 }

@@ -21,7 +21,7 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
-use super::CliError;
+use super::{CliError, CliResult};
 
 /// Writer for results, progress and errors.
 #[derive(Debug)]
@@ -121,6 +121,22 @@ impl Out {
         }
 
         matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
+    }
+
+    /// Fails unless the user agrees, with `--yes` or in a terminal.
+    pub(super) fn require_consent(&self, yes: bool, question: &str) -> CliResult<()> {
+        if yes {
+            return Ok(());
+        }
+        if self.json || !io::stdin().is_terminal() {
+            return Err(CliError::Usage(format!(
+                "nothing was changed. {question} Add `--yes` to confirm."
+            )));
+        }
+        if !self.confirm(question) {
+            return Err(CliError::Failed("nothing was changed".to_owned()));
+        }
+        Ok(())
     }
 
     /// Writes a job's output. A pipe or file gets it unchanged; on a terminal, control sequences

@@ -12,7 +12,7 @@ use covey_types::{
 use tokio::time::{Instant, sleep};
 
 use super::{overview, provider};
-use crate::{CliError, CliResult, args::DomainArgs, backup::confirm, client::Client, out::Out};
+use crate::{CliError, CliResult, args::DomainArgs, client::Client, out::Out};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Time after which the node gives up an attempt. Some providers publish a record very slowly.
@@ -74,7 +74,7 @@ pub(super) async fn remove(client: &Client, out: &Out, yes: bool) -> CliResult<(
     };
 
     let question = format!("Stop using the names under {}, also on paired phones?", view.name);
-    confirm(out, yes, &question)?;
+    out.require_consent(yes, &question)?;
 
     let text = format!(
         "Removed {name} and its certificate. `covey ls` shows where your services are now.\n\

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::{
     browse::{self, SelectedRun},
-    confirm, progress,
+    progress,
 };
 use crate::{
     CliError, CliResult,
@@ -54,7 +54,7 @@ async fn replace_files(
         out.result(agent, || format!("would restore {subject}"));
         return Ok(());
     }
-    confirm(out, args.consent.yes, &format!("Restore {subject}?"))?;
+    out.require_consent(args.consent.yes, &format!("Restore {subject}?"))?;
 
     let path = args.path.clone().unwrap_or_default();
     let request = PutBackupFiles { backup: run.opened.backup.clone(), snapshot, path };
@@ -83,7 +83,7 @@ async fn create_agents(client: &Client, out: &Out, args: &BackupRestoreArgs) -> 
     if !out.json {
         out.line(&(plan_text(&plan) + "\n\n"));
     }
-    confirm(out, args.consent.yes, "Restore this?")?;
+    out.require_consent(args.consent.yes, "Restore this?")?;
 
     let transfer = client
         .request_within(&StartRestore { plan: plan.id.clone() }, MAX_TIMEOUT)
@@ -245,7 +245,7 @@ pub(super) async fn start(client: &Client, out: &Out, yes: bool) -> CliResult<()
     } else {
         format!("Start {}?", name_list(&pending.agents))
     };
-    confirm(out, yes, &question)?;
+    out.require_consent(yes, &question)?;
 
     let outcome = client.request_within(&ConfirmRestore {}, MAX_TIMEOUT).await?;
     print_outcome(out, "starting", &outcome);
@@ -258,7 +258,7 @@ pub(super) async fn discard(client: &Client, out: &Out, yes: bool) -> CliResult<
         return Err(CliError::Failed("no restore is waiting on this computer".to_owned()));
     };
     let agents = name_list(&pending.agents);
-    confirm(out, yes, &format!("The backup stays. Remove what was restored ({agents})?"))?;
+    out.require_consent(yes, &format!("The backup stays. Remove what was restored ({agents})?"))?;
 
     let outcome = client.request_within(&DiscardRestore {}, MAX_TIMEOUT).await?;
     print_outcome(out, "removed", &outcome);

@@ -11,7 +11,6 @@ use tokio::time::sleep;
 
 use crate::{
     CliError, CliResult,
-    backup::confirm,
     client::{Client, MAX_TIMEOUT},
     find_node,
     out::{Out, clean, table},
@@ -81,7 +80,7 @@ pub(super) async fn drill(client: &Client, out: &Out, member: &str, yes: bool) -
         if let Some(warning) = warning.filter(|_| yes) {
             out.note(&warning);
         }
-        confirm(out, yes, question.trim_start())?;
+        out.require_consent(yes, question.trim_start())?;
         client.request_within(&StartDrill { node }, MAX_TIMEOUT).await?;
     }
     out.note("Covey finishes the drill even if you press Ctrl-C");
