@@ -277,6 +277,7 @@ fn stack_continues_without_the_service_that_has_a_device() {
             .iter()
             .any(|problem| problem.text == "house runs without radio")
     );
+    assert!(format!("{problems:?}").contains("house does not have all services there."));
 
     // The waiting service is a reason not to wait for the night.
     home.world.boot(0);

@@ -235,11 +235,13 @@ fn project_agent(
         } else {
             "needs on each computer"
         };
-        notes.add(
-            ImportNoteKind::Changed,
-            None,
-            format!("{name} {restriction}: {}", ties.join(", ")),
-        );
+        let remedy = if agent.pinning_address.is_some() {
+            "; for a failover, remove it from `ports`, or make it the stack's own address"
+        } else {
+            ""
+        };
+        let note = format!("{name} {restriction}: {}{remedy}", ties.join(", "));
+        notes.add(ImportNoteKind::Changed, None, note);
     }
 
     network::separate_replicas(&mut agent.spec);

@@ -85,8 +85,13 @@ impl StackOrder {
         if has_container_tie {
             return Some(Tie::Container);
         }
-        if let Some(tie) = file_tie(first, second) {
-            return Some(tie);
+
+        // A file manager could write whatever other stacks read, but it provides none of that.
+        let is_manager = file_tie(second, first) == Some(Tie::EnclosingFolder);
+        match file_tie(first, second) {
+            Some(Tie::Files) if is_manager => {}
+            Some(tie) => return Some(tie),
+            None => {}
         }
 
         let created = network_names(first, |is_external| !is_external);

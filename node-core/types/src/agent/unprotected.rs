@@ -177,7 +177,7 @@ impl AgentSpec {
             causes = project.computer_ties();
         }
         causes.extend(project.own_engine_socket().map(str::to_owned));
-        causes.extend(self.pinning_places().iter().map(ToString::to_string));
+        causes.extend(self.pinning_places().iter().map(|place| project.cause_at(place)));
         causes.dedup();
 
         if causes.is_empty() {
@@ -197,6 +197,20 @@ impl Project {
         let is_classified = self.mounts.contains_key(mount.source);
         self.mount_class(mount.source) == MountClass::StaysHere
             && (is_classified || !mount.is_read_only)
+    }
+
+    /// Describes a place that pins the project. Any computer may have a network share, so there the
+    /// cause is that nobody has allowed a second computer to write to it.
+    fn cause_at(&self, place: &UnprotectedLocation) -> String {
+        let share = self.mounts.iter().find_map(|(source, record)| {
+            let is_written = self.path_or_volume(source) == *place && self.writes_to(source);
+            record.share.as_ref().filter(|_| is_written)
+        });
+
+        match share {
+            Some(share) => format!("your consent to write to the network share {share}"),
+            None => place.to_string(),
+        }
     }
 
     /// Returns the path or engine volume that a service can write to through `mount`. Returns
@@ -279,6 +293,25 @@ mod tests {
         let places = listed(json!({ "name": "a", "runtime": runtime, "data": {} }));
 
         assert_eq!(places, "/run/media/usb, /srv/db, the volume media");
+    }
+
+    #[test]
+    fn writable_share_pins_for_lack_of_consent() {
+        let runtime = json!({
+            "kind": "project",
+            "compose_name": "books",
+            "services": { "app": { "image": "app", "volumes": ["/books:/books", "/own:/own"] } },
+            "mounts": {
+                "/books": { "class": "stays_here", "share": "nas:/books" },
+                "/own": { "class": "stays_here" },
+            },
+        });
+        let spec: AgentSpec =
+            serde_json::from_value(json!({ "name": "books", "runtime": runtime })).unwrap();
+
+        let causes = spec.pinning_causes().unwrap();
+
+        assert_eq!(causes, "your consent to write to the network share nas:/books, /own");
     }
 
     #[test]

@@ -167,9 +167,7 @@ async fn read_stack(node: &NodeHandle, stack: &str, request: &PreviewAdoptions) 
                 preview.plan = Some(plan);
             }
             Err(ImportError { message, variables, unreadable }) => {
-                preview.obstacles = vec![format!(
-                    "{message}; check its name, or adopt it by itself to choose its compose file"
-                )];
+                preview.obstacles = vec![message];
                 preview.variables = variables;
                 preview.unreadable = unreadable;
             }

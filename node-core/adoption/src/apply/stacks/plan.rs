@@ -46,9 +46,11 @@ pub(crate) async fn plan_file(
 
     let Some(file) = file else {
         let cause = if containers.is_empty() {
-            "no container belongs to a stack of this name, so its compose file is unknown"
+            "no container belongs to a stack of this name, so its compose file is unknown; check \
+             the name, or name the file"
         } else {
-            "no container of this stack says where its compose file is"
+            "no container of this stack says where its compose file is; adopt it by itself, and \
+             name the file"
         };
         return Err(cause.to_owned().into());
     };

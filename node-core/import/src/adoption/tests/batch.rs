@@ -36,6 +36,17 @@ fn file_manager_comes_last_although_others_read_files_in_its_folder() {
 }
 
 #[test]
+fn writer_precedes_its_reader_beside_a_file_manager() {
+    let files = stack("files", "volumes: ['/srv:/srv']", "");
+    let guard = stack("guard", "volumes: ['/srv/guard:/data', '/srv/logs:/logs:ro']", "");
+    let proxy = stack("proxy", "volumes: ['/srv/logs:/logs', '/srv/proxy.conf:/conf:ro']", "");
+
+    let names = sorted(StackOrder::Adoption, &[&files, &guard, &proxy]);
+
+    assert_eq!(names, ["proxy", "guard", "files"]);
+}
+
+#[test]
 fn user_of_a_container_is_adopted_before_it_but_starts_after_it() {
     let vpn = stack("vpn", "container_name: tunnel", "");
     let loader = stack("loader", "network_mode: 'container:tunnel'", "");

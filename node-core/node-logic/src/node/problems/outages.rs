@@ -35,6 +35,8 @@ struct Fates<'a> {
     moved: Vec<&'a str>,
     /// Moved agents that fail on their new node.
     failing: Vec<&'a str>,
+    /// Moved stacks whose home services wait for the member.
+    partial: Vec<&'a str>,
     /// Moved agents that go back when the member returns.
     displaced: Vec<&'a str>,
     /// Nodes to which the agents have moved.
@@ -235,7 +237,9 @@ impl Node {
             fates.all.push(name.clone());
             if let Some((node, _)) = host {
                 fates.moved.push(name.as_str());
-                if stranded.contains(name) {
+                if !desired.spec.services_missing_on(node).is_empty() {
+                    fates.partial.push(name.as_str());
+                } else if stranded.contains(name) {
                     fates.failing.push(name.as_str());
                 }
                 if desired.intent.pin == Some(lost) && freeze_of(&self.gossip).is_none() {
@@ -302,7 +306,11 @@ impl Fates<'_> {
             sentences.push(format!("{names} moved to {targets}."));
         }
 
-        for (agents, state) in [(&self.failing, "work there yet"), (&self.stranded, "run")] {
+        for (agents, state) in [
+            (&self.failing, "work there yet"),
+            (&self.partial, "have all services there"),
+            (&self.stranded, "run"),
+        ] {
             if !agents.is_empty() {
                 let verb = if agents.len() == 1 { "does" } else { "do" };
                 sentences.push(format!("{} {verb} not {state}.", list_or_count(agents, "agents")));

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentSpec, MountClass, NamedHosts, Project, ProjectService, Requirement, ServiceNetwork,
-        SharedFolder, path_within,
+        AgentSpec, MountClass, NamedHosts, PortBinding, Project, ProjectService, Requirement,
+        ServiceNetwork, SharedFolder, path_within,
     },
     ids::{Name, NodeId},
 };
@@ -67,7 +67,7 @@ pub(crate) enum Importance {
 enum Entry {
     /// The stack is a reverse proxy.
     Proxy,
-    /// The stack has ports on its computer.
+    /// The stack has ports that other devices can reach.
     Ports,
     /// Only other containers reach the stack.
     Internal,
@@ -506,8 +506,10 @@ impl Entry {
             return Self::Proxy;
         }
 
-        let has_ports = services()
-            .any(|service| !service.bindings.is_empty() || service.network == ServiceNetwork::Host);
+        let is_public = |binding: &PortBinding| binding.address.is_none_or(|ip| !ip.is_loopback());
+        let has_ports = services().any(|service| {
+            service.bindings.iter().any(is_public) || service.network == ServiceNetwork::Host
+        });
         if has_ports { Self::Ports } else { Self::Internal }
     }
 }

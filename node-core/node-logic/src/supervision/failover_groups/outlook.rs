@@ -68,3 +68,37 @@ impl FailoverGroups {
         Some(format!("it would start, but without its reverse proxy {proxy}"))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{NodeId, agent::Project};
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn port_on_loopback_does_not_replace_a_proxy_that_stays() {
+        let proxy = stack("edge", &json!({ "image": "caddy", "volumes": ["/site:/site"] }));
+
+        for (address, is_down) in [("127.0.0.1", true), ("0.0.0.0", false)] {
+            let binding = json!({ "address": address, "number": 8080, "target": 80 });
+            let wiki = stack("wiki", &json!({ "image": "wiki", "bindings": [binding] }));
+
+            let down = FailoverGroups::outlook(&[&proxy, &wiki]);
+
+            assert_eq!(down.contains_key(&wiki.name), is_down, "{down:?}");
+        }
+    }
+
+    /// Returns a stack whose only service is in the network `proxy`.
+    fn stack(name: &str, service: &Value) -> AgentSpec {
+        let project = json!({
+            "compose_name": name,
+            "services": { "main": service },
+            "networks": { "default": { "name": "proxy", "external": true } },
+        });
+        let home = Some(NodeId([1; 32]));
+        Project { home, ..serde_json::from_value(project).unwrap() }
+            .into_spec(Name::new(name).unwrap(), Vec::new())
+    }
+}

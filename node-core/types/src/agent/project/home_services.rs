@@ -8,7 +8,7 @@ use std::{borrow::Cow, collections::BTreeSet};
 
 use super::{Mount, Project, ProjectService, ServiceNetwork};
 use crate::{
-    agent::{AgentSpec, PlacementStrategy},
+    agent::{AgentSpec, PlacementStrategy, image::ImageName},
     ids::NodeId,
 };
 
@@ -81,8 +81,8 @@ impl Project {
 
     /// Returns the `bound` services and those that need them, if the others are worth a failover.
     ///
-    /// They are not if they serve no client, like the cache of a photo library. A takeover would
-    /// then only lose the stack's latest changes.
+    /// They are not if they serve no client, like the cache of a photo library, or only assist the
+    /// app that the stack is named after. A takeover would then only lose the latest changes.
     #[must_use]
     pub fn separate(&self, mut bound: BTreeSet<String>) -> Option<BTreeSet<String>> {
         while let Some(dependent) = self.first_dependent_on(&bound) {
@@ -92,6 +92,10 @@ impl Project {
         // Compose files rarely declare all the services that rely on a proxy or a database.
         let waiting = || bound.iter().filter_map(|name| self.services.get(name));
         if waiting().any(|service| service.is_proxy() || service.is_database()) {
+            return None;
+        }
+
+        if bound.iter().any(|name| self.is_named_after(name)) {
             return None;
         }
 
@@ -124,6 +128,17 @@ impl Project {
             !names.contains(*name) && needed.any(|other| names.contains(other))
         })?;
         Some(dependent)
+    }
+
+    /// Returns `true` if the project has the name of a service or of its image, as `immich` has that
+    /// of `immich-server`.
+    fn is_named_after(&self, service: &str) -> bool {
+        let image = self.services.get(service).map(|it| ImageName::parse(&it.image).path);
+        let program = image.and_then(|path| path.rsplit('/').next());
+
+        [Some(service), program].into_iter().flatten().any(|name| {
+            self.compose_name.as_deref() == Some(name.strip_suffix("-server").unwrap_or(name))
+        })
     }
 
     /// Returns `true` if devices can reach a service, at a port or through a reverse proxy.
@@ -164,6 +179,8 @@ mod tests {
             (&app, &needs_bound, false),
             (&behind_vpn, &app, false),
             (&json!({ "image": "traefik" }), &app, false),
+            (&json!({ "image": "example.org/apps/house-server:2" }), &app, false),
+            (&json!({ "image": "house-agent" }), &app, true),
         ] {
             let project = project(&json!({ "services": { "bound": bound, "other": other } }));
 
@@ -211,6 +228,7 @@ mod tests {
     }
 
     fn project(value: &Value) -> Project {
-        Project { home: Some(HOME), ..serde_json::from_value(value.clone()).unwrap() }
+        let compose_name = Some("house".to_owned());
+        Project { home: Some(HOME), compose_name, ..serde_json::from_value(value.clone()).unwrap() }
     }
 }
