@@ -88,7 +88,8 @@ impl ImportedAgent {
             texts.push(format!(
                 "two computers must not use {resource} at once, so {name} stops while its computer \
                  reaches neither the router nor your other computers. To keep it running instead, \
-                 give up its failover with `x-covey: {{ placement: {{ strategy: pinned }} }}`"
+                 give up its failover with \
+                 `x-covey: {{ project: {{ placement: {{ strategy: pinned }} }} }}`"
             ));
         }
 
@@ -145,6 +146,7 @@ mod tests {
     const WIKI: &str = "wiki: { image: wiki, ports: ['8080:80'] }";
     const RADIO: &str = "radio: { image: radio, devices: [/dev/ttyUSB0] }";
     const FILMS: &str = "films: { image: films, volumes: ['/films:/films:ro'] }";
+    const PINNED: &str = "x-covey: { project: { placement: { strategy: pinned } } }";
     const SOCKET: &str = "volumes: ['/var/run/docker.sock:/var/run/docker.sock']";
 
     #[test]
@@ -152,8 +154,7 @@ mod tests {
         let tools = format!(
             "edge: {{ image: traefik, ports: ['80:80'], {SOCKET} }}, tool: {{ image: portainer, {SOCKET} }}"
         );
-        let allowed = "x-covey: { placement: { strategy: rendezvous } }";
-        let pinned = "x-covey: { placement: { strategy: pinned } }";
+        let allowed = "x-covey: { project: { placement: { strategy: rendezvous } } }";
 
         for (services, rest, staying, is_pinned) in [
             (format!("{WIKI}, {RADIO}, {FILMS}"), "", "films radio", false),
@@ -165,7 +166,7 @@ mod tests {
             ),
             (tools, "", "tool", false),
             (format!("{WIKI}, {RADIO}, {FILMS}"), allowed, "films", false),
-            (format!("{WIKI}, {RADIO}"), pinned, "", true),
+            (format!("{WIKI}, {RADIO}"), PINNED, "", true),
             (format!("{FILMS}, cache: {{ image: redis }}"), "", "", true),
             (RADIO.to_owned(), "", "", true),
             (WIKI.to_owned(), "", "", false),
@@ -198,6 +199,7 @@ mod tests {
             "{notes:?}"
         );
         assert!(has_note("the tunnel of the service vpn") && !has_note(PINNED_NOTE), "{notes:?}");
+        assert!(has_note(PINNED), "{notes:?}");
     }
 
     fn read(services: &str, rest: &str) -> (ImportedAgent, ImportNotes) {

@@ -144,8 +144,8 @@ async fn outlook(
 
     let down = FailoverGroups::outlook(&specs);
     let text = format!(
-        "If this computer fails, {} of its {} stacks can continue on a second computer that has \
-         room for them.",
+        "If this computer fails, {} of the {} stacks in Covey can continue on a second computer \
+         that has room for them.",
         specs.len().saturating_sub(down.len()),
         specs.len()
     );
