@@ -143,11 +143,13 @@ async fn outlook(
     }
 
     let down = FailoverGroups::outlook(&specs);
+    let continuing = match (specs.len().saturating_sub(down.len()), specs.len()) {
+        (0, _) => "no stack".to_owned(),
+        (1, 1) => "this stack".to_owned(),
+        (count, total) => format!("{count} of the {total} stacks in Covey"),
+    };
     let text = format!(
-        "If this computer fails, {} of the {} stacks in Covey can continue on a second computer \
-         that has room for them.",
-        specs.len().saturating_sub(down.len()),
-        specs.len()
+        "If this computer fails, {continuing} can continue on a second computer that has enough room."
     );
     Some((text, down))
 }
