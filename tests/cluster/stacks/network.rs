@@ -6,8 +6,9 @@ mod traefik;
 use std::{net::TcpListener, process::Command};
 
 use covey_cluster::{
-    AgentViewExt as _, Computer, EngineKind, Household, Image, Lan, api::ProblemKind, await_eq,
-    await_ok, await_state,
+    AgentViewExt as _, Computer, EngineKind, Household, Image, Lan,
+    api::{FailoverTargetView, ProblemKind, Runtime},
+    await_eq, await_ok, await_state,
 };
 
 /// Second address of the household's device, as a client on the internet has it (RFC 5737).
@@ -125,12 +126,11 @@ networks: { vpn_default: { external: true } }";
         computer.engine.run(&["exec", "client-beside-1", "test", "-e", &path]);
     };
     passes_file(&desk, "first");
-    for stack in ["vpn", "client"] {
-        desk.node
-            .await_agent(stack, "has a standby", |agent| agent.takeover.is_some());
-    }
-    let status = desk.node.cli_ok(&["status"]).to_string();
-    assert!(status.contains("If desk fails, both of its agents continue, 1 of them"), "{status}");
+    await_standby(&desk, &["vpn", "client"]);
+    let status = || desk.node.cli_ok(&["status"]).to_string();
+    await_state("the status has the verdict", status, |text| {
+        text.contains("If desk fails, both of its agents continue, 1 of them")
+    });
 
     desk.node.cli_ok(&["move", "client", "attic", "--group"]);
     reach_vpn(&attic);
@@ -149,7 +149,7 @@ networks: { vpn_default: { external: true } }";
 }
 
 mod variants {
-    use super::{EngineKind, Household, Image, await_state};
+    use super::{EngineKind, Household, Image, await_standby, await_state};
 
     #[test]
     fn drill_probes_the_stacks_on_the_standby_and_brings_them_back() {
@@ -167,10 +167,7 @@ mod variants {
             desk.node.cli_ok(&["apply", &file, "--yes"]);
         }
         let row = desk.site(8_080).add_row();
-        for stack in ["wiki", "notes"] {
-            desk.node
-                .await_agent(stack, "has a standby", |agent| agent.takeover.is_some());
-        }
+        await_standby(&desk, &["wiki", "notes"]);
 
         let report = desk.node.cli_ok(&["node", "drill", "desk", "--yes"]).to_string();
 
@@ -244,6 +241,22 @@ services:
     desk.node.cli_ok(&["restart", "wiki"]);
     desk.node.cli_ok(&["move", "wiki", "attic"]);
     assert!(attic.site(8080).rows().contains(&row));
+}
+
+/// Waits until another computer can take over all `stacks` of `computer`.
+fn await_standby(computer: &Computer, stacks: &[&str]) {
+    // The standby checks the images of a stack again once they are pinned.
+    for stack in stacks {
+        computer.node.await_agent(stack, "has pinned its images", |agent| {
+            matches!(&agent.runtime, Runtime::Project(project)
+                if project.services.values().all(|service| service.digest.is_some()))
+        });
+    }
+
+    let verdict = || computer.node.cli_as(&["node", "what-if", computer.node.name()]);
+    await_state("all stacks continue", verdict, |targets: &Vec<FailoverTargetView>| {
+        targets.iter().all(|target| target.to.is_some())
+    });
 }
 
 /// Gives the device the address [`OUTSIDER`], as if the router forwarded ports to the computers.
