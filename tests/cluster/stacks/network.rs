@@ -174,12 +174,8 @@ mod variants {
         assert_eq!(report.matches("answered after").count(), 2, "{report}");
         desk.node.await_running_on("wiki", &desk.node);
         await_state("the row is there", || desk.site(8_080).rows(), |rows| rows.contains(&row));
-        assert!(
-            desk.node
-                .cli_ok(&["node", "what-if", "desk"])
-                .to_string()
-                .contains("Drill of")
-        );
+        let computers = desk.node.cli_ok(&["node", "ls"]).to_string();
+        assert!(computers.contains("Every tested stack worked on attic"), "{computers}");
     }
 }
 
