@@ -126,5 +126,5 @@ fn headline(drill: &DrillView) -> String {
         .and_then(DateTime::from_timestamp_millis);
     let date = time.unwrap_or_default().date_naive();
     let age = text::ago(clock::wall(), drill.started);
-    clean(&format!("Drill of {date}, {age}: {}", drill.text))
+    clean(&format!("Drill of {date}, {age} ago: {}", drill.text))
 }
