@@ -76,6 +76,48 @@ fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
 }
 
 #[test]
+fn app_answers_through_its_proxy_at_the_floating_ip_after_a_power_loss() {
+    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    home.registry.publish("web:1", Image::Busybox);
+    desk.engine.run(&["network", "create", "proxy"]);
+    for (name, service) in [
+        ("wiki", "volumes: ['./data:/www']"),
+        ("edge", "ports: ['80:80'], command: 'nc -ll -p 80 -e nc wiki 80'"),
+    ] {
+        let text = format!(
+            "services: {{ {name}: {{ image: 'REGISTRY/web:1', init: true, {service} }} }}\n\
+             networks: {{ default: {{ name: proxy, external: true }} }}"
+        );
+        home.write(&format!("{name}/data/index.html"), "years of notes");
+        desk.engine
+            .compose(&home.write(&format!("{name}/compose.yaml"), &text), &["up", "-d"]);
+    }
+
+    let mut attic = home.pair_second(&desk);
+    desk.node.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
+    attic.node.allow_addresses(&[Lan::CLUSTER_ADDRESS]);
+    desk.node
+        .await_cli(&["address", "set", &Lan::CLUSTER_ADDRESS.to_string()]);
+    desk.node.cli_ok(&["adopt", "--all", "--yes"]);
+
+    let device = Lan::address(Household::DEVICE).to_string();
+    let await_page = || {
+        let request = || curl(&home, &device, &[&format!("http://{}/", Lan::CLUSTER_ADDRESS)]);
+        await_state("the wiki answers", request, |(_, page)| page.contains("years of notes"));
+    };
+    await_page();
+    await_standby(&desk, &["wiki", "edge"]);
+    desk.node.await_stand_ins(Lan::CLUSTER_ADDRESS, 1);
+
+    desk.pull_plug();
+
+    attic.node.await_running_on("wiki", &attic.node);
+    await_page();
+}
+
+#[test]
 fn stacks_that_share_a_network_a_container_or_a_folder_move_together() {
     let Some((home, desk)) = Household::new(EngineKind::Docker) else {
         return;
