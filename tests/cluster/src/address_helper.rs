@@ -73,6 +73,10 @@ impl AddressHelper {
         }
     }
 
+    pub(crate) fn pid(&self) -> Option<u32> {
+        self.process.as_ref().map(Child::id)
+    }
+
     fn command(&self, verb: &str) -> Command {
         let mut command = Command::new(executable().with_file_name("covey-address-helper"));
         command.args([verb, "--config"]).arg(self.folder.join("allowed"));

@@ -83,7 +83,8 @@ impl Docker {
         // The harness starts nodes with the parent of their data folder as XDG_RUNTIME_DIR.
         let socket = node.data().with_file_name("docker.sock");
         let hidden = hidden.map(Path::to_owned);
-        let mut docker = Self { kind, hidden, folder: create_folder(), socket, process: None };
+        let folder = create_folder_in(node.parent_folder());
+        let mut docker = Self { kind, hidden, folder, socket, process: None };
         docker.start(node);
         Some(docker)
     }
@@ -250,6 +251,11 @@ impl Docker {
         format!("unix://{}", self.socket.display())
     }
 
+    /// Id of the ancestor of all processes of the engine and its containers.
+    pub(crate) fn pid(&self) -> Option<u32> {
+        self.process.as_ref().map(Child::id)
+    }
+
     /// Name of the control group of all containers.
     fn cgroup(&self) -> String {
         self.folder
@@ -288,6 +294,10 @@ impl Drop for Docker {
 }
 
 pub(crate) fn create_folder() -> TempDir {
-    let folder = tempfile::Builder::new().prefix(ENGINE_FOLDER).tempdir();
+    create_folder_in(&env::temp_dir())
+}
+
+pub(crate) fn create_folder_in(parent: &Path) -> TempDir {
+    let folder = tempfile::Builder::new().prefix(ENGINE_FOLDER).tempdir_in(parent);
     folder.unwrap_or_else(|error| panic!("cannot create a folder: {error}"))
 }

@@ -57,6 +57,12 @@ impl Node {
         self.disks.push(Volume::ext4(folder, DISK_MIB, "has_journal"));
     }
 
+    /// Returns the disks of [`Self::mount_disk`], in the order of the calls.
+    #[must_use]
+    pub fn disks(&self) -> &[Volume] {
+        &self.disks
+    }
+
     /// Disconnects the host, and ends all its processes and virtual addresses.
     pub fn pull_plug(&mut self) {
         self.pull_plug_with(|| ());

@@ -12,6 +12,7 @@
 //! ```
 
 use std::{
+    env,
     fs::{self, Permissions},
     net::Ipv4Addr,
     os::unix::fs::PermissionsExt as _,
@@ -26,7 +27,8 @@ use tempfile::TempDir;
 use crate::{
     AgentViewExt as _, Docker, EngineKind, Lan, Node, Registry, Site,
     api::{Role, Witness},
-    docker::{REGISTRY_HOST, create_folder},
+    docker::{REGISTRY_HOST, create_folder_in},
+    meter::SystemDisk,
     pair_as, require_root,
 };
 
@@ -42,6 +44,8 @@ pub struct Household {
     files: TempDir,
     /// Prepares each node before its first start.
     prepare: fn(&mut Node),
+    /// Disks of the hosts 1 and 2, if they have their own. They must outlast `files`.
+    system_disks: Vec<SystemDisk>,
 }
 
 impl Household {
@@ -58,26 +62,35 @@ impl Household {
     /// Like [`Self::new`], with `resolver` as the DNS server of all nodes and engines.
     #[must_use]
     pub fn with_resolver(kind: EngineKind, resolver: Option<Ipv4Addr>) -> Option<(Self, Computer)> {
-        Self::create(kind, resolver, |_| ())
+        Self::create(kind, resolver, |_| (), Vec::new())
     }
 
     /// Like [`Self::new`], with the data of each node on a [disk](Node::mount_disk) that loses
     /// unsynced writes.
     #[must_use]
     pub fn with_disks(kind: EngineKind) -> Option<(Self, Computer)> {
-        Self::create(kind, None, |node| node.mount_disk(&node.data()))
+        Self::create(kind, None, |node| node.mount_disk(&node.data()), Vec::new())
+    }
+
+    /// Like [`Self::new`], with one disk for each computer, whose writes [`Computer::usage`] counts.
+    /// It holds the files of the node, the engine and the user, and keeps unsynced writes.
+    #[must_use]
+    pub fn with_own_disks(kind: EngineKind) -> Option<(Self, Computer)> {
+        require_root()?;
+        Self::create(kind, None, |_| (), vec![SystemDisk::mount(), SystemDisk::mount()])
     }
 
     fn create(
         kind: EngineKind,
         resolver: Option<Ipv4Addr>,
         prepare: fn(&mut Node),
+        system_disks: Vec<SystemDisk>,
     ) -> Option<(Self, Computer)> {
         require_root()?;
         let lan = Lan::with_router(Self::DEVICE)?;
 
         // A shared mount passes the disks that a test mounts below it on to the engine.
-        let files = create_folder();
+        let files = create_folder_in(&parent_folder(&system_disks, 1));
         let mut mount = Command::new("mount");
         mount
             .args(["--bind", "--make-shared"])
@@ -87,7 +100,7 @@ impl Household {
         assert!(status.is_ok_and(|status| status.success()), "{mount:?} has failed");
 
         let registry = Registry::on(&lan, Self::DEVICE);
-        let home = Self { registry, lan, kind, resolver, files, prepare };
+        let home = Self { registry, lan, kind, resolver, files, prepare, system_disks };
         let desk = home.start_computer(1, "desk", None)?;
         Some((home, desk))
     }
@@ -152,12 +165,17 @@ impl Household {
     }
 
     fn start_computer(&self, host: u8, name: &str, hidden: Option<&Path>) -> Option<Computer> {
-        let mut node = Node::new(&self.lan, host, name, "programs = \"cluster\"");
+        let parent = parent_folder(&self.system_disks, host);
+        let mut node = Node::new_in(&parent, &self.lan, host, name, "programs = \"cluster\"");
         if let Some(resolver) = self.resolver {
             node.set_resolver(resolver);
         }
         (self.prepare)(&mut node);
         node.prepare_without_root(hidden);
+        if !self.system_disks.is_empty() {
+            // The debug log of a test would add to the writes and the CPU time.
+            node.set_env("COVEY_LOG", "warn,covey=info");
+        }
         let engine = Docker::of_kind(self.kind, &node, hidden)?;
         node.start();
         Some(Computer { engine, node })
@@ -168,6 +186,12 @@ impl Drop for Household {
     fn drop(&mut self) {
         drop(Command::new("umount").arg("--lazy").arg(self.files.path()).status());
     }
+}
+
+/// Returns the folder for the files of `host`: its disk, or else the temporary folder.
+fn parent_folder(system_disks: &[SystemDisk], host: u8) -> PathBuf {
+    let disk = system_disks.get(usize::from(host) - 1);
+    disk.map_or_else(env::temp_dir, |disk| disk.path.clone())
 }
 
 /// A computer of a [`Household`].

@@ -1,6 +1,7 @@
 //! A node as a process on a host.
 
 use std::{
+    env,
     fs::{self, DirBuilder, File, OpenOptions},
     net::TcpStream,
     os::unix::fs::DirBuilderExt as _,
@@ -73,16 +74,29 @@ impl Node {
     /// If the folder cannot be created.
     #[must_use]
     pub fn new(lan: &Arc<Lan>, host: u8, name: &str, settings: &str) -> Self {
-        let folder = tempfile::Builder::new().prefix(NODE_FOLDER).tempdir();
+        Self::new_in(&env::temp_dir(), lan, host, name, settings)
+    }
+
+    /// Like [`Self::new`], with the folders of the node and of its engine in `parent`.
+    pub(crate) fn new_in(
+        parent: &Path,
+        lan: &Arc<Lan>,
+        host: u8,
+        name: &str,
+        settings: &str,
+    ) -> Self {
+        let folder = tempfile::Builder::new().prefix(NODE_FOLDER).tempdir_in(parent);
         let folder =
             folder.unwrap_or_else(|error| panic!("cannot create a folder for {name}: {error}"));
+        // An installed helper writes to `/run`, which is not on the disk of the node.
+        let helper_folder = env::temp_dir().join(folder.path().file_name().unwrap_or_default());
         let node = Self {
             lan: Arc::clone(lan),
             host,
             name: name.to_owned(),
             program: executable(),
             preparation: String::new(),
-            address_helper: AddressHelper::new(lan, host, folder.path().with_extension("address")),
+            address_helper: AddressHelper::new(lan, host, helper_folder.with_extension("address")),
             folder,
             process: None,
             endpoint: None,
@@ -374,7 +388,7 @@ impl Node {
     #[must_use]
     pub fn shell(&self, folder: &Path, script: &str) -> (bool, String) {
         let covey = executable();
-        let path = std::env::var("PATH").unwrap_or_default();
+        let path = env::var("PATH").unwrap_or_default();
         let path = format!("{}:{path}", covey.parent().unwrap_or(&covey).display());
         let mut command = Command::new("bash");
         command
@@ -479,6 +493,11 @@ impl Node {
     #[must_use]
     pub fn data(&self) -> PathBuf {
         self.folder.path().join("data")
+    }
+
+    /// Folder that contains the folder of the node.
+    pub(crate) fn parent_folder(&self) -> &Path {
+        self.folder.path().parent().unwrap_or(self.folder.path())
     }
 
     /// Address of the node's private system bus, which exists only if the test starts one. This

@@ -224,6 +224,19 @@ impl Volume {
         mount(&["-o", "remount,ro"], &self.path);
     }
 
+    /// Takes the volume away as if its cable were pulled: open files fail, and the folder is empty.
+    pub fn unplug(&self) {
+        self.cut_power();
+        run("umount", Command::new("umount").arg("-l").arg(&self.path));
+    }
+
+    /// Blocks all writes to the volume while `work` runs.
+    pub fn stall(&self, work: impl FnOnce()) {
+        run("fsfreeze", Command::new("fsfreeze").arg("-f").arg(&self.path));
+        work();
+        run("fsfreeze", Command::new("fsfreeze").arg("-u").arg(&self.path));
+    }
+
     /// Path of the file that fills the volume.
     fn filler_path(&self) -> PathBuf {
         self.path.join("ballast")
