@@ -2,15 +2,19 @@
 
     clients.py set-up ADDRESS              installs WordPress, and waits until all apps answer
     clients.py await ADDRESS [STACK...]    waits until the apps of these stacks, or of all, answer
+    clients.py upload ADDRESS COUNT        uploads files to `site`, and prints a record of them
+    clients.py loss ADDRESS RECORD         prints the seconds of uploads that `site` has lost
 
 An answer counts only if it has a text of the app, because a proxy also answers for a missing app.
 """
 
 import http.client
+import json
 import socket
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from itertools import takewhile
 from urllib.parse import urlencode
 
 # Limits for a busy machine. They only end a run that hangs.
@@ -20,12 +24,16 @@ RESPONSE_TIMEOUT_S = 60
 CONNECT_TIMEOUT_S = 0.5
 # More frequent requests would take CPU time from the apps that are starting.
 RETRY_INTERVAL_S = 0.5
+UPLOAD_INTERVAL_S = 2
 
+USER, PASSWORD = "ann", "seven-geese-cross"
 BLOG_TITLE = "Notes from home"
 BLOG = {"port": 80, "host": "blog.home.arpa"}
 SITE = {"port": 8080}
+MEDIA = "/?rest_route=/wp/v2/media"
+FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
-command, address, *selected = sys.argv[1:]
+command, address, *arguments = sys.argv[1:]
 
 
 def connect(port):
@@ -34,19 +42,26 @@ def connect(port):
     return connection
 
 
+def request(status, path, port, host=None, body=None, headers=None):
+    """Returns the headers and the text of a response, which must have this `status`."""
+    client = http.client.HTTPConnection(host or address, port)
+    with connect(port) as client.sock:
+        client.request("POST" if body else "GET", path, body, headers or {})
+        response = client.getresponse()
+        text = response.read().decode(errors="replace")
+
+    if response.status != status:
+        raise OSError(f"port {port}, {path}: {response.status} {text[:200]!r}")
+    return response.headers, text
+
+
 def page(text, path, port, host=None, form=None):
     """Returns a check that requests `path`, and expects `text` in the response."""
 
     def check():
-        client = http.client.HTTPConnection(host or address, port)
-        with connect(port) as client.sock:
-            headers = {"Content-Type": "application/x-www-form-urlencoded"} if form else {}
-            client.request("POST" if form else "GET", path, form and urlencode(form), headers)
-            response = client.getresponse()
-            body = response.read().decode(errors="replace")
-
-        if response.status != 200 or text not in body:
-            raise OSError(f"port {port}, {path}: {response.status} {body[:200]!r}")
+        _, body = request(200, path, port, host, form and urlencode(form), form and FORM)
+        if text not in body:
+            raise OSError(f"port {port}, {path}: {body[:200]!r}")
 
     return check
 
@@ -116,18 +131,67 @@ def await_stacks(stacks):
 def install_wordpress(server):
     form = {
         "weblog_title": BLOG_TITLE,
-        "user_name": "ann",
+        "user_name": USER,
         "admin_email": "ann@example.org",
-        "admin_password": "seven-geese-cross",
-        "admin_password2": "seven-geese-cross",
+        "admin_password": PASSWORD,
+        "admin_password2": PASSWORD,
     }
 
     # Both the first response and that to a repeated request link to the login page.
     await_check(page("wp-login.php", "/wp-admin/install.php?step=2", form=form, **server))
 
 
-if command == "set-up":
-    install_wordpress(BLOG)
-    install_wordpress(SITE)
+def log_in():
+    """Returns the headers with which WordPress accepts uploads."""
+    form = urlencode({"log": USER, "pwd": PASSWORD})
+    headers, _ = request(302, "/wp-login.php", body=form, headers=FORM, **SITE)
+    session = {"Cookie": "; ".join(line.split(";")[0] for line in headers.get_all("Set-Cookie"))}
 
-await_stacks(selected or CHECKS)
+    _, nonce = request(200, "/wp-admin/admin-ajax.php?action=rest-nonce", headers=session, **SITE)
+    return {**session, "X-WP-Nonce": nonce}
+
+
+def upload(count):
+    """Returns the time and the name of each confirmed upload, right after the last one."""
+    session = await_check(log_in)
+    start = time.monotonic()
+
+    record = []
+    for number in range(count):
+        time.sleep(max(0, start + number * UPLOAD_INTERVAL_S - time.monotonic()))
+        name = f"note-{time.time_ns()}"
+        file = {"Content-Type": "text/plain", "Content-Disposition": f"inline; filename={name}.txt"}
+        try:
+            _, text = request(201, MEDIA, body=name, headers={**session, **file}, **SITE)
+        except (OSError, http.client.HTTPException) as error:
+            print(f"an upload is not confirmed: {error}", file=sys.stderr)
+            continue
+        record.append((time.monotonic() - start, json.loads(text)["slug"]))
+
+    return record
+
+
+def lost_seconds(record):
+    """Returns the time from the last upload before the first missing one until the last of all."""
+    newest = f"{MEDIA}&orderby=id&per_page=100&_fields=slug"
+    _, text = await_check(lambda: request(200, newest, **SITE))
+    present = {row["slug"] for row in json.loads(text)}
+
+    times = [seconds for seconds, _ in record]
+    kept = [seconds for seconds, _ in takewhile(lambda entry: entry[1] in present, record)]
+    loss = times[-1] - (kept[-1] if kept else -UPLOAD_INTERVAL_S)
+
+    amount = f"{loss:.1f} s" if kept else f"{loss:.1f} s OR MORE"
+    print(f"MariaDB has kept {len(kept)} of {len(record)} uploads: {amount} lost", file=sys.stderr)
+    return loss
+
+
+if command == "upload":
+    print(json.dumps(upload(int(arguments[0]))))
+elif command == "loss":
+    print(lost_seconds(json.loads(arguments[0])))
+else:
+    if command == "set-up":
+        install_wordpress(BLOG)
+        install_wordpress(SITE)
+    await_stacks(arguments or CHECKS)

@@ -72,7 +72,7 @@ pub(crate) enum Area {
     Gateway,
     /// Virtual IP: gap for a client when the holder stops or fails, beside keepalived
     Address,
-    /// Ten stacks of a home server on two computers: wait after a power loss, beside Compose
+    /// Ten stacks of a home server beside Compose: cost at rest, wait and loss after a power loss
     Household,
     /// Jobs: duration of one, and rate of many beside GNU parallel
     Jobs,

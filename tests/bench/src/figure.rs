@@ -2,7 +2,9 @@
 
 use serde::Serialize;
 
-/// Measurement: median or other quantile of the samples, with minimum and maximum.
+use crate::machine::float;
+
+/// Measurement: median, other quantile or mean of the samples, with minimum and maximum.
 #[derive(Clone, Debug, Serialize)]
 struct Figure {
     area: &'static str,
@@ -47,14 +49,25 @@ impl Report {
     ) {
         let mut sorted = samples.to_vec();
         sorted.sort_by(f64::total_cmp);
-        let n = sorted.len();
-        let index = (n * percent).div_ceil(100).saturating_sub(1);
-        let (Some(value), Some(min), Some(max)) =
-            (sorted.get(index), sorted.first(), sorted.last())
-        else {
-            return;
-        };
-        let [value, min, max] = [*value, *min, *max].map(rounded);
+        let index = (sorted.len() * percent).div_ceil(100).saturating_sub(1);
+        if let Some(value) = sorted.get(index) {
+            self.add(name, unit, samples, *value);
+        }
+    }
+
+    /// Reports the mean of `samples`; nothing without samples.
+    pub(crate) fn mean(&mut self, name: &'static str, unit: &'static str, samples: &[f64]) {
+        self.add(name, unit, samples, mean(samples));
+    }
+
+    /// Reports `value` with the range of `samples`; nothing without samples.
+    fn add(&mut self, name: &'static str, unit: &'static str, samples: &[f64], value: f64) {
+        let min = samples.iter().copied().min_by(f64::total_cmp);
+        let max = samples.iter().copied().max_by(f64::total_cmp);
+        let (Some(min), Some(max)) = (min, max) else { return };
+
+        let n = samples.len();
+        let [value, min, max] = [value, min, max].map(rounded);
         self.print_figure(Figure { area: self.area, name, value, unit, n, min, max });
     }
 
@@ -93,6 +106,11 @@ impl Report {
 pub(crate) fn median(mut samples: Vec<f64>) -> f64 {
     samples.sort_by(f64::total_cmp);
     samples.get(samples.len() / 2).copied().unwrap_or_default()
+}
+
+/// Returns the mean of `samples`; zero without samples.
+pub(crate) fn mean(samples: &[f64]) -> f64 {
+    samples.iter().sum::<f64>() / float(samples.len().max(1))
 }
 
 /// Returns the ratio of the two samples of each run. Both samples were taken one after the other,

@@ -3,10 +3,16 @@
 //! The folder `household` of this package has the stacks, a script that manages them, and their
 //! clients. Like the harness of the tests, the functions here block, and panic on a failure.
 
-use std::{net::Ipv4Addr, path::Path, process::Command, thread, time::Duration};
+use std::{
+    net::Ipv4Addr,
+    path::Path,
+    process::{Command, Stdio},
+    thread,
+    time::Duration,
+};
 
 use covey_cluster::{
-    Computer, EngineKind, Household, Lan,
+    Computer, EngineKind, Fault, Household, Lan,
     api::{FailoverTargetView, NodeState},
     eventually,
 };
@@ -20,16 +26,14 @@ const IMAGES: [&str; 4] = ["apps:1", "mariadb:1", "redis:1", "traefik:1"];
 const MIN_PROMISED: usize = 9;
 /// Time in which an unoptimised node copies the data of all stacks on a busy machine.
 const COPY_TIMEOUT: Duration = Duration::from_mins(10);
-/// Time for the apps to finish the work that follows their start.
-const SETTLE_TIME: Duration = Duration::from_secs(30);
 /// Pause before a command line is repeated. Each one takes CPU time from the nodes.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The stacks under Compose, on one computer whose node has no agents.
+/// The stacks under Compose, on one computer whose node is stopped.
 #[derive(Debug)]
 pub(super) struct ComposeHome {
     // The computer must end before its network.
-    desk: Computer,
+    pub(super) desk: Computer,
     household: Household,
 }
 
@@ -37,7 +41,9 @@ impl ComposeHome {
     /// Starts all stacks with the programs in the archive `apps`, and completes their installation.
     /// Returns `None` if this machine cannot run Docker.
     pub(super) fn new(apps: &Path) -> Option<Self> {
-        let (household, desk) = Household::new(EngineKind::Docker)?;
+        let (household, mut desk) = Household::with_own_disks(EngineKind::Docker)?;
+        desk.node.inject(Fault::Stop);
+
         for image in IMAGES {
             household.registry.publish_archive(image, apps);
         }
@@ -60,9 +66,11 @@ impl ComposeHome {
         run_clients(&self.household, "await", Lan::address(self.desk.node.host()), &[]);
     }
 
-    /// Adds a second computer and a floating IP, and adopts all stacks.
+    /// Starts the node, adds a second computer and a floating IP, and adopts all stacks.
     pub(super) fn adopt(self) -> AdoptedHome {
         let Self { household, mut desk } = self;
+        desk.node.start();
+
         let mut attic = household.pair_second(&desk);
         run_stacks_script(&household, &attic, "prepare-standby");
 
@@ -82,17 +90,16 @@ pub(super) struct AdoptedHome {
     /// Computer on which the stacks were adopted.
     pub(super) desk: Computer,
     /// Standby of all stacks.
-    attic: Computer,
+    pub(super) attic: Computer,
     household: Household,
 }
 
 impl AdoptedHome {
-    /// Waits until all apps answer and have come to rest, and the standby can take over. Returns the
-    /// stacks that `covey node what-if` promises to continue.
+    /// Waits until all apps answer, and the standby can take over. Returns the stacks that
+    /// `covey node what-if` promises to continue.
     pub(super) fn await_protection(&self) -> Vec<String> {
         self.await_answers(&[]);
         self.desk.node.await_stand_ins(Lan::CLUSTER_ADDRESS, 1);
-        thread::sleep(SETTLE_TIME);
 
         let (promised, _) = eventually("the stacks can fail over", COPY_TIMEOUT, || {
             let verdict: Vec<FailoverTargetView> =
@@ -115,6 +122,19 @@ impl AdoptedHome {
     /// Waits until the apps of `stacks` answer at the floating IP. An empty list selects all stacks.
     pub(super) fn await_answers(&self, stacks: &[String]) {
         run_clients(&self.household, "await", Lan::CLUSTER_ADDRESS, stacks);
+    }
+
+    /// Uploads `count` files to the stack `site`, and returns the record of the confirmed ones.
+    pub(super) fn upload(&self, count: u32) -> String {
+        run_clients(&self.household, "upload", Lan::CLUSTER_ADDRESS, &[count.to_string()])
+    }
+
+    /// Returns the seconds of uploads that are missing at the end of a record of [`Self::upload`].
+    pub(super) fn lost_seconds(&self, record: &str) -> f64 {
+        let output = run_clients(&self.household, "loss", Lan::CLUSTER_ADDRESS, &[record.into()]);
+        let seconds: f64 = output.trim().parse().unwrap_or(f64::NAN);
+        assert!(seconds.is_finite(), "{output:?} is no number of seconds");
+        seconds
     }
 
     /// Starts `desk` after a power loss, and moves the stacks back to it.
@@ -153,15 +173,19 @@ fn run_stacks_script(household: &Household, computer: &Computer, command: &str) 
     assert!(script.status().is_ok_and(|status| status.success()), "{script:?} has failed");
 }
 
-/// Runs a command of `clients.py` on the host without Covey.
-fn run_clients(household: &Household, command: &str, server: Ipv4Addr, stacks: &[String]) {
+/// Runs a command of `clients.py` on the host without Covey, and returns its output.
+fn run_clients(household: &Household, command: &str, server: Ipv4Addr, words: &[String]) -> String {
     let mut script = Command::new("python3");
     script
         .arg(format!("{FOLDER}/clients.py"))
         .arg(command)
         .arg(server.to_string())
-        .args(stacks);
+        .args(words)
+        .stderr(Stdio::inherit());
 
-    let status = household.lan.inside(Household::DEVICE, || script.status());
-    assert!(status.is_ok_and(|status| status.success()), "{script:?} has failed");
+    let output = household.lan.inside(Household::DEVICE, || script.output());
+    assert!(output.as_ref().is_ok_and(|output| output.status.success()), "{script:?} has failed");
+
+    let stdout = output.map(|output| output.stdout).unwrap_or_default();
+    String::from_utf8_lossy(&stdout).into_owned()
 }
