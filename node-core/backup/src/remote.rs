@@ -17,7 +17,7 @@ use covey_node::{
     },
     rpc::{NodeRpc, PeerQuery},
 };
-use covey_node_logic::{Node, node::NodeState, records::BackupConfig};
+use covey_node_logic::records::BackupConfig;
 use covey_os::task::{Task, spawn_blocking};
 use covey_restic::storage::{self, FileKind, Patience, Retrier, Storage, StorageError, StoredFile};
 use covey_types::{ContentId, NodeId, backup::target::BackupTarget, certificate::Role, wire};
@@ -33,8 +33,6 @@ use super::{blocking, own_backup::OwnBackup};
 
 /// Timeout of one operation: enough for a large pack over a weak Wi-Fi connection.
 const OPERATION_TIMEOUT: Duration = Duration::from_mins(5);
-/// Time between two looks at whether the other admin is still up.
-const PRESENCE_POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// Time that a sleeping disk may take to spin up.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -76,7 +74,6 @@ enum FolderOperation {
 #[derive(Debug)]
 pub(super) struct RemoteFolder {
     net: Net,
-    requests: RequestQueue,
     runtime: Handle,
     admin: NodeId,
     repository: String,
@@ -91,14 +88,7 @@ impl RemoteFolder {
         retrier: Retrier,
     ) -> Self {
         let repository = config.repository.clone();
-        Self {
-            net: node.net().clone(),
-            requests: node.request_queue().clone(),
-            runtime: Handle::current(),
-            admin,
-            repository,
-            retrier,
-        }
+        Self { net: node.net().clone(), runtime: Handle::current(), admin, repository, retrier }
     }
 
     fn call(
@@ -139,23 +129,11 @@ impl RemoteFolder {
                 // The node is stopping, and must not wait for further attempts.
                 Err(_) => return Err(StorageError::Cancelled),
             },
-            _ = timeout(OPERATION_TIMEOUT, self.until_absent()) => "it doesn't answer".to_owned(),
+            () = sleep(OPERATION_TIMEOUT) => "it doesn't answer".to_owned(),
         };
         Err(StorageError::Unreachable(format!(
             "no connection to the computer with its folder: {cause}"
         )))
-    }
-
-    /// Waits until the other admin is gone. A tunnel that only receives would not notice that.
-    async fn until_absent(&self) {
-        loop {
-            sleep(PRESENCE_POLL_INTERVAL).await;
-            let members = self.requests.read(Node::nodes).await.unwrap_or_default();
-            let state = members.iter().find(|it| it.id == self.admin).map(|it| it.state);
-            if !matches!(state, Some(NodeState::Alive | NodeState::Suspect | NodeState::Resuming)) {
-                return;
-            }
-        }
     }
 
     async fn exchange(

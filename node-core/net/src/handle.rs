@@ -10,6 +10,7 @@ use bytes::Bytes;
 use covey_node_logic::message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication};
 use covey_os::task::TaskSet;
 use covey_types::{ContentId, Name, NodeId, Ticket, wire};
+use futures::future::BoxFuture;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::{
@@ -20,7 +21,9 @@ use super::{
     duplicate_identity::DetectedDuplicate,
     error::{DialAddressError, Network, SendError},
     event::Tunnel,
-    fabric, interfaces,
+    fabric,
+    gone::GoneMembers,
+    interfaces,
     lanes::{Lane, SendQueues},
     limits::{MAX_TUNNELS, PROVIDER_QUEUE},
     lobby, local_names,
@@ -43,6 +46,7 @@ pub struct Net {
     tasks: TaskSet,
     /// One permit for each tunnel that this node may still open.
     tunnels: Arc<Semaphore>,
+    gone: GoneMembers,
 }
 
 /// Inputs of `Net::evidence` that it does not get from the tasks of the lobby and the fabric.
@@ -66,7 +70,8 @@ impl Net {
         tasks: TaskSet,
     ) -> Self {
         let tunnels = Arc::new(Semaphore::new(MAX_TUNNELS));
-        Self { node, table, book, lobby, fabric, evidence_sources, tasks, tunnels }
+        let gone = GoneMembers::default();
+        Self { node, table, book, lobby, fabric, evidence_sources, tasks, tunnels, gone }
     }
 
     /// Returns the id of this node.
@@ -121,6 +126,22 @@ impl Net {
 
         let tunnel = tunnel.await.map_err(|_| SendError::NotConnected)?;
         Ok(Box::new(tunnel))
+    }
+
+    /// Replaces the members that the failure detector regards as down, asleep or left.
+    pub fn set_gone(&self, members: BTreeSet<NodeId>) {
+        self.gone.set(members);
+    }
+
+    /// Waits until `peer` has been [gone](Self::set_gone) for a few seconds.
+    pub fn until_gone(&self, peer: NodeId) -> BoxFuture<'static, ()> {
+        self.gone.until_gone(peer)
+    }
+
+    /// Makes a tunnel to `peer` fail instead of waiting beyond [`Self::until_gone`].
+    #[must_use]
+    pub fn watch_tunnel(&self, peer: NodeId, tunnel: Tunnel) -> Tunnel {
+        self.gone.watch(peer, tunnel)
     }
 
     /// Tells the members that they can download `content` from this node. The announcement is

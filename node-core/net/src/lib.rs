@@ -25,6 +25,7 @@ mod event;
 mod fabric;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
+mod gone;
 mod handle;
 mod hedged_dial;
 mod instance;

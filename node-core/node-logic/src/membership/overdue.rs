@@ -28,6 +28,14 @@ impl Membership {
             .map(|(node, _)| *node)
     }
 
+    /// Iterates over the members that are down, asleep or have left.
+    pub(crate) fn gone_members(&self) -> impl Iterator<Item = NodeId> {
+        self.peers
+            .iter()
+            .filter(|(_, peer)| peer.state.is_gone())
+            .map(|(node, _)| *node)
+    }
+
     /// Returns `true` if `node` is suspect, and this node has evidence that it is not cut off
     /// itself: its router or link (the *witness*) works, and it still hears half of the members.
     pub(crate) fn is_presumed_lost(&self, now: Now, node: NodeId) -> bool {

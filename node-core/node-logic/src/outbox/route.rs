@@ -27,6 +27,8 @@ pub struct Detours {
     pub overdue: BTreeSet<NodeId>,
     /// Members that have been declared down, so that no request waits for their responses.
     pub down: BTreeSet<NodeId>,
+    /// Members that are down, asleep or have left, so that no query or tunnel waits for them.
+    pub gone: BTreeSet<NodeId>,
     /// Routes to the spares of services, on members that are not overdue.
     pub spares: BTreeMap<Name, Route>,
 }

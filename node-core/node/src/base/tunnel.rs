@@ -95,12 +95,26 @@ impl Tunnels {
     }
 }
 
-/// Opens a tunnel to a member, and writes its first message.
+/// Opens a tunnel to a member, and writes its first message. The tunnel fails if the member goes
+/// offline, even if its connection stays open.
 ///
 /// # Errors
 ///
 /// If the member is unreachable.
 pub async fn open<R: TunnelRequest>(net: &Net, to: NodeId, request: &R) -> io::Result<Tunnel> {
+    tokio::select! {
+        tunnel = open_lasting(net, to, request) => Ok(net.watch_tunnel(to, tunnel?)),
+        () = net.until_gone(to) => Err(io::ErrorKind::TimedOut.into()),
+    }
+}
+
+/// Like [`open`], but the tunnel outlasts any silence that its connection survives, as a client's
+/// own connection would. The caller decides when to give up.
+pub(crate) async fn open_lasting<R: TunnelRequest>(
+    net: &Net,
+    to: NodeId,
+    request: &R,
+) -> io::Result<Tunnel> {
     let request = handlers::encode(R::NAME, request).map_err(io::Error::other)?;
 
     let mut tunnel = net.open_tunnel(to).await.map_err(io::Error::other)?;

@@ -135,6 +135,10 @@ impl FrameTransport for Net {
             SendError::Busy | SendError::TooLong(_) => UnsentReason::Busy,
         })
     }
+
+    fn until_lost(&self, peer: NodeId) -> impl Future<Output = ()> + Send {
+        self.until_gone(peer)
+    }
 }
 
 /// Converts the known addresses of peers to the form in which the database stores them.

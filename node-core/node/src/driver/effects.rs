@@ -9,7 +9,7 @@ use std::{io, sync::Arc};
 
 use covey_node_logic::{
     CommandError, CommandOutcome, Effect, Input,
-    outbox::{ExportedState, StoreRecord},
+    outbox::{Detours, ExportedState, StoreRecord},
     records::{SharedKey, SharedWrite},
 };
 use covey_os::task::spawn_blocking;
@@ -135,7 +135,7 @@ impl Driver {
                         .on_route(&name, route, self.is_reachable(route.node));
                 }
             }
-            Effect::Detours(detours) => self.parts.rpc.routes().set_detours(detours),
+            Effect::Detours(detours) => self.set_detours(detours),
             Effect::Listen(ports) => self.listeners.set(ports).await,
             Effect::ListenForContainers(ports) => self.container_listeners.set(ports).await,
             Effect::Serve(entrance) => self.lan_services.set(*entrance).await,
@@ -147,6 +147,11 @@ impl Driver {
             Effect::Log(_) => {}
             Effect::Reply { ticket, result } => self.reply(ticket, result),
         }
+    }
+
+    fn set_detours(&self, detours: Detours) {
+        self.parts.net.set_gone(detours.gone.clone());
+        self.parts.rpc.routes().set_detours(detours);
     }
 
     /// Reads stored events in the background, and reports them to the node. After a failed read,

@@ -29,7 +29,7 @@ use ts_rs::TS;
 use super::{CHECK_INTERVAL, ExecRequest, service::ExecService};
 use crate::base::{
     Base,
-    tunnel::{open, read, write},
+    tunnel::{open_lasting, read, write},
 };
 
 /// Maximum number of sessions. Each needs a tunnel, and must leave enough tunnels for the gateway.
@@ -144,7 +144,7 @@ impl ExecSessions {
                 .spawn(self.service.clone().serve(node, request, Box::new(far_end)));
             Box::new(near_end)
         } else {
-            open(&self.net, node, &request).await?
+            open_lasting(&self.net, node, &request).await?
         };
 
         let refusal = read(&mut tunnel).await?;

@@ -29,7 +29,7 @@ use super::{
     AgentPort, CommitFilters, ConnectFailure, Gateway, first_client::FirstClient,
     keep_alive::STOP_DELAY, model_filter::filtered, upload::LingeringStream,
 };
-use crate::base::tunnel::{TunnelRequest, open, read, write};
+use crate::base::tunnel::{TunnelRequest, open_lasting, read, write};
 
 /// Request for a connection to a port of an instance.
 #[derive(Debug, Serialize, Deserialize)]
@@ -103,7 +103,7 @@ impl Gateway {
 
         let handshake = async {
             let request = PortRequest { agent: agent.clone(), epoch: route.epoch, port };
-            let mut tunnel = open(&self.net, route.node, &request).await.ok()?;
+            let mut tunnel = open_lasting(&self.net, route.node, &request).await.ok()?;
             let response = read(&mut tunnel).await.ok()?;
             Some((tunnel, response))
         };

@@ -303,7 +303,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             self.shared.transport.send(node, frame).ok()?;
             link.sent.fetch_add(1, Ordering::Relaxed);
 
-            match timeout_at(Instant::now() + timeout, &mut pending.response).await {
+            let response = tokio::select! {
+                response = timeout_at(Instant::now() + timeout, &mut pending.response) => response,
+                () = self.shared.transport.until_lost(node) => return None,
+            };
+            match response {
                 Ok(Ok(PeerResponse::Value(value, _))) => Some(value),
                 _ => None,
             }

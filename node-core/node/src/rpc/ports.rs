@@ -81,6 +81,9 @@ pub trait FrameTransport: Clone + Send + Sync + 'static {
     ///
     /// See [`UnsentReason`].
     fn send(&self, to: NodeId, frame: Bytes) -> Result<(), UnsentReason>;
+
+    /// Waits until the failure detector has given up on `peer`, whose connection may still be open.
+    fn until_lost(&self, peer: NodeId) -> impl Future<Output = ()> + Send;
 }
 
 /// Reason why a frame was not sent.

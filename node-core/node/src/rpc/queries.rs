@@ -69,7 +69,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             .insert(Q::NAME, Q::ROLE, Arc::new(encoded_handler));
     }
 
-    /// Asks a member, which may be this node; `None` if it is unreachable, refuses, or times out.
+    /// Asks a member, which may be this node; `None` if it is unreachable, refuses, times out, or
+    /// goes offline meanwhile.
     pub async fn query<Q: PeerQuery>(&self, node: NodeId, query: &Q) -> Option<Q::Response> {
         let request = handlers::encode(Q::NAME, query).ok()?;
         if node == self.shared.id {

@@ -649,6 +649,10 @@ impl FrameTransport for Cable {
         peer_rpc.get().unwrap().deliver(*own_id, vec![frame]);
         Ok(())
     }
+
+    fn until_lost(&self, _: NodeId) -> impl Future<Output = ()> + Send {
+        std::future::pending()
+    }
 }
 
 type CopiedLines = (NodeId, Name, Vec<u64>);

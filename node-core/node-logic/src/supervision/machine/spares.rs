@@ -370,7 +370,8 @@ impl Spares {
         }
 
         let down = view.membership.down_members().collect();
-        let detours = Detours { overdue, down, spares };
+        let gone = view.membership.gone_members().collect();
+        let detours = Detours { overdue, down, gone, spares };
         if detours != self.detours {
             self.detours.clone_from(&detours);
             out.effect(Effect::Detours(detours));
