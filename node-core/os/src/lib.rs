@@ -6,6 +6,8 @@
 pub mod clock;
 pub mod descriptors;
 pub mod desktop;
+#[cfg(target_os = "linux")]
+pub mod disk_test;
 pub mod entropy;
 pub mod folder;
 pub mod logging;

@@ -22,6 +22,10 @@ pub struct MountEntry {
     /// Folder of the file system that appears at `point`; `/` unless this is a bind mount or a
     /// subvolume.
     pub root: String,
+    /// `true` if this mount refuses writes, as all do that a sandbox protects.
+    pub is_read_only: bool,
+    /// `true` if the file system refuses writes through all its mounts, as after an error.
+    pub is_device_read_only: bool,
 }
 
 /// Mounted file systems, in the order in which they were mounted.
@@ -144,11 +148,14 @@ impl MountEntry {
         let root = unescape(mount_fields.next()?);
         let point = PathBuf::from(unescape(mount_fields.next()?));
 
+        let is_read_only = mount_fields.next().is_some_and(refuses_writes);
+
         let mut file_system_fields = file_system.split(' ');
         let kind = unescape(file_system_fields.next()?);
         let source = unescape(file_system_fields.next()?);
 
-        Some(Self { point, kind, source, device, root })
+        let is_device_read_only = file_system_fields.next().is_some_and(refuses_writes);
+        Some(Self { point, kind, source, device, root, is_read_only, is_device_read_only })
     }
 
     /// Returns `true` for a file system on other computers that is neither NFS nor SMB.
@@ -191,6 +198,13 @@ pub(crate) fn unescape(field: &str) -> String {
         .replace(r"\011", "\t")
         .replace(r"\012", "\n")
         .replace(r"\134", r"\")
+}
+
+/// Returns `true` if mount options say so. Since Linux 6.15, ext4 sets `emergency_ro` after an error.
+fn refuses_writes(options: &str) -> bool {
+    options
+        .split(',')
+        .any(|option| matches!(option, "ro" | "emergency_ro"))
 }
 
 #[cfg(all(test, unix))]

@@ -44,8 +44,8 @@ pub mod wait;
 use serde::{Deserialize, Serialize};
 
 pub use catalog::{
-    BeforeUpdate, Capture, Catalog, ClientUpdate, CrashWindow, FolderState, KnownCopies,
-    OutsideEdits,
+    Attrition, BeforeUpdate, Capture, Catalog, ClientUpdate, CrashWindow, FolderState, KnownCopies,
+    LostFiles, MassChange, OutsideEdits,
 };
 pub use confinement::{Confinement, Isolation};
 pub use continuity::ContinuityError;

@@ -157,6 +157,9 @@ pub struct BackupProgress {
     pub bytes: u64,
     /// Bytes written to the target so far.
     pub uploaded_bytes: u64,
+    /// Lock of another program that holds up the step, as a phrase with the longest wait.
+    #[serde(default)]
+    pub awaited_lock: Option<String>,
 }
 
 impl BackupProgress {
@@ -173,6 +176,7 @@ impl BackupProgress {
             files: 0,
             bytes: 0,
             uploaded_bytes: 0,
+            awaited_lock: None,
         }
     }
 }

@@ -30,6 +30,7 @@ pub mod backup;
 pub mod certificate;
 pub mod content;
 pub mod credits;
+pub mod disk_fault;
 pub mod domain;
 pub mod event;
 mod excerpt;

@@ -146,6 +146,9 @@ pub struct SensorReadings {
     /// Received plus sent bytes per second.
     pub network_bytes_per_s: Option<u64>,
     pub gpus: Vec<GpuReading>,
+    /// Free space of the disk that was chosen for snapshots, in MiB; `None` without such a disk.
+    #[serde(default)]
+    pub snapshot_free_mib: Option<u32>,
 }
 
 /// Readings of a GPU; `None` for a value that is not measured, as while the GPU is suspended.
@@ -191,6 +194,7 @@ impl SensorReadings {
         differ(self.temperature_c, published.temperature_c, Self::MIN_CELSIUS_CHANGE)
             || differ(self.disk_mib, published.disk_mib, Self::MIN_MIB_CHANGE)
             || differ(self.disk_used_mib, published.disk_used_mib, Self::MIN_MIB_CHANGE)
+            || differ(self.snapshot_free_mib, published.snapshot_free_mib, Self::MIN_MIB_CHANGE)
             || differ(self.network_bytes_per_s, published.network_bytes_per_s, min_rate_change)
             || gpus_differ
     }

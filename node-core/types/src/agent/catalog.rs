@@ -21,6 +21,7 @@
 
 mod commits;
 mod edits;
+mod floor;
 mod recovery;
 mod same_version;
 #[cfg(test)]
@@ -37,6 +38,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     edits::{CrashWindow, OutsideEdits},
+    floor::{Attrition, LostFiles, MassChange},
     undo_snapshots::{BeforeUpdate, ClientUpdate},
 };
 use crate::{
@@ -103,6 +105,9 @@ pub struct Catalog {
     /// Standby of synchronous replication, which may hold a takeover lease of this node.
     #[serde(default)]
     pub synchronous_standby: Option<NodeId>,
+    /// Result of [`Self::assess_losses`], which is recorded in the next snapshot.
+    #[serde(default)]
+    attrition: Option<Attrition>,
 }
 
 /// Copies of an agent's data on other members, which may be offline by now.
@@ -320,6 +325,7 @@ impl Catalog {
     pub fn add(&mut self, snapshot: DataSnapshot) {
         self.branch_if_reverted(&snapshot.version);
         self.label(&snapshot.version, snapshot.before_update);
+        self.label_mass_change(snapshot.change, snapshot.mass_change);
 
         let is_new = self
             .snapshot(&snapshot.version)
@@ -555,6 +561,9 @@ impl Catalog {
 
         if replacement.cause == SnapshotCause::Restored {
             self.keep_sources(capture.taken);
+            if replacement.paths.is_empty() {
+                self.mark_mass_changes_restored();
+            }
         }
         self.put_after(me, start, base, capture);
 
@@ -587,6 +596,7 @@ impl Catalog {
         // these files here, so they keep the parent's operating system, and belong to no trial.
         let capture = Capture { has_served: true, os: None, ..*capture };
         self.trial = None;
+        self.attrition = None;
 
         if let Some(fork) = start.fork
             && fork < base.position()
@@ -637,10 +647,11 @@ impl Catalog {
     }
 
     /// Returns the oldest snapshot that may be deleted to make room. Tips, the snapshot of the
-    /// folder, and snapshots from before recent updates are never returned.
+    /// folder, snapshots from before recent updates and the [floor](Self::floor) are never returned.
     #[must_use]
-    pub fn expendable(&self) -> Option<&DataSnapshot> {
-        let required_ids = self.required_snapshot_ids();
+    pub fn expendable(&self, now: Wall) -> Option<&DataSnapshot> {
+        let mut required_ids = self.required_snapshot_ids();
+        required_ids.extend(self.floor(now).into_iter().map(DataSnapshot::id));
         self.snapshots
             .iter()
             .find(|snapshot| !required_ids.contains(&snapshot.id()))
@@ -720,6 +731,8 @@ impl Catalog {
             outward_links: Vec::new(),
             is_commit: false,
             client_updates: Vec::new(),
+            attrition: self.attrition,
+            mass_change: None,
         });
         version
     }
@@ -779,6 +792,7 @@ impl Catalog {
 
         let mut retained_ids = self.required_snapshot_ids();
         retained_ids.extend(self.ids_around_restores());
+        retained_ids.extend(self.floor_candidates().map(DataSnapshot::id));
         let sets: BTreeSet<DataSetId> =
             self.snapshots.iter().map(|snapshot| snapshot.version.set).collect();
         for set in sets {

@@ -278,6 +278,8 @@ pub enum DataOutcome {
     InSync { attempt: u64, version: Version },
     /// Commits do not reach the standby, for this reason. The host keeps trying.
     CommitStalled { attempt: u64, reason: String },
+    /// Responses have begun (`true`) or ceased to wait for the transfer of a large commit.
+    CommitDelayed(bool),
     /// Any other operation has ended.
     Done,
 }

@@ -34,6 +34,10 @@ pub struct PinnedImage {
     pub digest: Option<String>,
     /// Id in the engine on which the image was pinned.
     pub id: Option<String>,
+    /// `true` if the compose file builds the image, or forbids its pull. A digest does not tell,
+    /// because Docker's containerd store gives one to every image.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub never_pull: bool,
 }
 
 /// Images by the name of their service.
@@ -53,10 +57,11 @@ impl PinnedImage {
         !self.name.contains('@')
     }
 
-    /// Returns the name under which a registry has the image; `None` if only its id is known.
+    /// Returns the name under which a registry has the image; `None` if only its id leads to it.
     #[must_use]
     pub fn remote_reference(&self) -> Option<String> {
-        let is_local = self.has_tag() && self.digest.is_none() && self.id.is_some();
+        let is_local =
+            self.has_tag() && self.id.is_some() && (self.never_pull || self.digest.is_none());
         if is_local {
             return None;
         }
@@ -73,6 +78,7 @@ impl ProjectService {
             name: self.image.clone(),
             digest: self.digest.clone(),
             id: self.image_id.clone(),
+            never_pull: self.never_pull,
         }
     }
 

@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use crate::{
     ContentId,
-    agent::{BeforeUpdate, ClientUpdate, SideRecord},
+    agent::{Attrition, BeforeUpdate, ClientUpdate, MassChange, SideRecord},
     hlc::Stamp,
     ids::{IdError, NodeId, hex, hex_id, unhex},
     time::Wall,
@@ -270,6 +270,12 @@ pub struct DataSnapshot {
     /// Updates of other stacks that began at this snapshot, and may have changed the data since.
     #[serde(default)]
     pub client_updates: Vec<ClientUpdate>,
+    /// Series of lost files that leads up to this snapshot.
+    #[serde(default)]
+    pub attrition: Option<Attrition>,
+    /// Label of the last snapshot before most files were lost; added when that is noticed.
+    #[serde(default)]
+    pub mass_change: Option<MassChange>,
 }
 
 /// Orders the snapshots that share one version.

@@ -31,6 +31,10 @@ pub struct Replacement {
     /// rollback also updates the agent, and the new instance waits until the files are replaced.
     #[serde(default)]
     pub fork: Option<u64>,
+    /// `true` if a person has agreed to lose the changes that are in no snapshot, because snapshots
+    /// fail. Only for a replacement of all files.
+    #[serde(default)]
+    pub discards_unsaved: bool,
 }
 
 /// Stage of a [`Replacement`] on the node that executes it.

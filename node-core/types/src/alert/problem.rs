@@ -140,6 +140,10 @@ kinds! {
     NotificationsFailing "notifications_failing" Warning "failing notifications";
     /// A metric is beyond the threshold of an alert rule.
     Threshold "threshold" Warning "a value above its limit";
+    /// Most files of an agent were replaced or deleted within a few hours.
+    FilesReplaced "files_replaced" Critical "replaced files";
+    /// Containers that were replaced had written sizeable files outside of their volumes.
+    FilesLeftBehind "files_left_behind" Warning "files that were left behind";
 }
 
 impl ProblemKind {

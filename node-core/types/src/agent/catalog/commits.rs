@@ -70,6 +70,7 @@ impl Catalog {
         kept_ids.extend(interruptions.filter_map(|old| old.parent));
         kept_ids.extend(self.before_client_updates().map(DataSnapshot::id));
         kept_ids.extend(self.folder_snapshot().map(DataSnapshot::id));
+        kept_ids.extend(self.floor_candidates().map(DataSnapshot::id));
 
         let period = |snapshot: &DataSnapshot| snapshot.taken.0 / Self::COMMIT_PERIOD_MS;
         let superseded_ids: Vec<_> = earlier

@@ -30,6 +30,8 @@ impl Catalog {
             outward_links: Vec::new(),
             is_commit: false,
             client_updates: Vec::new(),
+            attrition: None,
+            mass_change: None,
         };
         self.insert(snapshot);
     }

@@ -2,6 +2,7 @@
 
 mod commits;
 mod edits;
+mod floor;
 mod forks;
 
 use super::*;
@@ -228,6 +229,7 @@ fn series_of_restores_keeps_its_source_and_the_state_before_it() {
         cause: SnapshotCause::Restored,
         resolves: None,
         fork: None,
+        discards_unsaved: false,
     };
 
     let mut present = before.clone();
@@ -263,9 +265,9 @@ fn only_snapshots_behind_the_tip_are_expendable() {
     let mut desktop = Disk::open(1, None);
     let [first, _] = [1, 2].map(|digest| desktop.write(digest, 0));
 
-    assert_eq!(desktop.catalog.expendable(), Some(&first));
+    assert_eq!(desktop.catalog.expendable(Wall(0)), Some(&first));
     desktop.catalog.forget(&[first.id()]);
-    assert_eq!(desktop.catalog.expendable(), None);
+    assert_eq!(desktop.catalog.expendable(Wall(0)), None);
 }
 
 #[test]
@@ -278,13 +280,13 @@ fn snapshot_before_an_update_is_neither_pruned_nor_shed_for_a_week() {
     desktop.catalog.open(desktop.node, &update);
 
     (2..=7 * 24).for_each(|hour| drop(desktop.write(hour, 30 * DAY + hour * 60 * MINUTE)));
-    while let Some(id) = desktop.catalog.expendable().map(DataSnapshot::id) {
+    while let Some(id) = desktop.catalog.expendable(Wall(0)).map(DataSnapshot::id) {
         desktop.catalog.forget(&[id]);
     }
 
     assert_eq!(desktop.catalog.snapshot(&before.version).unwrap().before_update, Some(label));
     desktop.write(1_000, 38 * DAY);
-    assert_eq!(desktop.catalog.expendable().map(DataSnapshot::id), Some(before.id()));
+    assert_eq!(desktop.catalog.expendable(Wall(0)).map(DataSnapshot::id), Some(before.id()));
 }
 
 /// Catalog of one node, driven as a host would drive it.

@@ -47,6 +47,16 @@ fn pin_stays_with_its_image_and_never_passes_to_another() {
 }
 
 #[test]
+fn built_image_is_in_no_registry_even_with_a_digest() {
+    let pin = Some("sha256:1".to_owned());
+    let pulled =
+        PinnedImage { name: "app".to_owned(), digest: pin.clone(), id: pin, never_pull: false };
+
+    assert!(pulled.remote_reference().is_some());
+    assert_eq!(PinnedImage { never_pull: true, ..pulled }.remote_reference(), None);
+}
+
+#[test]
 fn services_with_one_tag_keep_their_own_pins() {
     let project = |ids: [Option<&str>; 2]| {
         let names = ["web", "worker"].map(str::to_owned).into_iter();
