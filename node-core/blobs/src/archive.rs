@@ -76,7 +76,7 @@ impl ContentStore {
     /// Reads all entries of an archive, and stores the chunks of its large files.
     fn parse_archive(&self, source: impl Read) -> Result<ParsedArchive, ContentError> {
         let mut archive = Archive::new(source);
-        let mut spool = SpooledTempFile::new_in(SPOOL_LEN, &self.0.folder);
+        let mut spool = SpooledTempFile::new_in(SPOOL_LEN, self.folder());
         let mut members = BTreeMap::<TreePath, Member>::new();
         let mut link_targets = BTreeSet::new();
         let mut holes_size = 0_u64;

@@ -13,12 +13,11 @@ use covey_types::{ContentId, content::ObjectId};
 pub enum ContentError {
     /// Content in use fills the quota. Remedy: raise the setting, or delete what uses the content.
     #[error(
-        "the content store is full: it needs {needed} bytes, and the setting `content.quota` allows \
-         {quota}"
+        "the content store is full: it needs more than the {} MiB that the setting `content.quota` \
+         allows",
+        quota >> 20
     )]
     NoSpace {
-        /// Size of the store with the new object, in bytes.
-        needed: u64,
         /// Quota, in bytes.
         quota: u64,
     },

@@ -47,6 +47,8 @@ pub(crate) struct Index {
     unkept_size: u64,
     /// Kept trees by owner.
     pub(crate) owners: BTreeMap<String, Vec<ContentId>>,
+    /// Further trees of an owner, which its journal has pinned since the last checkpoint.
+    pub(crate) journaled: BTreeMap<String, Vec<ContentId>>,
 }
 
 /// Eviction policy for an object that is not kept. If an object is used with several classes, the
@@ -162,6 +164,11 @@ impl Index {
     /// Returns `true` if a kept tree lacks this object.
     pub(crate) fn is_needed_but_missing(&self, id: &ObjectId) -> bool {
         self.absent.contains_key(id)
+    }
+
+    /// Iterates over the objects that are here.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = ObjectId> {
+        self.objects.keys().copied()
     }
 
     /// Returns the objects that kept trees lack.

@@ -1,15 +1,20 @@
 //! Write-ahead log that makes a tree durable with one append and one `fdatasync`.
 //!
-//! [`ContentStore::keep`] syncs each new object, which is too slow for a hundred trees a second. A
-//! journal takes a copy of the unsynced objects instead, together with a *state* of its caller that
+//! [`ContentStore::keep`] syncs each new object, which is too slow for a hundred trees a second,
+//! and wears a flash card out. A journal takes a copy of the unsynced objects instead, together with a *state* of its caller that
 //! names the trees. Only the last state counts. At a *checkpoint*, the caller keeps the trees that
 //! it still needs, writes its state elsewhere, and clears the journal.
 //!
 //! A record is the BLAKE3 hash of its body, the body's length in four bytes, big-endian, and the
 //! body. Nothing is appended after a crash or a failed write, so only the last record can be torn.
+//!
+//! The bodies are consecutive parts of one Zstandard stream (RFC 8878). A record mostly repeats the
+//! one before it: the state, the pages, and the last chunk of a growing file. It thus takes little
+//! more than the bytes that a program has really changed.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
+    fmt,
     fs::{self, File},
     io::{self, ErrorKind, Write as _},
     mem,
@@ -19,10 +24,15 @@ use std::{
 use covey_os::folder;
 use covey_types::{ContentId, content::ObjectId, wire};
 use serde::{Deserialize, Serialize};
+use zstd::stream::{
+    raw::CParameter,
+    write::{Decoder, Encoder},
+};
 
 use crate::{Bytes, ContentError, ContentStore, Delta, TreePin, index::Class, store::hash};
 
-/// Length in bytes from which a journal needs a checkpoint. A recovery reads all of it into memory.
+/// Uncompressed length in bytes from which a journal needs a checkpoint. A recovery reads all of it
+/// into memory.
 const MAX_LEN: u64 = 32 << 20;
 /// Bytes of superseded objects that guards may hold back. A guard can last for hours, in which a
 /// busy database would fill the store.
@@ -32,9 +42,15 @@ const MAX_GUARDED_GARBAGE: u64 = 1 << 30;
 #[derive(Debug)]
 pub struct Journal {
     store: ContentStore,
+    /// Owner of the checkpoint's trees, under which damage to the journal's trees is reported.
+    owner: String,
     path: PathBuf,
     /// Bytes appended since the checkpoint. A file of another length takes no further record.
     length: u64,
+    /// Length of these records before their compression.
+    plain_length: u64,
+    /// Stream of the records; `None` while there are none.
+    compressor: Option<Compressor>,
     /// `true` from a failed write, or the beginning of a checkpoint, until a checkpoint ends.
     is_sealed: bool,
     /// `true` once the name of the file is known to be durable.
@@ -46,6 +62,9 @@ pub struct Journal {
     /// Former contents of the file that a guard may still protect, the oldest first.
     cleared: VecDeque<ClearedObjects>,
 }
+
+/// Zstandard stream that remembers the last mebibyte, which is several ordinary records.
+struct Compressor(Encoder<'static, Vec<u8>>);
 
 #[derive(Serialize, Deserialize)]
 struct Record {
@@ -60,7 +79,7 @@ struct Record {
 #[derive(Debug)]
 struct ClearedObjects {
     ids: BTreeSet<ObjectId>,
-    /// Length of the journal in bytes.
+    /// Uncompressed length of the journal in bytes.
     size: u64,
     /// Value of the store's use counter at the checkpoint.
     cleared_at: u64,
@@ -69,11 +88,14 @@ struct ClearedObjects {
 impl Journal {
     /// Creates the journal at `path`, without touching the disk.
     #[must_use]
-    pub fn new(store: ContentStore, path: PathBuf) -> Self {
+    pub fn new(store: ContentStore, owner: String, path: PathBuf) -> Self {
         Self {
             store,
+            owner,
             path,
             length: 0,
+            plain_length: 0,
+            compressor: None,
             is_sealed: false,
             is_linked: false,
             objects: BTreeSet::new(),
@@ -98,7 +120,7 @@ impl Journal {
         trees: &[ContentId],
     ) -> Result<bool, ContentError> {
         let mut file = File::options().append(true).create(true).open(&self.path)?;
-        if self.is_sealed || self.length >= MAX_LEN || file.metadata()?.len() != self.length {
+        if self.is_sealed || self.plain_length >= MAX_LEN || file.metadata()?.len() != self.length {
             return Ok(false);
         }
 
@@ -116,7 +138,7 @@ impl Journal {
         };
 
         let record = Record { revision, state: Bytes(state), trees: trees.to_vec(), objects };
-        let bytes = record.encode()?;
+        let bytes = wire::to_bytes(&record).map_err(io::Error::other)?;
         self.store.make_room_at(&self.path, bytes.len() as u64)?;
         if let Err(error) = self.write(&mut file, &bytes) {
             self.is_sealed = true;
@@ -129,11 +151,20 @@ impl Journal {
         self.pins.retain(|pin| trees.contains(&pin.id));
         self.pins.extend(new_pins);
         self.objects.extend(ids);
-        self.length += bytes.len() as u64;
+        self.plain_length += bytes.len() as u64;
+        self.list_pins()?;
         Ok(true)
     }
 
-    fn write(&mut self, file: &mut File, bytes: &[u8]) -> io::Result<()> {
+    /// Tells the store for whom the pinned trees are kept.
+    fn list_pins(&self) -> io::Result<()> {
+        let trees = self.pins.iter().map(|pin| pin.id).collect();
+        self.store.index()?.journaled.insert(self.owner.clone(), trees);
+        Ok(())
+    }
+
+    /// Appends an encoded record durably.
+    fn write(&mut self, file: &mut File, record: &[u8]) -> io::Result<()> {
         if !self.is_linked
             && let Some(parent) = self.path.parent()
         {
@@ -141,8 +172,16 @@ impl Journal {
             self.is_linked = true;
         }
 
-        file.write_all(bytes)?;
-        file.sync_data()
+        let compressor = match &mut self.compressor {
+            Some(compressor) => compressor,
+            none => none.insert(Compressor::new()?),
+        };
+        let bytes = frame(&compressor.compress(record)?)?;
+        file.write_all(&bytes)?;
+        file.sync_data()?;
+
+        self.length += bytes.len() as u64;
+        Ok(())
     }
 
     /// Returns the last state if its revision is later than `checkpoint`. Its trees get back the
@@ -160,8 +199,13 @@ impl Journal {
         let mut objects = BTreeMap::new();
         let mut last = None;
         let mut rest = bytes.as_slice();
+        let mut decoder = Decoder::new(Vec::new())?;
         while let Some((body, after)) = split_record(rest) {
-            let mut record: Record = wire::from_bytes(body).map_err(io::Error::other)?;
+            decoder.write_all(body)?;
+            decoder.flush()?;
+            let plain = mem::take(decoder.get_mut());
+
+            let mut record: Record = wire::from_bytes(&plain).map_err(io::Error::other)?;
             objects.extend(record.objects.0.drain(..).map(|object| (hash(&object.0), object)));
             last = Some(record);
             rest = after;
@@ -180,6 +224,7 @@ impl Journal {
             pins.push(self.store.pin_unchecked(tree)?);
         }
         self.pins = pins;
+        self.list_pins()?;
 
         // Superseded objects would otherwise stay as a cache.
         let mut index = self.store.index()?;
@@ -236,15 +281,20 @@ impl Journal {
     ///
     /// I/O errors. The journal may then take no record until the next checkpoint.
     pub fn clear(&mut self) -> Result<(), ContentError> {
-        self.pins.clear();
+        let had_pins = !mem::take(&mut self.pins).is_empty();
         self.is_sealed = false;
-        let size = mem::take(&mut self.length);
+        self.length = 0;
+        self.compressor = None;
+        let size = mem::take(&mut self.plain_length);
         let ids = mem::take(&mut self.objects);
 
         if fs::metadata(&self.path).is_ok_and(|file| file.len() > 0) {
             File::options().write(true).open(&self.path)?.set_len(0)?;
         }
 
+        if had_pins {
+            self.list_pins()?;
+        }
         if !ids.is_empty() {
             self.cleared
                 .push_back(ClearedObjects { ids, size, cleared_at: self.store.next_use() });
@@ -272,12 +322,33 @@ impl Journal {
     }
 }
 
-impl Record {
-    fn encode(&self) -> io::Result<Vec<u8>> {
-        let body = wire::to_bytes(self).map_err(io::Error::other)?;
-        let length = u32::try_from(body.len()).map_err(io::Error::other)?;
-        Ok([hash(&body).0.as_slice(), length.to_be_bytes().as_slice(), body.as_slice()].concat())
+impl Compressor {
+    /// Creates a stream of the fastest level. Its tables take less than 2 MiB.
+    fn new() -> io::Result<Self> {
+        let mut encoder = Encoder::new(Vec::new(), 1)?;
+        encoder.set_parameter(CParameter::WindowLog(20))?;
+        encoder.set_parameter(CParameter::HashLog(16))?;
+        Ok(Self(encoder))
     }
+
+    /// Returns the next part of the stream, from which all of `bytes` can be decoded.
+    fn compress(&mut self, bytes: &[u8]) -> io::Result<Vec<u8>> {
+        self.0.write_all(bytes)?;
+        self.0.flush()?;
+        Ok(mem::take(self.0.get_mut()))
+    }
+}
+
+impl fmt::Debug for Compressor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Compressor")
+    }
+}
+
+/// Puts the checksum and the length before the body of a record.
+fn frame(body: &[u8]) -> io::Result<Vec<u8>> {
+    let length = u32::try_from(body.len()).map_err(io::Error::other)?;
+    Ok([hash(body).0.as_slice(), length.to_be_bytes().as_slice(), body].concat())
 }
 
 /// Returns the body of the first record, and the bytes after it; `None` if the record is torn.

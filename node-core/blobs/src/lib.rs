@@ -44,9 +44,10 @@
 //! - **O6 In place.** An update of a place follows no link, not even in the path of the place, and
 //!   enters no other file system. It deletes or overwrites a file only if the preceding scan has
 //!   saved it.
+//! - **O7 Never empty.** A store whose disk is not mounted fails each operation, and writes nothing.
 //!
-//! Objects without an owner are not synced. A power failure may damage the newest ones, which O1
-//! then detects.
+//! Objects without an owner are not synced, and the newest may be only in memory. A power failure
+//! may damage or lose them, which O1 then detects.
 //!
 //! # Not here
 //!
@@ -72,6 +73,8 @@ mod install;
 mod journal;
 mod links;
 mod listing;
+mod location;
+mod lost_files;
 mod merge_paths;
 mod open_entry;
 mod outside_place;
@@ -93,6 +96,7 @@ mod tree;
 mod update;
 mod verify;
 mod walk;
+mod write_buffer;
 
 pub use covey_types::content::ObjectId;
 pub use delta::Delta;
@@ -108,6 +112,7 @@ pub use install::Installation;
 pub use journal::Journal;
 pub use links::LinkSearch;
 pub use listing::{FileChange, FileInfo, FileKind};
+pub use location::StoreLocation;
 pub use outside_place::{OutsidePlace, PathKind, PathProbe};
 pub use owners::TreePin;
 pub use page::{Attributes, FileOwner};

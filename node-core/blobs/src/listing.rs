@@ -53,9 +53,9 @@ pub enum FileChange {
 
 /// Descriptions of the entries in the leaves that only one of two trees has. Most of these entries
 /// may still be equal in both trees.
-struct UnsharedFiles<T> {
-    old: BTreeMap<TreePath, T>,
-    new: BTreeMap<TreePath, T>,
+pub(crate) struct UnsharedFiles<T> {
+    pub(crate) old: BTreeMap<TreePath, T>,
+    pub(crate) new: BTreeMap<TreePath, T>,
 }
 
 impl FileChange {
@@ -240,7 +240,7 @@ impl ContentStore {
     }
 
     /// Applies `describe` to the entries of all leaves that two trees do not share.
-    fn compare_leaves<T>(
+    pub(crate) fn compare_leaves<T>(
         &self,
         before: ContentId,
         after: ContentId,

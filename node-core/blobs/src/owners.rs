@@ -27,7 +27,7 @@ use crate::{
 };
 
 /// Name of the folder with a file for each owner of trees.
-const OWNERS_FOLDER: &str = "owners";
+pub(crate) const OWNERS_FOLDER: &str = "owners";
 /// Number of threads that sync files at the same time, so that the file system groups the syncs.
 const SYNC_THREADS: usize = 16;
 
@@ -42,11 +42,10 @@ pub struct TreePin {
 
 impl Drop for TreePin {
     fn drop(&mut self) {
-        if let Ok(mut index) = self.store.index() {
-            // This use gives a reader that has chosen the tree the time to protect it.
-            index.touch(&self.id.into(), self.store.next_use(), Class::Unknown);
-            index.release(&[self.id]);
-        }
+        let mut index = self.store.lock_index();
+        // This use gives a reader that has chosen the tree the time to protect it.
+        index.touch(&self.id.into(), self.store.next_use(), Class::Unknown);
+        index.release(&[self.id]);
     }
 }
 
@@ -121,16 +120,16 @@ impl ContentStore {
         result
     }
 
-    /// Returns `true` if `owner` has no list on the disk. Does not load the index.
+    /// Returns `true` if `owner` has no list, and the disk is mounted. Does not load the index.
     #[must_use]
     pub fn lacks_owner(&self, owner: &str) -> bool {
-        matches!(self.owner_path(owner).try_exists(), Ok(false))
+        matches!(self.owner_path(owner).try_exists(), Ok(false)) && self.check_disk().is_ok()
     }
 
     /// Returns the owners with a readable list of at least one tree. Does not load the index.
     #[must_use]
     pub fn owners_on_disk(&self) -> Vec<String> {
-        let Ok(files) = fs::read_dir(self.0.folder.join(OWNERS_FOLDER)) else {
+        let Ok(files) = fs::read_dir(self.folder().join(OWNERS_FOLDER)) else {
             return Vec::new();
         };
 
@@ -165,7 +164,7 @@ impl ContentStore {
         remove(&self.owner_path(owner))?;
         // Makes the removal durable. If a power failure brought the list back, it would name
         // deleted objects.
-        disk::sync_paths(&self.0.folder.join(OWNERS_FOLDER), &[])?;
+        disk::sync_paths(&self.folder().join(OWNERS_FOLDER), &[])?;
 
         let mut index = self.index()?;
         let released_trees = index.owners.remove(owner).unwrap_or_default();
@@ -189,12 +188,12 @@ impl ContentStore {
     ///
     /// I/O errors.
     pub fn sync(&self) -> Result<(), ContentError> {
-        Ok(disk::sync_volume(&self.0.folder)?)
+        Ok(disk::sync_volume(&self.folder())?)
     }
 
     /// Reads the owners, and counts the references of their trees.
     pub(crate) fn load_owners(&self, index: &mut Index) -> io::Result<()> {
-        let files = match fs::read_dir(self.0.folder.join(OWNERS_FOLDER)) {
+        let files = match fs::read_dir(self.folder().join(OWNERS_FOLDER)) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             files => files?,
         };
@@ -284,6 +283,8 @@ impl ContentStore {
             return Ok(());
         }
 
+        self.write_buffered(objects)?;
+
         // The name of a file is durable only once its folder is synced too.
         let mut paths: Vec<PathBuf> = objects.iter().map(|id| self.path(id)).collect();
         let shards: BTreeSet<PathBuf> = paths
@@ -298,7 +299,7 @@ impl ContentStore {
         let result = if has_much_garbage && paths.len() <= SYNC_THREADS * disk::MAX_SINGLE_SYNCS {
             self.sync_concurrently(&paths)
         } else {
-            disk::sync_paths(&self.0.folder, &paths)
+            disk::sync_paths(&self.folder(), &paths)
         };
 
         // Retrying is not safe: the system reports a failed write only once, so a second sync would
@@ -315,7 +316,7 @@ impl ContentStore {
 
     /// Syncs each of `paths`, of which there is at least one.
     fn sync_concurrently(&self, paths: &[PathBuf]) -> io::Result<()> {
-        let folder = &self.0.folder;
+        let folder = &self.folder();
         thread::scope(|scope| {
             let mut threads = Vec::new();
             for share in paths.chunks(paths.len().div_ceil(SYNC_THREADS)) {
@@ -333,13 +334,14 @@ impl ContentStore {
     }
 
     fn write_owner(&self, owner: &str, trees: &[ContentId]) -> io::Result<()> {
-        let owners = self.0.folder.join(OWNERS_FOLDER);
+        let owners = self.folder().join(OWNERS_FOLDER);
         if !owners.is_dir() {
             folder::create_private(&owners)?;
 
             // This is the first owner, so the store's own folder may never have been synced.
-            let parent = self.0.folder.parent().filter(|parent| parent.is_dir());
-            disk::sync_paths(&self.0.folder, parent.map(PathBuf::from).as_slice())?;
+            let own_folder = self.folder();
+            let parent = own_folder.parent().filter(|parent| parent.is_dir());
+            disk::sync_paths(&own_folder, parent.map(PathBuf::from).as_slice())?;
         }
 
         volume::replace(&self.owner_path(owner), &wire::encode(&(owner, trees)))
@@ -348,8 +350,7 @@ impl ContentStore {
     /// Returns the path of an owner's list. The file name is a hash, because the names of owners
     /// contain characters that file names do not allow.
     fn owner_path(&self, owner: &str) -> PathBuf {
-        self.0
-            .folder
+        self.folder()
             .join(OWNERS_FOLDER)
             .join(hash(owner.as_bytes()).to_string())
     }

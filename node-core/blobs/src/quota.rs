@@ -53,6 +53,16 @@ impl VolumeSpace {
     }
 }
 
+/// Fails if the volume of `folder` has less free space than its reserve.
+pub(crate) fn check_reserve(folder: &Path) -> Result<(), ContentError> {
+    let space = VolumeSpace::measure(folder);
+    if space.shortfall(0) > 0 {
+        Err(ContentError::Reserve { reserve: space.reserve() })
+    } else {
+        Ok(())
+    }
+}
+
 impl ContentStore {
     /// Sets the quota as [`open`](Self::open) does, and evicts content above it.
     ///
@@ -71,7 +81,7 @@ impl ContentStore {
     /// Returns the quota in bytes.
     #[must_use]
     pub fn quota(&self) -> u64 {
-        self.quota_in(VolumeSpace::measure(&self.0.folder))
+        self.quota_in(VolumeSpace::measure(&self.folder()))
     }
 
     /// Deletes the objects of data folders that no owner keeps, and that no guard protects. Other
@@ -125,7 +135,7 @@ impl ContentStore {
     ///
     /// I/O errors.
     pub fn room(&self) -> Result<u64, ContentError> {
-        let space = VolumeSpace::measure(&self.0.folder);
+        let space = VolumeSpace::measure(&self.folder());
         let index = self.index()?;
         let cache = index.unkept_size();
 
@@ -144,7 +154,7 @@ impl ContentStore {
     ///
     /// I/O errors.
     pub fn deficit(&self, size: u64) -> Result<u64, ContentError> {
-        let space = VolumeSpace::measure(&self.0.folder);
+        let space = VolumeSpace::measure(&self.folder());
         let needed_bytes = self.index()?.size().saturating_add(size);
         let above_quota = needed_bytes.saturating_sub(self.quota_in(space));
         Ok(above_quota.max(space.shortfall(size)))
@@ -187,9 +197,28 @@ impl ContentStore {
         Ok(Some(lengths.into_values().fold(0, u64::saturating_add)))
     }
 
+    /// Prepares a move to the volume of `folder`, and evicts as much of the cache as that needs.
+    /// Returns the bytes that are lacking within the quota or on the volume; 0 if the store fits.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn fit_into(&self, folder: &Path) -> Result<u64, ContentError> {
+        let space = VolumeSpace::measure(folder);
+        let room = self.quota_in(space).min(space.free.saturating_sub(space.reserve()));
+
+        let mut index = self.index()?;
+        let excess = index.size().saturating_sub(room);
+        let lacking = excess.saturating_sub(index.unkept_size());
+        if excess > 0 && lacking == 0 {
+            self.evict(&mut index, excess, NO_CUTOFF)?;
+        }
+        Ok(lacking)
+    }
+
     /// Makes room for an object of `size` bytes, within the quota and on the volume.
     pub(crate) fn make_room(&self, index: &mut Index, size: u64) -> Result<(), ContentError> {
-        let space = VolumeSpace::measure(&self.0.folder);
+        let space = VolumeSpace::measure(&self.folder());
         let quota = self.quota_in(space);
         let needed_bytes = index.size() + size;
         let above_quota = needed_bytes.saturating_sub(quota);
@@ -201,7 +230,7 @@ impl ContentStore {
         let step = EVICTION_STEP.min(quota / 64);
         let freed_bytes = self.evict(index, excess.max(step), NO_CUTOFF)?;
         if freed_bytes < above_quota {
-            Err(ContentError::NoSpace { needed: needed_bytes - freed_bytes, quota })
+            Err(ContentError::NoSpace { quota })
         } else if freed_bytes < excess {
             Err(ContentError::Reserve { reserve: space.reserve() })
         } else {
@@ -212,7 +241,7 @@ impl ContentStore {
     /// Returns `true` if the volume has space to restore a lost object of `size` bytes. A repair
     /// ignores the quota and needs only `MIN_RESERVE`, because the object took this space before.
     pub(crate) fn has_room_for_repair(&self, size: u64) -> bool {
-        VolumeSpace::measure(&self.0.folder).free >= MIN_RESERVE + size
+        VolumeSpace::measure(&self.folder()).free >= MIN_RESERVE + size
     }
 
     /// Makes room for `size` more bytes in a file outside of the store.

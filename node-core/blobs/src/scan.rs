@@ -14,6 +14,7 @@ mod fingerprint_file;
 mod freeze;
 mod merge;
 mod source;
+mod unsaved;
 #[cfg_attr(not(target_os = "linux"), path = "scan/no_watch.rs")]
 mod watch;
 

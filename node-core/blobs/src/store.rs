@@ -20,16 +20,17 @@ use std::{
 
 use covey_os::folder;
 use covey_types::content::ObjectId;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 
 use crate::{
-    ContentError, disk,
+    ContentError, StoreLocation, disk,
     index::{Class, Index, SHARD_LEN},
     record::FolderRecord,
+    write_buffer::WriteBuffer,
 };
 
 /// Name of the temporary file to which an object is written before it gets its final name.
-const DRAFT: &str = "draft";
+pub(crate) const DRAFT: &str = "draft";
 
 /// Content store in a folder; cheap to clone. All methods may block.
 #[derive(Clone, Debug)]
@@ -38,10 +39,13 @@ pub struct ContentStore(pub(crate) Arc<StoreInner>);
 /// State that the clones of a store share.
 #[derive(Debug)]
 pub(crate) struct StoreInner {
-    pub(crate) folder: PathBuf,
+    /// A move changes the location under the locks `owner_change` and `index`.
+    pub(crate) location: RwLock<StoreLocation>,
     /// Maximum size of all objects, in bytes; 0 means half of the volume.
     pub(crate) quota: AtomicU64,
     index: Mutex<Index>,
+    /// Objects of the index that have no file yet. It changes only under the lock of the index.
+    pub(crate) buffer: Mutex<WriteBuffer>,
     /// Serializes changes of owners. The lock of the index cannot do that, because it is released
     /// during a sync.
     pub(crate) owner_change: Mutex<()>,
@@ -86,9 +90,10 @@ impl ContentStore {
         folder::create_private(&folder)?;
 
         Ok(Self(Arc::new(StoreInner {
-            folder,
+            location: RwLock::new(StoreLocation::new(folder)),
             quota: AtomicU64::new(quota),
             index: Mutex::default(),
+            buffer: Mutex::default(),
             owner_change: Mutex::default(),
             next_use: AtomicU64::new(Index::FIRST_USE),
             written_bytes: AtomicU64::default(),
@@ -215,7 +220,10 @@ impl ContentStore {
 
         // New objects are synced when their tree becomes kept. For a repair that has happened
         // already, so we must sync now (invariant O5 in the crate docs).
-        self.write(&self.path(&id), bytes, is_repair)?;
+        let is_buffered = !is_repair && class != Class::Cached && self.buffer(id, bytes)?;
+        if !is_buffered {
+            self.write(&self.path(&id), bytes, is_repair)?;
+        }
         self.register(&mut index, id, size, class);
         Ok(())
     }
@@ -233,16 +241,21 @@ impl ContentStore {
     /// Deletes an object.
     pub(crate) fn delete(&self, index: &mut Index, id: &ObjectId) -> io::Result<()> {
         remove(&self.path(id))?;
+        self.0.buffer.lock().remove(id);
         index.remove(id);
         Ok(())
     }
 
     /// Reads an object; `None` if the file is missing or damaged.
     pub(crate) fn read(&self, id: &ObjectId) -> io::Result<Option<Vec<u8>>> {
+        if let Some(bytes) = self.0.buffer.lock().get(id) {
+            return Ok(Some(bytes.to_vec()));
+        }
+
         match fs::read(self.path(id)) {
             Ok(bytes) if hash(&bytes) == *id => Ok(Some(bytes)),
             Ok(_) => Ok(None),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) if error.kind() == ErrorKind::NotFound => self.check_disk().map(|()| None),
             Err(error) => Err(error),
         }
     }
@@ -251,12 +264,13 @@ impl ContentStore {
     /// Syncs it if `sync` is set. The caller must hold the index lock, because all writes share one
     /// draft file.
     pub(crate) fn write(&self, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
-        let draft = self.0.folder.join(DRAFT);
+        let draft = self.folder().join(DRAFT);
 
         let result = self.write_and_rename(&draft, path, bytes, sync);
         if result.is_err() {
             // A partial draft would take the last space of a full disk.
             let _ = fs::remove_file(&draft);
+            self.check_disk()?;
         }
 
         result
@@ -283,21 +297,29 @@ impl ContentStore {
         }
 
         if sync {
-            disk::sync_paths(&self.0.folder, &[shard.to_owned()])?;
+            disk::sync_paths(&self.folder(), &[shard.to_owned()])?;
         }
         Ok(())
     }
 
-    /// Locks the index, and loads it from the disk on the first call.
+    /// Locks the index, and loads it from the disk on the first call. Fails while the disk is
+    /// missing (invariant O7 in the crate docs).
     pub(crate) fn index(&self) -> io::Result<MutexGuard<'_, Index>> {
-        let mut index = self.0.index.lock();
+        let mut index = self.lock_index();
+        self.check_disk()?;
         if !index.is_loaded {
-            let mut loaded = Index::load(&self.0.folder)?;
+            let mut loaded = Index::load(&self.folder())?;
             self.load_owners(&mut loaded)?;
+            self.check_disk()?;
             *index = loaded;
         }
 
         Ok(index)
+    }
+
+    /// Locks the index as it is, for a change that needs no disk.
+    pub(crate) fn lock_index(&self) -> MutexGuard<'_, Index> {
+        self.0.index.lock()
     }
 
     /// Returns the use counter's value when the oldest live guard was created; `u64::MAX` if there
@@ -311,12 +333,17 @@ impl ContentStore {
         self.0.next_use.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Returns the path of an object, below a folder named by the first byte of the hash.
+    /// Returns the path of an object.
     pub(crate) fn path(&self, id: &ObjectId) -> PathBuf {
-        let name = blake3::Hash::from(id.0).to_hex();
-        let shard = name.get(..SHARD_LEN).unwrap_or_default();
-        self.0.folder.join(shard).join(name.as_str())
+        object_path(&self.folder(), id)
     }
+}
+
+/// Returns the path of an object in the store at `folder`, below the shard of its hash.
+pub(crate) fn object_path(folder: &Path, id: &ObjectId) -> PathBuf {
+    let name = blake3::Hash::from(id.0).to_hex();
+    let shard = name.get(..SHARD_LEN).unwrap_or_default();
+    folder.join(shard).join(name.as_str())
 }
 
 /// Returns the id of an object with these bytes.

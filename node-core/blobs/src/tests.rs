@@ -7,6 +7,7 @@ mod database;
 #[cfg(unix)]
 mod files;
 mod journal;
+mod lost_files;
 mod pages;
 #[cfg(target_os = "linux")]
 mod power;

@@ -111,11 +111,12 @@ impl ContentStore {
     /// I/O errors.
     pub fn damaged(&self) -> Result<Vec<DamagedTree>, ContentError> {
         let index = self.index()?;
-        let kept_ids: Vec<ContentId> = index.owners.values().flatten().copied().collect();
+        let lists = || index.owners.iter().chain(&index.journaled);
+        let kept_ids: Vec<ContentId> = lists().flat_map(|(_, trees)| trees).copied().collect();
         let damaged_ids: BTreeSet<ContentId> = index.damaged(&kept_ids).into_iter().collect();
 
         let mut damaged_trees = Vec::new();
-        for (owner, trees) in &index.owners {
+        for (owner, trees) in lists() {
             for &content in trees {
                 if damaged_ids.contains(&content) {
                     damaged_trees.push(DamagedTree { owner: owner.clone(), content });

@@ -239,7 +239,7 @@ impl Scan {
             };
             if let Source::File(handle) = &open_entry.source {
                 let captured = if is_large(file) || remaining_bytes > MAX_COPIED_BYTES {
-                    disk::clone_file(handle, &self.store.0.folder).map(Source::File)
+                    disk::clone_file(handle, &self.store.folder()).map(Source::File)
                 } else {
                     copy_to_memory(handle, file.stat.size)?.map(Source::Bytes)
                 };

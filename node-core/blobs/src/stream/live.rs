@@ -9,6 +9,7 @@ use std::{
     fmt,
     io::{self, ErrorKind},
     iter,
+    path::Path,
     sync::Arc,
     vec,
 };
@@ -157,6 +158,16 @@ impl LiveReader {
             check: PathCheck::in_transit(),
         };
         iter::from_fn(move || walk.next_entry().transpose())
+    }
+
+    /// Reads one small file. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// As for a file of [`Self::entries`].
+    pub fn read_file(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let path = TreePath::from_path(path).map_err(io::Error::other)?;
+        self.read_whole(&FileRange { path, inode: None, offset: 0, length: 0 })
     }
 
     /// Returns the paths that the stream has left out so far.

@@ -117,6 +117,44 @@ fn delta_completes_a_tree_with_little_more_than_the_change() {
 }
 
 /// Size of the file that each change adds, in bytes.
+#[test]
+fn growing_file_costs_its_new_bytes_and_no_object_file() {
+    let mut disk = Disk::new();
+    disk.store.buffer_writes(8 << 20);
+    let log = bytes(1, 300_000);
+    let mut lengths = Vec::new();
+    let mut tree = None;
+
+    for revision in 1..=20_u8 {
+        write(&disk.files, "log", &log[..200_000 + usize::from(revision) * 500]);
+        let content = snapshot(&disk.store, disk.files.path()).content;
+        assert!(
+            disk.journal
+                .append(revision.into(), vec![revision], &[content])
+                .unwrap()
+        );
+        lengths.push(disk.read_journal().len());
+        tree = Some(content);
+    }
+
+    assert!(lengths[19] - lengths[0] < 19 * 2_000, "{lengths:?}");
+    assert_eq!(objects(&disk.folder).len(), 0);
+    assert_eq!(disk.cut_power(), Some(vec![20]));
+    assert_eq!(disk.store.verify(tree.unwrap()).unwrap(), []);
+}
+
+#[test]
+fn buffered_objects_get_their_files_when_they_are_kept_or_displaced() {
+    let mut disk = Disk::new();
+    disk.store.buffer_writes(3 * FILE_SIZE);
+
+    let tree = (1..=8).map(|revision| disk.commit(revision)).last().unwrap();
+    disk.checkpoint(tree);
+
+    assert_eq!(disk.cut_power(), None);
+    assert_eq!(disk.store.verify(tree).unwrap(), []);
+}
+
 const FILE_SIZE: usize = 100_000;
 
 struct Disk {
@@ -129,7 +167,7 @@ struct Disk {
 impl Disk {
     fn new() -> Self {
         let (folder, store) = store(AMPLE_QUOTA);
-        let journal = Journal::new(store.clone(), folder.path().join("journal"));
+        let journal = Journal::new(store.clone(), "db".to_owned(), folder.path().join("journal"));
         Self { store, journal, folder, files: tempdir().unwrap() }
     }
 
@@ -170,7 +208,8 @@ impl Disk {
         }
 
         self.store = reopen(&self.folder, 1);
-        self.journal = Journal::new(self.store.clone(), self.folder.path().join("journal"));
+        self.journal =
+            Journal::new(self.store.clone(), "db".to_owned(), self.folder.path().join("journal"));
         let state = self.journal.recover(0).unwrap();
         self.store.set_quota(AMPLE_QUOTA).unwrap();
         state

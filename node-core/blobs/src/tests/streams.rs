@@ -115,6 +115,33 @@ fn live_folder_lacks_the_node_and_the_backup() {
 }
 
 #[test]
+fn live_data_folder_has_its_places_and_lacks_excluded_files() {
+    let (folder, outside) = (tempdir().unwrap(), tempdir().unwrap());
+    for name in ["app.db", "app.db-wal", "cache/page", "mounts/z"] {
+        write(&folder, name, "own");
+    }
+    write(&outside, "photo", "outside");
+    let files = OutsideFiles::new(None).unwrap();
+    let probe = files.probe(folder.path(), 0).unwrap();
+    let album = files.probe(outside.path(), 0).unwrap();
+    let places = vec![OutsidePlace::new("mounts/album", album, &[], &[]).unwrap()];
+    let exclude = ["cache", "*-wal"].map(str::to_owned);
+    let exclusions =
+        LiveExclusions { node_folder: "/dev".as_ref(), backup_marker: "keys/marker".as_ref() };
+
+    let data = LiveFolder::open_data(files, probe, places, &exclude, &exclusions).unwrap();
+    let reader = LiveReader::new(Arc::new(Mutex::new(data)));
+
+    assert_eq!(
+        paths(reader.entries()),
+        ["", "app.db", "app.db-wal", "mounts", "mounts/album", "mounts/album/photo", "mounts/z"]
+    );
+    assert_eq!(reader.read_file("mounts/album/photo".as_ref()).unwrap(), b"outside");
+    drop(outside);
+    reader.entries().next().unwrap().unwrap_err();
+}
+
+#[test]
 fn live_files_may_change_after_their_listing() {
     let folder = tempdir().unwrap();
     for name in ["deleted", "linked", "rewritten"] {

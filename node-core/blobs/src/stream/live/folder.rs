@@ -3,11 +3,15 @@
 //! The folder is opened as a read-only *place*, so no link is followed, and each operation fails
 //! once the folder or its disk has been replaced. Unlike a snapshot, the listing enters other disks
 //! that are mounted inside, because the containers see their files too.
+//!
+//! The data folder of an agent is listed as its snapshots would have it: with its own places at
+//! their paths, but without the disks that are mounted in those, and without excluded files.
 
 use std::{
     collections::VecDeque,
     fs::File,
     io::{self, ErrorKind, Read as _, Seek as _, SeekFrom},
+    iter,
     path::{Path, PathBuf},
 };
 
@@ -25,7 +29,7 @@ use crate::{
     page::Attributes,
     path::{Bytes, TreePath},
     stream::read_ahead::{REQUEST_SIZE, SMALL_FILE_SIZE},
-    walk::DiskEntry,
+    walk::{DiskEntry, Exclusions},
 };
 
 /// Path of the place in its tree, which must not be empty. Messages have paths relative to it.
@@ -59,6 +63,10 @@ pub struct LiveExclusions<'a> {
 pub struct LiveFolder {
     files: OutsideFiles,
     place: OutsidePlace,
+    /// Places of a data folder, with keys below that of `place`.
+    inner_places: Vec<OutsidePlace>,
+    /// Patterns of the files that a data folder leaves out.
+    exclude: Exclusions,
     node_folder: Option<FileId>,
     backup_marker: TreePath,
     /// File systems that were mounted when the folder was opened.
@@ -84,16 +92,43 @@ impl LiveFolder {
         probe: PathProbe,
         exclusions: &LiveExclusions<'_>,
     ) -> io::Result<Self> {
-        let node_folder = exclusions.node_folder.canonicalize()?;
-        if probe.path.starts_with(&node_folder) {
+        if probe.path.starts_with(exclusions.node_folder.canonicalize()?) {
             return Err(io::Error::other(
                 "it is part of Covey's own folder; leave it out of the backup",
             ));
         }
 
+        Self::open_data(files, probe, Vec::new(), &[], exclusions)
+    }
+
+    /// Opens the probed data folder of an agent with its `places`, and without the files that match
+    /// a pattern in `exclude`.
+    ///
+    /// # Errors
+    ///
+    /// A pattern is invalid, a place has no folder to appear in, and I/O errors.
+    pub fn open_data(
+        files: OutsideFiles,
+        probe: PathProbe,
+        mut places: Vec<OutsidePlace>,
+        exclude: &[String],
+        exclusions: &LiveExclusions<'_>,
+    ) -> io::Result<Self> {
+        let root = TreePath::from_bytes(KEY.as_bytes());
+        for place in &mut places {
+            place.writable.clear();
+            place.key = root.concat(&place.key);
+            for point in &mut place.inner_mounts {
+                *point = root.concat(point);
+            }
+        }
+
+        let node_folder = exclusions.node_folder.canonicalize()?;
         let mounts = MountTable::read();
-        Ok(Self {
+        let folder = Self {
             files,
+            inner_places: places,
+            exclude: Exclusions::parse(exclude).map_err(io::Error::other)?,
             node_folder: Stat::at(&node_folder)?.id(),
             backup_marker: TreePath::from_path(exclusions.backup_marker)
                 .map_err(io::Error::other)?,
@@ -103,7 +138,18 @@ impl LiveFolder {
             pending: Vec::new(),
             position: None,
             open_files: VecDeque::new(),
-        })
+        };
+
+        // The listing would never reach such a place, and nothing would report that.
+        for place in &folder.inner_places {
+            if folder.kind_of(&place.key.parent()) != Some(StatKind::Folder) {
+                let path = place.path().display();
+                return Err(io::Error::other(format!(
+                    "the data folder lacks its entry for {path}"
+                )));
+            }
+        }
+        Ok(folder)
     }
 
     /// Answers a request of a reader. Blocks.
@@ -130,7 +176,9 @@ impl LiveFolder {
     }
 
     fn check_available(&self) -> io::Result<()> {
-        self.operate(PlaceOperation::Describe(self.place.key.clone()))?;
+        for place in iter::once(&self.place).chain(&self.inner_places) {
+            self.operate(PlaceOperation::Describe, &place.key)?;
+        }
 
         let mut current = None;
         for point in self.mounts.below(self.place.path()) {
@@ -176,7 +224,7 @@ impl LiveFolder {
                 Err(error) if path == self.place.key => return Err(error),
                 Err(error) if error.kind() == ErrorKind::NotFound => {}
                 Err(error) => {
-                    let on_disk = self.place.on_disk(&path);
+                    let on_disk = self.place_of(&path).on_disk(&path);
                     items.push(ListedItem::Unreadable(format!("{}: {error}", on_disk.display())));
                 }
             }
@@ -191,7 +239,7 @@ impl LiveFolder {
     /// or device, which holds no data, and for a file that an earlier connection has listed.
     fn visit(&mut self, path: &TreePath, is_sent: bool) -> io::Result<Option<ListedItem>> {
         let Response::Described { stat, extended, target } =
-            self.operate(PlaceOperation::Describe(path.clone()))?
+            self.operate(PlaceOperation::Describe, path)?
         else {
             return Err(ErrorKind::NotFound.into());
         };
@@ -202,7 +250,7 @@ impl LiveFolder {
             StatKind::File if is_sent => return Ok(None),
             StatKind::File => ListedKind::File(self.list_file(path, stat)),
             StatKind::Folder => {
-                let on_disk = self.place.on_disk(path);
+                let on_disk = self.place_of(path).on_disk(path);
                 if let Some(reason) = self.exclusion(path, &stat) {
                     return Ok(Some(ListedItem::Excluded(format!(
                         "{} ({reason})",
@@ -210,10 +258,7 @@ impl LiveFolder {
                     ))));
                 }
 
-                let Response::Paths(paths) = self.operate(PlaceOperation::List(path.clone()))?
-                else {
-                    return Err(ErrorKind::NotFound.into());
-                };
+                let paths = self.children(path)?;
                 // The listing may have mounted the disk on demand.
                 if self.missing_disks.contains(&on_disk) && !MountTable::read().has(&on_disk) {
                     return Err(io::Error::other("its disk is not mounted"));
@@ -229,6 +274,47 @@ impl LiveFolder {
             Attributes { mode: stat.mode, modified: Some(stat.modified), owner, extended };
         let path = path.strip_prefix(&self.place.key).unwrap_or_default();
         Ok(Some(ListedItem::Entry { path, attributes, kind }))
+    }
+
+    /// Returns the paths of the entries in a folder, in order.
+    fn children(&self, folder: &TreePath) -> io::Result<Vec<TreePath>> {
+        let Response::Paths(mut paths) = self.operate(PlaceOperation::List, folder)? else {
+            return Err(ErrorKind::NotFound.into());
+        };
+
+        let keys = self.inner_places.iter().map(|place| &place.key);
+        paths.extend(keys.filter(|key| key.parent() == *folder).cloned());
+        paths.sort_unstable();
+        paths.dedup();
+        paths.retain(|path| !self.is_left_out(path));
+        Ok(paths)
+    }
+
+    /// Returns `true` for a path of a data folder that its snapshots would lack too.
+    fn is_left_out(&self, path: &TreePath) -> bool {
+        if self.inner_places.iter().any(|place| path.contains(&place.key)) {
+            return false;
+        }
+        if self.place_of(path).mount_at(path).is_some() {
+            return true;
+        }
+
+        let is_excluded = |path: &TreePath| {
+            self.exclude
+                .covers(&path.strip_prefix(&self.place.key).unwrap_or_default())
+        };
+        // A journal holds committed rows of its database.
+        is_excluded(path)
+            && !path.database().is_some_and(|database| {
+                !is_excluded(&database) && self.kind_of(&database) == Some(StatKind::File)
+            })
+    }
+
+    fn kind_of(&self, path: &TreePath) -> Option<StatKind> {
+        match self.operate(PlaceOperation::Describe, path) {
+            Ok(Response::Described { stat, .. }) => Some(stat.kind),
+            _ => None,
+        }
     }
 
     fn list_file(&mut self, path: &TreePath, stat: Stat) -> ListedFile {
@@ -272,12 +358,16 @@ impl LiveFolder {
         if stat.id() == self.node_folder {
             return Some("Covey's own folder");
         }
-        if self.is_virtual(&self.place.on_disk(folder)) {
+        let on_disk = self.place_of(folder).on_disk(folder);
+        if on_disk.join(crate::StoreLocation::MARKER).is_file() {
+            return Some("Covey's own folder");
+        }
+        if self.is_virtual(&on_disk) {
             return Some("part of the system");
         }
 
-        let marker = self.operate(PlaceOperation::Describe(folder.concat(&self.backup_marker)));
-        matches!(marker, Ok(Response::Described { .. })).then_some("the backup itself")
+        self.kind_of(&folder.concat(&self.backup_marker))
+            .map(|_| "the backup itself")
     }
 
     /// Returns `true` for the mount point of a virtual file system inside the folder.
@@ -318,7 +408,7 @@ impl LiveFolder {
         let mut path = self.place.key.clone();
         for name in &range.path.to_path() {
             if let Response::Described { stat, .. } =
-                self.operate(PlaceOperation::Describe(path.clone()))?
+                self.operate(PlaceOperation::Describe, &path)?
                 && stat.id() == self.node_folder
             {
                 return Err(ErrorKind::PermissionDenied.into());
@@ -326,9 +416,14 @@ impl LiveFolder {
             path = path.join(name);
         }
 
+        if self.is_left_out(&path) {
+            return Err(ErrorKind::PermissionDenied.into());
+        }
+
+        let place = self.place_of(&path);
         let (_, file) = self
             .files
-            .operate(&self.place, PlaceOperation::Open(path, StatKind::File))?;
+            .operate(place, PlaceOperation::Open(path, StatKind::File))?;
         let file = file.ok_or(ErrorKind::NotFound)?;
 
         let stat = Stat::from_metadata(&Metadata::from_just_metadata(file.metadata()?));
@@ -338,8 +433,21 @@ impl LiveFolder {
         Ok(file)
     }
 
-    fn operate(&self, operation: PlaceOperation) -> io::Result<Response> {
-        let (response, _) = self.files.operate(&self.place, operation)?;
+    /// Returns the innermost place that has `path`.
+    fn place_of(&self, path: &TreePath) -> &OutsidePlace {
+        self.inner_places
+            .iter()
+            .filter(|place| place.key.contains(path))
+            .max_by_key(|place| place.key.as_bytes().len())
+            .unwrap_or(&self.place)
+    }
+
+    fn operate(
+        &self,
+        operation: fn(TreePath) -> PlaceOperation,
+        path: &TreePath,
+    ) -> io::Result<Response> {
+        let (response, _) = self.files.operate(self.place_of(path), operation(path.clone()))?;
         Ok(response)
     }
 }
