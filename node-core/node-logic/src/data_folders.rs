@@ -40,9 +40,13 @@
 //!   lacks.
 //! - **D9 No start behind a successor.** With synchronous replication, a primary that has restarted
 //!   or slept does not continue by itself while another member may have taken over.
+//! - **D10 A failed disk is a lost primary.** A primary steps down only for a disk that fails its
+//!   test repeatedly, and only if another member has a copy within the limit of loss. The agent
+//!   returns once a person has confirmed the disk.
 //!
 //! `tests/simulation/year.rs`, `tests/simulation/lineage.rs` and `tests/simulation/originals.rs`
-//! check them, and `tests/simulation/synchronous.rs` checks the last two.
+//! check them, `tests/simulation/synchronous.rs` checks D8 and D9, and
+//! `tests/simulation/failing_disks.rs` D10.
 //!
 //! # Not here
 //!

@@ -22,6 +22,7 @@ mod confirm;
 mod crdt;
 mod default_names;
 mod devices;
+mod disks;
 mod domain;
 mod drain;
 mod drill;

@@ -42,7 +42,7 @@ pub use backup::{
 pub use clock::{Causality, VectorClock};
 pub use data::{
     CopyLag, DataRecord, Discarded, FailoverRecord, ReplacementOrder, ReplacementRecord,
-    ReplicationRecord, ReplicationStatus,
+    ReplicationRecord, ReplicationStatus, StepDown,
 };
 pub use device::{DeviceId, DeviceRecord, DeviceRole};
 pub use domain::{DomainAttempts, DomainCertificate, DomainConfig, DomainRound};

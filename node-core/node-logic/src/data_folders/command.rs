@@ -8,23 +8,24 @@
 use std::sync::Arc;
 
 use covey_types::{
-    agent::{Primary, PrimaryState, SnapshotId},
+    agent::{DataLoss, Primary, PrimaryState, SnapshotId},
     event::EventKind,
     ids::{Name, NodeId},
 };
 
 use crate::{
-    data_folders::{DataError, DataService, takeover::with_state},
+    data_folders::{DataError, DataService, DataWait, takeover::with_state},
     outbox::Outbox,
-    records::{Discarded, SharedKey, SharedValue},
-    supervision::{Lineage, LocalView, discarded},
+    records::{Discarded, SharedKey, SharedValue, StepDown},
+    supervision::{Lineage, LocalView, desired_state, discarded, disk_faults, step_down, unmet_of},
 };
 
 impl DataService {
     /// Declares an offline primary lost, so that the agent stops waiting for it.
     ///
     /// The agent continues from the newest snapshot on any online member. If the primary comes back
-    /// with later changes, they are kept as a conflict.
+    /// with later changes, they are kept as a conflict. An online primary whose disk or snapshots
+    /// fail has to step down instead.
     ///
     /// # Errors
     ///
@@ -38,7 +39,7 @@ impl DataService {
     ) -> Result<(), DataError> {
         let lineage = Lineage::of(&name, view);
         let Some(node) = lineage.awaited_member() else {
-            return Err(DataError::NotWaiting { name });
+            return Self::order_step_down(actor, name.clone(), &lineage, view, out);
         };
         let Some(version) = lineage.head_version() else {
             return Err(DataError::NotWaiting { name });
@@ -63,7 +64,36 @@ impl DataService {
         Ok(())
     }
 
-    /// Makes every member delete one side of a conflict, or the data of a removed agent.
+    /// Takes an agent off a primary that is online, but cannot use its storage.
+    fn order_step_down(
+        actor: NodeId,
+        name: Name,
+        lineage: &Lineage<'_>,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), DataError> {
+        let (Some(way_out), Some(primary)) = (way_out(&name, lineage, view), lineage.primary())
+        else {
+            return Err(DataError::NotWaiting { name });
+        };
+
+        let node = way_out.primary;
+        let fault = disk_faults(view.gossip, node)
+            .iter()
+            .find(|fault| fault.affects(&name));
+        let disk = fault.map(|fault| fault.disk.clone());
+        let step_down = StepDown { set: primary.set, disk, current: None, is_accepted: true };
+        out.write_shared(
+            SharedKey::StepDown(node, name.clone()),
+            SharedValue::StepDown(Arc::new(step_down)),
+        );
+
+        out.event_by(actor, EventKind::DataLossAccepted { name, node });
+        Ok(())
+    }
+
+    /// Makes every member delete one side of a conflict, the data of a removed agent, or a snapshot
+    /// of the floor with the history before it.
     ///
     /// # Errors
     ///
@@ -79,6 +109,7 @@ impl DataService {
         let Some(tip) = lineage
             .conflicts()
             .chain(lineage.earlier())
+            .chain(lineage.floor())
             .find(|tip| tip.id() == id)
         else {
             return Err(DataError::NotDiscardable { name, id });
@@ -86,7 +117,9 @@ impl DataService {
 
         // The two sides of a conflict may share ancestors. Naming the surviving version keeps those
         // from being deleted too. The data of a removed agent has no surviving side.
-        let kept_version = if lineage.is_current(&tip.version) {
+        // Nor does a snapshot of the floor, or else the one before it would take its place.
+        let is_floor = lineage.floor().any(|it| it == tip) && lineage.conflicts().next().is_none();
+        let kept_version = if lineage.is_current(&tip.version) && !is_floor {
             lineage.head_version()
         } else {
             None
@@ -105,4 +138,38 @@ impl DataService {
         out.event_by(actor, EventKind::DataDiscarded { name, snapshot: id });
         Ok(())
     }
+}
+
+/// Describes the start on another member that a person can order, while the disk or the snapshots
+/// of the online primary fail. Returns `None` if no member with a copy can run the agent.
+pub(super) fn way_out(name: &Name, lineage: &Lineage<'_>, view: LocalView<'_>) -> Option<DataWait> {
+    let primary = lineage.primary()?.node;
+    let is_failing = lineage.record(primary)?.failure.is_some()
+        || disk_faults(view.gossip, primary)
+            .iter()
+            .any(|fault| fault.affects(name));
+    if !is_failing || step_down(view.gossip, primary, name).is_some() {
+        return None;
+    }
+
+    let desired = desired_state(view.gossip, name)?;
+    let (node, copy) = lineage.copy_beside(primary)?;
+    let lacks_something = unmet_of(view.gossip, node).is_some_and(|unmet| {
+        desired
+            .spec
+            .requirements()
+            .iter()
+            .any(|requirement| unmet.contains_key(requirement))
+    });
+    if desired.spec.is_pinned() || lacks_something || !view.membership.is_present(primary) {
+        return None;
+    }
+
+    Some(DataWait {
+        primary,
+        offer: Some(copy.clone()),
+        copy_on: Some(node),
+        loss: DataLoss::Unknown,
+        needs_primary: false,
+    })
 }

@@ -17,7 +17,7 @@ use covey_types::{
     agent::{
         Catalog, DataFolder, DataOperation, DataOutcome, DataReport, Primary, PrimaryState, Version,
     },
-    time::Instant,
+    time::{Instant, Wall},
 };
 
 use crate::{
@@ -92,6 +92,10 @@ pub(super) struct LocalData {
     pub(super) returned_at: Option<Instant>,
     /// Term and version of the folder when it was last closed.
     pub(super) last_closed: Option<(u64, Version)>,
+    /// Time of the last evaluation, for which the floor of the history is published.
+    pub(super) evaluated_at: Wall,
+    /// See [`ReplicationRecord::is_delayed`].
+    is_commit_delayed: bool,
 }
 
 impl LocalData {
@@ -106,6 +110,9 @@ impl LocalData {
     /// How long after a verification the data may still be shown as fully copied. This is three
     /// default snapshot intervals; a snapshot that takes longer is usually reading large changes.
     const FRESH_TIME: Duration = Duration::from_secs(15);
+
+    /// Number of published snapshots of the floor. Ordinary folders have one or two.
+    const MAX_FLOOR_LEN: usize = 8;
 
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
         let primary = catalog.primary.clone();
@@ -230,6 +237,7 @@ impl LocalData {
             DataOutcome::CaughtUp { .. }
             | DataOutcome::InSync { .. }
             | DataOutcome::CommitStalled { .. } => self.replicator.on_outcome(now, outcome),
+            DataOutcome::CommitDelayed(is_delayed) => self.is_commit_delayed = is_delayed,
             DataOutcome::HistoryShed(_) | DataOutcome::Committed | DataOutcome::Done => {}
         }
     }
@@ -277,6 +285,7 @@ impl LocalData {
         };
 
         let ways_back = self.catalog.ways_back().take(SpecVersion::CAPACITY.into());
+        let floor = self.catalog.floor(self.evaluated_at).into_iter();
         // Members rely on this node to ask the published standby, even after a restart.
         let standby = self.replicator.standby.filter(|standby| {
             self.catalog.synchronous_standby == Some(*standby) || self.replicator.absence.is_some()
@@ -307,11 +316,13 @@ impl LocalData {
                 standby,
                 is_unheard: self.replicator.absence.is_some(),
                 status: self.replicator.status(),
+                is_delayed: self.is_commit_delayed && is_open,
             }),
             is_guarantor: self.is_guarantor(),
             leased_verdict: self.leased_verdict.clone().filter(|_| self.primary.is_some()),
             lag: self.lag,
             failover: self.failover.clone(),
+            floor: floor.take(Self::MAX_FLOOR_LEN).cloned().collect(),
         };
 
         if record == DataRecord::default() {
@@ -319,6 +330,12 @@ impl LocalData {
         } else {
             Some(record)
         }
+    }
+
+    /// Returns the oldest version from which a takeover stays within the limit of loss, even if
+    /// snapshots have begun to fail.
+    pub(super) fn recent_version(&self) -> Option<&Version> {
+        self.verified.front().map(|(version, _)| version)
     }
 
     /// Returns `true` if `content` holds the files of a tip.

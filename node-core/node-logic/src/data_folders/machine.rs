@@ -31,7 +31,7 @@ use covey_types::{
     ContentId,
     agent::{
         AgentPhase, AgentSpec, AgentState, Catalog, DataLoss, DataOperation, DataOutcome,
-        DataReport, DataStart, PrimaryState,
+        DataReport, DataStart, PrimaryState, Version,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -41,7 +41,7 @@ use covey_types::{
 
 use crate::{
     data_folders::{
-        DataRisk, DataStatus, DataWait,
+        DataRisk, DataStatus, DataWait, ReplicationStatus,
         local::LocalData,
         replacement, rollback,
         standby::{deletable_folder, keepers, obsolete_snapshots},
@@ -54,7 +54,8 @@ use crate::{
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
         desired_state, is_data_final, lease_hold, needs_restart, open_order,
-        placement::PlacementCandidate, primary_loss, status_of, stored_agent, versions_of,
+        placement::PlacementCandidate, primary_loss, status_of, step_down, stored_agent,
+        versions_of,
     },
 };
 
@@ -498,6 +499,22 @@ impl DataService {
         outgoing
     }
 
+    /// Returns the version from which another member could take an agent over from this node now.
+    /// Returns `None` if no member has a copy within the limit of loss.
+    #[must_use]
+    pub(crate) fn continuable_version(&self, name: &Name, view: LocalView<'_>) -> Option<Version> {
+        let local = self.agents.get(name)?;
+        let lineage = Lineage::of(name, view);
+        let (_, copy) = lineage.copy_beside(self.me)?;
+
+        let is_in_sync = matches!(local.replicator.status(), ReplicationStatus::InSync { .. });
+        local
+            .recent_version()
+            .filter(|recent| copy.version.descends_from(recent))
+            .filter(|_| is_in_sync || !lineage.is_synchronous())
+            .cloned()
+    }
+
     /// Returns the revision of an agent's catalog on this node.
     #[must_use]
     pub fn revision(&self, name: &Name) -> u64 {
@@ -516,6 +533,7 @@ impl DataService {
         let lineage = Lineage::of(name, view);
         let mut status = DataStatus::from_lineage(&lineage);
         status.wait = Self::overdue_wait(name, local, &lineage, view);
+        status.way_out = super::command::way_out(name, &lineage, view);
 
         // The last snapshot of an agent that has just stopped needs time to reach a second node.
         let is_running = lineage
@@ -561,6 +579,7 @@ impl DataService {
         Some(DataWait {
             primary,
             offer: lineage.written_head().cloned(),
+            copy_on: lineage.copy_beside(primary).map(|(node, _)| node),
             // The awaited member may be a successor, against which no lag was measured.
             loss: match lineage.written_head().zip(lineage.primary()) {
                 Some((head, known)) if known.node == primary && !lineage.may_have_successor() => {
@@ -597,6 +616,7 @@ impl Evaluation<'_> {
         let lineage = &self.lineage;
         let folder = self.desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
         local.expire(now, folder);
+        local.evaluated_at = self.view.now.wall;
 
         if let Some(latest) = lineage.primary()
             && local
@@ -701,7 +721,9 @@ impl Evaluation<'_> {
         if state == primary.state {
             return;
         }
-        if !self.may_state(local, primary, &state) {
+        let is_accepted = step_down(self.view.gossip, primary.node, self.name)
+            .is_some_and(|step_down| step_down.is_accepted);
+        if !is_accepted && !self.may_state(local, primary, &state) {
             return self.log_delay(primary.node, TakeoverDelay::NotInSync, local, out);
         }
 
@@ -716,7 +738,8 @@ impl Evaluation<'_> {
         local.primary = Some(with_state(primary, state));
         local.verdict.clone_from(&local.primary);
         local.leased_verdict = local.primary.clone().filter(|verdict| {
-            self.lineage.is_synchronous() && matches!(verdict.state, PrimaryState::Lost(_))
+            let is_leased = self.lineage.is_synchronous() && !is_accepted;
+            is_leased && matches!(verdict.state, PrimaryState::Lost(_))
         });
     }
 
@@ -886,7 +909,18 @@ impl Evaluation<'_> {
     fn end_of_trial(&self, catalog: &Catalog) -> Option<DataOperation> {
         let trial = catalog.trial?;
         let has_passed = is_data_final(self.view.gossip, self.name, trial.update);
-        if has_passed {
+
+        // With synchronous replication, responses wait for this end, so it must not be missed when
+        // another edit has replaced the update without a restart.
+        let is_replaced = self.lineage.is_synchronous()
+            && self.phase() == Some(AgentPhase::Running)
+            && self.desired.as_ref().is_some_and(|desired| {
+                Update::of(self.view.gossip, &desired.spec.name).is_none_or(|update| {
+                    !update.is_on_trial(self.name) && !update.undoes(self.name, trial.update)
+                })
+            });
+
+        if has_passed || is_replaced {
             Some(DataOperation::EndTrial(trial.update))
         } else {
             None

@@ -64,7 +64,14 @@ impl Protection {
             Some(ReplicationStatus::InSync { standby })
                 if lineage.present().any(|(node, _)| node == standby)
         );
-        let head = if is_in_sync && head.is_commit { None } else { Some(head) };
+        let is_prompt = lineage
+            .replication()
+            .is_some_and(|replication| !replication.is_delayed);
+        let head = if is_in_sync && is_prompt && head.is_commit {
+            None
+        } else {
+            Some(head)
+        };
 
         // Conflicts need a second copy as much as the newest snapshot does. `sources` lists only
         // the online members with a copy, while `members_with` includes the offline ones.

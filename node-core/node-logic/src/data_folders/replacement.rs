@@ -14,8 +14,8 @@ use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentPhase, Catalog, DataOperation, Replacement, ReplacementStage, ReplacementStep,
-        SnapshotCause,
+        AgentPhase, Catalog, DataOperation, DataStart, Replacement, ReplacementStage,
+        ReplacementStep, SnapshotCause,
     },
     event::{EventKind, Excerpt},
     ids::{Name, NodeId},
@@ -297,18 +297,23 @@ fn next_step(
         return Ok(None);
     }
 
+    let apply = || {
+        let base = DataStart { fork: order.replacement.fork, ..lineage.start()? };
+        Some(ReplacementStep::Apply(Box::new(base)))
+    };
     match lineage.primary_gate() {
-        DataGate::Open => {
-            let Some(mut base) = lineage.start() else {
-                return Ok(None);
-            };
-            base.fork = order.replacement.fork;
-            Ok(Some(ReplacementStep::Apply(Box::new(base))))
+        DataGate::Open => Ok(apply()),
+        DataGate::Only(node) if order.replacement.discards_unsaved && node == order.executor => {
+            Ok(apply())
         }
         DataGate::Closing(_) => Ok(None),
         DataGate::Only(node) => {
             let reason = lineage.record(node).and_then(|record| record.failure.as_deref());
-            Err(format!("the present files are in no snapshot: {}", reason.unwrap_or_default()))
+            Err(format!(
+                "the present files are in no snapshot (to lose their changes, restore with \
+                 --discard-unsaved): {}",
+                reason.unwrap_or_default()
+            ))
         }
         DataGate::Awaits(node) => {
             Err(DataError::PrimaryAbsent { name: name.clone(), node: display_name(node, view) }

@@ -32,6 +32,8 @@ pub struct DataStatus {
     pub earlier: Vec<StoredSnapshot>,
     /// Set while the agent waits for its primary or for a person.
     pub wait: Option<DataWait>,
+    /// Set while a person can take the agent off a primary whose disk or snapshots fail.
+    pub way_out: Option<DataWait>,
     /// Most serious danger to the data, if any.
     pub risk: Option<DataRisk>,
     /// Seconds between snapshots, while a large file makes them rarer than the agent asks for.
@@ -72,6 +74,8 @@ pub struct DataWait {
     /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty
     /// folder.
     pub offer: Option<DataSnapshot>,
+    /// Another online member that has `offer`.
+    pub copy_on: Option<NodeId>,
     /// Estimate of the changes that `offer` lacks.
     pub loss: DataLoss,
     /// Whether the agent cannot start without the primary at all. This happens if it works in a
@@ -109,6 +113,7 @@ impl DataStatus {
                 .map(|snapshot| stored_snapshot(snapshot, lineage))
                 .collect(),
             wait: None,
+            way_out: None,
             risk: risk(lineage),
             interval_s: lineage.home().and_then(|home| lineage.record(home)?.interval_s),
             replication: lineage.is_synchronous().then(|| replication(lineage)),

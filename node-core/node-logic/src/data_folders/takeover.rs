@@ -21,7 +21,7 @@ use covey_types::{
 use crate::{
     membership::{Loss, Membership},
     outbox::{TakeoverDelay, TakeoverReason},
-    supervision::{DesiredState, Lineage, LocalView, summary_of},
+    supervision::{DesiredState, Lineage, LocalView, step_down, summary_of},
 };
 
 /// What this node knows about the offline primary that an agent is waiting for.
@@ -52,9 +52,12 @@ pub(super) fn verdict(
     let primary = lineage.primary().ok_or(TakeoverDelay::NoCurrentCopy)?;
     let folder = desired.spec.data.as_ref().ok_or(TakeoverDelay::NoCurrentCopy)?;
 
-    // These agents are configured to continue from any copy rather than to keep waiting.
+    // These agents are configured to continue from any copy rather than to keep waiting, or a person
+    // has said so.
+    let step_down = step_down(view.gossip, primary.node, &desired.name);
+    let is_accepted = step_down.is_some_and(|step_down| step_down.is_accepted);
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
-    if is_unattended || desired.spec.class == PartitionClass::AnyPartition {
+    if is_accepted || is_unattended || desired.spec.class == PartitionClass::AnyPartition {
         let head = lineage.written_head().ok_or(TakeoverDelay::NoCurrentCopy)?;
         return Ok((PrimaryState::Lost(head.version.clone()), TakeoverReason::AnyCopy));
     }
@@ -98,7 +101,10 @@ pub(super) fn verdict(
                 .filter(|state| state.primary.term == primary.term)
                 .ok_or(TakeoverDelay::NoCurrentCopy)?;
             if primary_folder.is_open() {
-                record.current.as_ref().ok_or(TakeoverDelay::NoCurrentCopy)?
+                let frozen = step_down.and_then(|step_down| step_down.current.as_ref());
+                frozen
+                    .or(record.current.as_ref())
+                    .ok_or(TakeoverDelay::NoCurrentCopy)?
             } else {
                 &primary_folder.version
             }

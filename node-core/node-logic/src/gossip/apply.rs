@@ -179,6 +179,7 @@ fn observe_record(now: Now, origin: NodeId, record: &NodeRecord, out: &mut Outbo
         | NodeRecord::Unmet(_)
         | NodeRecord::Addresses(_)
         | NodeRecord::Paths(_)
+        | NodeRecord::DiskFaults(_)
         | NodeRecord::Images(_)
         | NodeRecord::Forwarding(_) => {}
     }

@@ -361,6 +361,10 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::LearnedAnswers(_)
         | SharedKey::StoppedServices(_) => Role::Worker,
 
+        // A node steps down by itself. A person makes it do so, and lets its agents return.
+        SharedKey::StepDown(subject, _) if *subject == node => Role::Worker,
+        SharedKey::StepDown(..) => Role::Operator,
+
         // These keys name the only node that may write them.
         SharedKey::Edit(_, editor) if *editor == node => Role::Operator,
         SharedKey::ModelKeyUsage(subject) if *subject == node => Role::Worker,

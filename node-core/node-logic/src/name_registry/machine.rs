@@ -267,6 +267,7 @@ impl Registry {
             | NodeRecordKey::Unmet
             | NodeRecordKey::Addresses
             | NodeRecordKey::Paths
+            | NodeRecordKey::DiskFaults
             | NodeRecordKey::Images(_)
             | NodeRecordKey::Spare(_)
             | NodeRecordKey::Forwarding(_)

@@ -326,6 +326,9 @@ impl Node {
             }
 
             Command::Cordon { node, on } => {
+                if !on {
+                    self.confirm_disks(node)?;
+                }
                 Migration::cordon(actor, node, on, local_view!(self), &mut self.out)?;
             }
             Command::Drain { node, deadline } => {

@@ -19,6 +19,7 @@ use covey_types::{
         AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements, probe::ProbeStatus,
         wait::StartProgress,
     },
+    disk_fault::DiskFault,
     domain::RecordFinding,
     event::EventRecord,
     ids::{Epoch, Name, NodeId, Ticket},
@@ -179,6 +180,8 @@ pub enum Input {
     DamagedContent(Vec<ContentId>),
     /// State of the disk; reported on change.
     Disk(DiskState),
+    /// Failing disks; reported on change, and once a second while there are any.
+    DiskFaults(Vec<DiskFault>),
     /// Listening addresses of the fabric; repeated on change.
     Listening {
         /// Multiaddresses.

@@ -292,6 +292,7 @@ impl Node {
             Input::Problems(problems) => self.shell_problems = problems,
             Input::DamagedContent(damaged) => self.data.on_damage(&damaged),
             Input::Disk(disk) => self.on_disk(disk),
+            Input::DiskFaults(faults) => self.on_disk_faults(faults),
             Input::Addresses(report) => self.virtual_addresses.report = Some(*report),
             Input::Paths(report) => self.on_paths(*report),
             Input::RouteWorked(path) => self.on_route_worked(&path),

@@ -12,8 +12,10 @@ mod addresses;
 mod agents;
 mod alerts;
 mod data;
+mod disks;
 mod dismissals;
 mod endings;
+mod history;
 mod incidents;
 mod loss;
 mod notifications;
@@ -86,6 +88,7 @@ impl Node {
         problems.extend(self.data_problems(nodes));
         problems.extend(self.unprotected_notices());
         problems.extend(nodes.iter().filter_map(|node| self.space_problem(node)));
+        self.add_disk_problems(&mut problems, nodes);
         self.add_image_problems(&mut problems);
         self.add_engine_problems(&mut problems, nodes);
 

@@ -14,7 +14,7 @@ use covey_types::{
     DurationExt as _,
     agent::{
         AgentPhase, AgentSpec, DataSetId, DataStart, Intent, Program, Runtime, SnapshotFiles,
-        SpecFile,
+        SnapshotId, SpecFile,
     },
     certificate::{Certificate, Role},
     event::EventRecord,
@@ -306,6 +306,7 @@ impl Node {
             temperature_c: sensors.temperature_c,
             disk_mib: sensors.disk_mib,
             disk_used_mib: sensors.disk_used_mib,
+            snapshot_free_mib: sensors.snapshot_free_mib,
             network_bytes_per_s: sensors.network_bytes_per_s,
             gpus: sensors.gpus.into_iter().map(Into::into).collect(),
             person: self.person_name(id, None),
@@ -569,6 +570,14 @@ impl Node {
     #[must_use]
     pub fn data_status(&self, name: &Name) -> Option<DataStatus> {
         self.data.status(name, self.local_view())
+    }
+
+    /// Returns `true` for an earlier snapshot that a member keeps even without room.
+    #[must_use]
+    pub fn is_in_floor(&self, name: &Name, id: SnapshotId) -> bool {
+        Lineage::of(name, self.local_view())
+            .floor()
+            .any(|snapshot| snapshot.id() == id)
     }
 
     /// Returns the agents with data that the loss of `node` would destroy.

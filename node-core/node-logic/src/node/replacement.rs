@@ -30,6 +30,10 @@ use crate::{
 const WARNING_TIME: Duration = Duration::from_hours(24);
 /// Time after which a failure is no longer listed at all, and remains only in the event log.
 const NOTICE_TIME: Duration = Duration::from_hours(7 * 24);
+/// Longest configured wait before a takeover that an operation sits out: twice the default.
+const MAX_TAKEOVER_WAIT: Duration = Duration::from_mins(1);
+/// Time after that wait in which the successor normally opens the folder.
+const TAKEOVER_TIME: Duration = Duration::from_secs(30);
 
 impl Node {
     /// Returns the progress of the replacement `id` of an agent's files.
@@ -84,6 +88,39 @@ impl Node {
         } else {
             None
         }
+    }
+
+    /// Returns the present primary if its folder has all changes of the newest snapshot, so that
+    /// its files are the latest ones.
+    #[must_use]
+    pub fn latest_folder_holder(&self, name: &Name) -> Option<NodeId> {
+        let lineage = Lineage::of(name, self.local_view());
+        let home = lineage.home().filter(|_| !lineage.is_being_replaced())?;
+        let version = &lineage.record(home)?.folder.as_ref()?.version;
+
+        let is_latest = lineage.is_current(version)
+            && lineage.head().is_none_or(|head| version.descends_from(&head.version));
+        is_latest.then_some(home)
+    }
+
+    /// Returns `true` if the primary of an agent has just gone offline, and another node may take
+    /// over soon. This holds for at most a minute and a half.
+    #[must_use]
+    pub fn expects_takeover(&self, name: &Name) -> bool {
+        let desired = desired_state(&self.gossip, name).filter(|desired| desired.intent.run);
+        let wait = desired.and_then(|desired| Some(desired.spec.data.as_ref()?.takeover_wait()));
+        let (Some(wait), Some(status)) = (wait, self.data_status(name)) else {
+            return false;
+        };
+
+        let silence = status
+            .primary
+            .filter(|primary| !self.membership.is_present(*primary))
+            .and_then(|primary| self.membership.absent_for(self.now, primary));
+        wait <= MAX_TAKEOVER_WAIT
+            && silence.is_some_and(|silence| silence < wait + TAKEOVER_TIME)
+            && status.newest.is_some()
+            && status.wait.is_none()
     }
 
     /// Returns `true` if another node, present or not, has used the folder of an agent last.

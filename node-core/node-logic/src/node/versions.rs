@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentSpec, Replacement, SpecError, UnprotectedLocation,
+        AgentPhase, AgentSpec, Replacement, SpecError, UnprotectedLocation,
         difference::{self, FieldChange},
     },
     alert::Subject,
@@ -249,8 +249,13 @@ impl Node {
         let reason = failure_reason(self, update)?;
         let secrets = self.changed_secrets_clause(update).unwrap_or_default();
         let text = format!("The update of {} failed", spec.name);
-        let detail =
-            format!("Covey went back to the previous version{secrets}. The new version: {reason}");
+        let is_down = self
+            .agent(&instance)
+            .is_some_and(|agent| agent.should_run && agent.phase != Some(AgentPhase::Running));
+        let verb = if is_down { "is trying to go" } else { "went" };
+        let detail = format!(
+            "Covey {verb} back to the previous version{secrets}. The new version: {reason}"
+        );
 
         let subject = Subject::Agent(instance.clone());
         let problem =

@@ -200,6 +200,10 @@ pub struct NodeView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub disk_used_mib: Option<u32>,
+    /// Free space of the disk that was chosen for snapshots, in MiB; `None` without such a disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub snapshot_free_mib: Option<u32>,
     /// Received plus sent bytes per second; `None` if not measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]

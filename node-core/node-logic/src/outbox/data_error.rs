@@ -16,7 +16,9 @@ pub enum DataError {
     NoCopy { name: Name },
     /// The snapshot cannot be discarded: choose a conflict, or the last snapshot of a removed
     /// agent, on a reachable member.
-    #[error("{id} is neither a conflict of {name} nor the data of a removed agent")]
+    #[error(
+        "{id} is neither a conflict of {name}, nor the data of a removed agent, nor kept despite a lack of space"
+    )]
     NotDiscardable { name: Name, id: SnapshotId },
     /// A replacement of the files has not ended: wait for it.
     #[error("another command is replacing the files of {name}")]

@@ -95,6 +95,8 @@ pub enum StopReason {
     DataReplaced,
     /// The instance gets no data, because it may no longer start from the data on this node.
     DataWithheld,
+    /// This node cannot use the agent's storage, and has stepped down.
+    SteppedDown,
 }
 
 /// Rule of placement that has chosen a node.

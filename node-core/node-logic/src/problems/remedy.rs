@@ -4,7 +4,7 @@
 //! command line and the panel give the same advice without knowing the kind of problem.
 
 use covey_types::{
-    agent::{DataLoss, SnapshotId, wait::UpdateDecision},
+    agent::{DataLoss, DataSnapshot, SnapshotId, wait::UpdateDecision},
     ids::{Name, NodeId},
     secret::SecretName,
     time::Wall,
@@ -71,6 +71,12 @@ pub enum RemedyAction {
     /// Decides about an update that waits.
     #[serde(rename = "agent.decide")]
     DecideUpdate { name: Name, decision: UpdateDecision },
+    /// Restores all files of a snapshot.
+    #[serde(rename = "data.restore")]
+    RestoreData { name: Name, snapshot: String, discard_unsaved: bool },
+    /// Stops or permits the placement of agents on a node.
+    #[serde(rename = "node.cordon")]
+    CordonNode { node: NodeId, on: bool },
 }
 
 impl Remedy {
@@ -181,6 +187,12 @@ impl Remedy {
         Self::open("View backup", "backup", "backup")
     }
 
+    /// Shows the disk for the snapshots of the computer at which the person is.
+    #[must_use]
+    pub fn view_snapshot_disk() -> Self {
+        Self::open("Disk for snapshots", "data disk", "settings?tab=data")
+    }
+
     /// Shows the load of the computers.
     #[must_use]
     pub fn view_load() -> Self {
@@ -283,6 +295,12 @@ impl Remedy {
         )
     }
 
+    /// Shows the leftover files of an agent.
+    #[must_use]
+    pub fn view_leftovers(agent: &Name) -> Self {
+        Self::open("View files", &format!("data leftovers ls {agent}"), &format!("agents/{agent}"))
+    }
+
     /// Shows the conflicts of an agent's data, where a person decides them.
     #[must_use]
     pub fn view_conflicts(agent: &Name) -> Self {
@@ -338,6 +356,67 @@ impl Remedy {
              Read-only mounts stay as they are."
         ));
         Self { warning, ..Self::button("Discard changes", &line, action) }
+    }
+
+    /// Lets agents return to `node`, which they have left because of its storage.
+    #[must_use]
+    pub fn confirm_disk(node: NodeId, computer: &str) -> Self {
+        let action = RemedyAction::CordonNode { node, on: false };
+        let remedy =
+            Self::button("The disk is fine", &format!("node uncordon {}", node.short()), action);
+        let warning = format!("The agents may move back to {computer}, and use that disk again.");
+        Self { warning: Some(warning), ..remedy }
+    }
+
+    /// Takes an agent off `primary`, whose storage fails. It continues on `target`, from a snapshot
+    /// of the time `taken`.
+    #[must_use]
+    pub fn continue_elsewhere(agent: &Name, primary: &str, target: &str, taken: Wall) -> Self {
+        let action = RemedyAction::AcceptLoss { name: agent.clone() };
+        let label = format!("Continue {agent} on {target}");
+        let warning = Some(format!(
+            "{agent} continues without any changes since that snapshot. If {primary} can read \
+             them later, they are kept as a conflict."
+        ));
+        let remedy = Self::button(label, &format!("data accept-loss {agent}"), action);
+        Self { warning, snapshot_taken: Some(taken), ..remedy }
+    }
+
+    /// Restores the snapshot from before a mass change. `discard_unsaved` is for an agent whose
+    /// snapshots fail.
+    #[must_use]
+    pub fn restore_to_before(agent: &Name, snapshot: &DataSnapshot, discard_unsaved: bool) -> Self {
+        let id = snapshot.id().to_string();
+        let (option, consequence) = if discard_unsaved {
+            (
+                " --discard-unsaved",
+                "Snapshots fail, so the changes since the last one are lost for good.",
+            )
+        } else {
+            ("", "The current files stay in the history.")
+        };
+
+        let line = format!("data restore {agent} {id}{option}");
+        let action =
+            RemedyAction::RestoreData { name: agent.clone(), snapshot: id, discard_unsaved };
+        let warning =
+            Some(format!("{agent} restarts with all its files as they were then. {consequence}"));
+        let remedy = Self::button("Restore to before", &line, action);
+        Self { warning, snapshot_taken: Some(snapshot.taken), ..remedy }
+    }
+
+    /// Deletes a snapshot that is kept despite a lack of space.
+    #[must_use]
+    pub fn discard_floor(agent: &Name, snapshot: &DataSnapshot) -> Self {
+        let id = snapshot.id().to_string();
+        let line = format!("data discard {agent} {id}");
+        let action = RemedyAction::DiscardData { name: agent.clone(), id };
+        let warning = Some(format!(
+            "Deletes that snapshot of {agent} and all earlier ones, on all computers. You can't \
+             restore their files afterwards."
+        ));
+        let remedy = Self::button("Delete the old history", &line, action);
+        Self { warning, snapshot_taken: Some(snapshot.taken), ..remedy }
     }
 
     /// Leads to the ways to add a computer.

@@ -232,13 +232,21 @@ impl ProblemView {
 
     fn is_event(&self) -> bool {
         use ProblemKind::{
-            DataConflict, DataDamaged, OperationFailed, SecretExposed, UpdateFailed,
+            DataConflict, DataDamaged, FilesLeftBehind, FilesReplaced, OperationFailed,
+            SecretExposed, UpdateFailed,
         };
 
         matches!(
             (self.kind, &self.subject),
-            (DataConflict | OperationFailed | SecretExposed | UpdateFailed, _)
-                | (DataDamaged, Subject::Cluster(_))
+            (
+                DataConflict
+                    | FilesLeftBehind
+                    | FilesReplaced
+                    | OperationFailed
+                    | SecretExposed
+                    | UpdateFailed,
+                _
+            ) | (DataDamaged, Subject::Cluster(_))
         )
     }
 

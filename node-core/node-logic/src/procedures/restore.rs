@@ -176,5 +176,6 @@ pub fn replacement(
         cause: SnapshotCause::Restored,
         resolves,
         fork: None,
+        discards_unsaved: false,
     }
 }

@@ -78,6 +78,8 @@ pub struct BackupReport {
     pub new_damage: Option<String>,
     /// Ids of the snapshots that cannot be restored in full.
     pub damaged_snapshots: BTreeSet<String>,
+    /// Ids of those of them that still exist.
+    pub affected_snapshots: BTreeSet<String>,
 }
 
 impl BackupReport {
@@ -92,6 +94,7 @@ impl BackupReport {
             stored_bytes: None,
             new_damage: None,
             damaged_snapshots,
+            affected_snapshots: BTreeSet::new(),
         }
     }
 
@@ -135,6 +138,9 @@ pub struct BackupHistory {
     pub is_saved_since_check: bool,
     /// Size of the repository.
     pub stored_bytes: Option<u64>,
+    /// Short ids of the snapshots that were found damaged, until a later check finds them intact.
+    #[serde(default)]
+    pub damaged_snapshots: BTreeSet<String>,
 }
 
 /// Series of backups that failed, were interrupted or are partial.
@@ -149,6 +155,20 @@ pub struct BackupFailure {
 }
 
 impl BackupHistory {
+    /// Length of a short id, as restic shows it.
+    const SHORT_ID_LEN: usize = 8;
+    /// Maximum number of recorded damaged snapshots, because every member stores them: all backups
+    /// of 80 agents, in 18 KB.
+    const MAX_DAMAGED: usize = 2_000;
+
+    /// Returns `true` if the snapshot with this id was found damaged.
+    #[must_use]
+    pub fn is_damaged(&self, snapshot: &str) -> bool {
+        snapshot
+            .get(..Self::SHORT_ID_LEN)
+            .is_some_and(|id| self.damaged_snapshots.contains(id))
+    }
+
     /// Records the start of work with the configuration of `version`.
     pub fn begin(&mut self, running: RunningBackup, version: u64) {
         self.starts = self.starts.wrapping_add(1);
@@ -166,6 +186,8 @@ impl BackupHistory {
         let Some(RunningBackup { work, node, started }) = self.running.take() else {
             return;
         };
+        self.record_damaged(work, &report);
+
         let BackupReport { outcome, error, lacks_folder, stored_bytes, new_damage, .. } = report;
         let result = BackupResult { node, started, ended, outcome, error };
         if new_damage.is_some() {
@@ -198,6 +220,20 @@ impl BackupHistory {
 
         self.stored_bytes = stored_bytes.or(self.stored_bytes);
         self.last_run = Some(result);
+    }
+
+    fn record_damaged(&mut self, work: BackupWork, report: &BackupReport) {
+        // Only a check that runs to its end has visited every snapshot.
+        if work != BackupWork::Backup
+            && matches!(report.outcome, BackupOutcome::Complete | BackupOutcome::Damaged)
+        {
+            self.damaged_snapshots.clear();
+        }
+
+        let room = Self::MAX_DAMAGED.saturating_sub(self.damaged_snapshots.len());
+        let ids = report.affected_snapshots.iter().take(room);
+        self.damaged_snapshots
+            .extend(ids.filter_map(|id| id.get(..Self::SHORT_ID_LEN)).map(str::to_owned));
     }
 
     fn end_check(&mut self, result: BackupResult) {

@@ -11,8 +11,8 @@
 use covey_types::{
     ContentId,
     agent::{
-        Change, DataLoss, DataSnapshot, FolderState, Primary, Replacement, ReplacementStage,
-        Version,
+        Change, DataLoss, DataSetId, DataSnapshot, FolderState, Primary, Replacement,
+        ReplacementStage, Version,
     },
     event::Excerpt,
     ids::NodeId,
@@ -75,6 +75,9 @@ pub struct DataRecord {
     /// Latest failover to or from the node, until shortly after the lost primary has returned.
     #[serde(default)]
     pub failover: Option<FailoverRecord>,
+    /// Snapshots that the node keeps even without room. They are copied like `ways_back`.
+    #[serde(default)]
+    pub floor: Vec<DataSnapshot>,
 }
 
 /// Changes that a copy may lack, compared with the folder of an offline primary.
@@ -99,6 +102,19 @@ pub struct FailoverRecord {
     pub loss: DataLoss,
 }
 
+/// Decision that an agent leaves a node that is online, but cannot use its storage.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StepDown {
+    /// Data set of the agent, which tells it from a later agent of the same name.
+    pub set: DataSetId,
+    /// Disk that has failed, for people; `None` if only snapshots did.
+    pub disk: Option<String>,
+    /// Value of [`DataRecord::current`] when the agent was stopped, as if no snapshot had failed.
+    pub current: Option<Version>,
+    /// `true` if a person has decided, and so has accepted the loss of any changes.
+    pub is_accepted: bool,
+}
+
 impl DataRecord {
     /// Iterates over the undamaged tips, because only they count as a copy.
     pub(crate) fn intact_tips(&self) -> impl Iterator<Item = &DataSnapshot> {
@@ -115,6 +131,9 @@ pub struct ReplicationRecord {
     /// `true` if the primary has restarted or slept, and the standby has not answered since.
     pub is_unheard: bool,
     pub status: ReplicationStatus,
+    /// `true` while responses wait for a large change to reach the standby.
+    #[serde(default)]
+    pub is_delayed: bool,
 }
 
 /// State of the synchronous replication of an agent, as its primary reports it.

@@ -13,6 +13,7 @@ use covey_types::{
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::{Certificate, Departure, Revocation},
+    disk_fault::DiskFault,
     hlc::Stamp,
     ids::{Epoch, Incarnation, Name, NodeId},
     model_key::{ModelKeyId, TokenBudget},
@@ -70,6 +71,8 @@ pub enum NodeRecordKey {
     Addresses,
     /// Results of the checks of the paths through the node.
     Paths,
+    /// Failing disks of the node.
+    DiskFaults,
     /// Key of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -130,6 +133,8 @@ pub enum NodeRecord {
     Addresses(Arc<AddressRecord>),
     /// Results of the checks of the paths through the node.
     Paths(Arc<PathReport>),
+    /// Failing disks of the node; at least one.
+    DiskFaults(Arc<Vec<DiskFault>>),
     /// Record of a later protocol version; new variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -312,6 +317,8 @@ pub enum SharedKey {
     LearnedAnswers(Name),
     /// Latest drill of the stacks of this home computer.
     Drill(NodeId),
+    /// Agent or replica that stays off a node until a person has confirmed the node's disks.
+    StepDown(NodeId, Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -473,6 +480,8 @@ pub enum SharedValue {
     LearnedAnswers(Arc<Vec<LearnedAnswer>>),
     /// Progress or report of a drill.
     Drill(Arc<super::DrillRecord>),
+    /// Agent or replica that stays off a node.
+    StepDown(Arc<super::StepDown>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -517,6 +526,7 @@ impl NodeRecordKey {
             | Self::Unmet
             | Self::Addresses
             | Self::Paths
+            | Self::DiskFaults
             | Self::Later(_) => RecordKind::Node,
             // These keys share a shard so that they arrive in the order of publication: a node
             // announces that it leaves before it releases its agents.

@@ -26,7 +26,7 @@ use crate::{
         placement::{self, MemberReachability, PlacementCandidate},
         rollout::UpdateStep,
         run_conditions::HostedDecision,
-        spec_of, summary_of,
+        spec_of, step_down, summary_of,
     },
 };
 
@@ -163,6 +163,10 @@ impl DecisionInputs<'_> {
 
     /// Decides about the local instance of an agent that should run.
     fn decide_hosted(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> Decision {
+        if step_down(self.view.gossip, self.me, &desired.name).is_some() {
+            return Decision::Stop(StopReason::SteppedDown);
+        }
+
         let is_outdated = hosted.status.serial < desired.intent.serial;
         if hosted.migration == MigrationStage::Arriving {
             return if is_outdated {

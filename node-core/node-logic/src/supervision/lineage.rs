@@ -12,7 +12,8 @@
 //! - The *primary* is the node that used the folder last. Each new primary has a higher *term*.
 //! - A folder is *open* while it may have changes that are in no snapshot. It is *closed* once the
 //!   agent has stopped and a final snapshot was taken.
-//! - A member is *present* while it is online, and *absent* otherwise.
+//! - A member is *present* while it is online, and *absent* otherwise. One whose disk has failed may
+//!   count as absent too; see `step_down`.
 
 mod loss;
 mod originals;
@@ -32,6 +33,7 @@ use crate::{
         DesiredState, LocalView, desired_state,
         placement::{Exclusion, PlacementCandidate},
         replacement::replacing_node,
+        step_down::is_out_of_order,
         unused_trials, versions_of,
     },
 };
@@ -44,6 +46,8 @@ pub struct Lineage<'a> {
     set: Option<DataSetId>,
     /// Records of the members, including the last known records of absent members.
     records: Vec<(NodeId, &'a DataRecord)>,
+    /// Online members that count as absent, because they cannot use their storage.
+    out_of_order: Vec<NodeId>,
     discarded: &'a [Discarded],
     /// Update and host of each trial that no client could reach.
     unused_trials: &'a [(Stamp, NodeId)],
@@ -94,10 +98,20 @@ impl<'a> Lineage<'a> {
             _ => None,
         };
 
+        let primary_node = primary.map(|primary| primary.node);
+        let out_of_order = records
+            .iter()
+            .filter(|(node, record)| {
+                is_out_of_order(view.gossip, *node, name, record, primary_node)
+            })
+            .map(|(node, _)| *node)
+            .collect();
+
         let mut lineage = Self {
             view,
             set,
             records,
+            out_of_order,
             discarded: discarded(view.gossip, name),
             unused_trials: unused_trials(view.gossip, name),
             primary,
@@ -221,6 +235,20 @@ impl<'a> Lineage<'a> {
             .filter(|tip| Some(*tip) != self.head && self.is_current(&tip.version))
     }
 
+    /// Returns the earlier snapshots that present members keep even without room. A snapshot that
+    /// several members have is listed repeatedly.
+    pub fn floor(&self) -> impl Iterator<Item = &'a DataSnapshot> {
+        self.present()
+            .flat_map(|(_, record)| &record.floor)
+            .filter(|snapshot| {
+                let is_earlier = self.head.is_some_and(|head| {
+                    head.version != snapshot.version
+                        && head.version.descends_from(&snapshot.version)
+                });
+                is_earlier && !self.is_discarded(&snapshot.version)
+            })
+    }
+
     /// Returns the last snapshots of other data sets under this name.
     pub fn earlier(&self) -> impl Iterator<Item = &'a DataSnapshot> {
         self.tips
@@ -246,7 +274,23 @@ impl<'a> Lineage<'a> {
         self.records
             .iter()
             .copied()
-            .filter(|(node, _)| self.view.membership.is_present(*node))
+            .filter(|(node, _)| self.is_present(*node))
+    }
+
+    fn is_present(&self, node: NodeId) -> bool {
+        self.view.membership.is_present(node) && !self.out_of_order.contains(&node)
+    }
+
+    /// Returns the newest snapshot with files on a present member other than `node`, and that
+    /// member.
+    pub(crate) fn copy_beside(&self, node: NodeId) -> Option<(NodeId, &'a DataSnapshot)> {
+        self.present()
+            .filter(|(member, _)| *member != node)
+            .flat_map(|(member, record)| record.intact_tips().map(move |tip| (member, tip)))
+            .filter(|(_, tip)| {
+                !tip.version.is_empty() && self.head.is_some_and(|head| head.includes(tip))
+            })
+            .max_by_key(|(_, tip)| tip.version.position())
     }
 
     /// Returns the patterns of files that are excluded from snapshots, and that some member,
@@ -308,7 +352,7 @@ impl<'a> Lineage<'a> {
     #[must_use]
     pub fn sources(&self, version: &Version) -> Vec<NodeId> {
         self.members_with(version)
-            .filter(|node| self.view.membership.is_present(*node))
+            .filter(|node| self.is_present(*node))
             .collect()
     }
 
@@ -364,8 +408,7 @@ impl<'a> Lineage<'a> {
         };
         let node = primary.node;
 
-        let is_present =
-            self.view.roster.role(node).is_some() && self.view.membership.is_present(node);
+        let is_present = self.view.roster.role(node).is_some() && self.is_present(node);
         if !is_present {
             return if self.may_continue_without(primary) {
                 DataGate::Open

@@ -339,7 +339,9 @@ impl Supervision {
                 self.schedule_evaluation(name, view.gossip);
             }
             InternalEvent::SharedChanged(
-                SharedKey::Assignment(name) | SharedKey::Replacement(name),
+                SharedKey::Assignment(name)
+                | SharedKey::Replacement(name)
+                | SharedKey::StepDown(_, name),
             ) => {
                 self.dirty.insert(name.clone());
             }

@@ -91,7 +91,9 @@ impl DecisionInputs<'_> {
                 if hosted
                     .running_since
                     .is_some_and(|since| self.has_run_long_enough(since))
-                    && wait.is_none()
+                    && wait
+                        .as_ref()
+                        .is_none_or(|wait| holds_writes_in_vain(wait, desired.spec))
                     && !self.is_in_extended_trial(hosted, &update) =>
             {
                 UpdateStep::Pass(update.id)
@@ -268,7 +270,8 @@ impl DecisionInputs<'_> {
     /// Returns `true` during the longer trial of a newer image, in a stack with automatic updates.
     fn is_in_extended_trial(&self, hosted: &HostedAgent, update: &Update<'_>) -> bool {
         let spec = update.spec;
-        if spec.update_mode() != UpdateMode::Automatic {
+        // With synchronous replication, the clients' writes wait for the end of the trial.
+        if spec.update_mode() != UpdateMode::Automatic || spec.is_synchronous() {
             return false;
         }
         let Some(fallback) = update.fallback() else {
@@ -311,4 +314,11 @@ impl DecisionInputs<'_> {
         let as_steward = true;
         !matches!(self.choose(&desired, as_steward), TargetChoice::Nowhere(_))
     }
+}
+
+/// Returns `true` if a trial with synchronous replication would now wait for a person. Writes are
+/// not confirmed during a trial, so it passes instead. The person can still roll the update back.
+fn holds_writes_in_vain(wait: &AgentWait, spec: &AgentSpec) -> bool {
+    let asks = matches!(wait.plan, WaitPlan::AskAboutData | WaitPlan::AskAboutProbe);
+    spec.is_synchronous() && asks && wait.until.is_none()
 }

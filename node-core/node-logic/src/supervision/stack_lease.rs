@@ -16,7 +16,7 @@ use crate::{
     records::{PeerState, ReplicationStatus},
     supervision::{
         DecisionInputs, DesiredState, HoldReason, LocalView, Update, data_record, status_of,
-        versions_of,
+        step_down, versions_of,
     },
 };
 
@@ -101,6 +101,11 @@ pub(crate) fn primary_loss(
     desired: &DesiredState<'_>,
     node: NodeId,
 ) -> Option<Loss> {
+    // A member that has stepped down says itself that the agent has stopped, so no wait is due.
+    if view.membership.is_present(node) && step_down(view.gossip, node, &desired.name).is_some() {
+        return Some(Loss::Seen { silent_for: desired.spec.data.as_ref()?.takeover_wait() });
+    }
+
     let loss = view.membership.loss(view.now, node)?;
     let lease = stack_status(view, desired, node).map(|status| status.lease);
     if lease != Some(StackLease::Extended) || loss == Loss::Unseen {

@@ -74,13 +74,17 @@ pub fn exclusions_of(
     violations
 }
 
-/// Returns the reason why an agent's data keeps it off `candidate`.
+/// Returns the reason why an agent's data, or the disk for it, keeps it off `candidate`.
 pub(super) fn data_exclusion(
     view: LocalView<'_>,
     name: &Name,
     spec: &AgentSpec,
     candidate: &PlacementCandidate<'_>,
 ) -> Option<Exclusion> {
+    if super::step_down(view.gossip, candidate.node, name).is_some() {
+        return Some(Exclusion::FailedDisk);
+    }
+
     spec.data.as_ref()?;
     let lineage = Lineage::of(name, view);
     lineage

@@ -68,15 +68,18 @@ impl Evaluation<'_> {
         }
     }
 
-    /// Fetches a *way back*, a snapshot from before an update, if this node lacks one.
+    /// Fetches a *way back*, a snapshot from before an update, or a snapshot of the floor, if this
+    /// node lacks one.
     pub(super) fn fetch_way_back(&self, local: &mut LocalData, out: &mut Outbox) {
         let lineage = &self.lineage;
-        let mut offers = lineage.present().flat_map(|(_, record)| &record.ways_back);
-        let Some(missing) = offers.find(|offer| {
-            local.catalog.lacks_way_back(offer) && !lineage.is_discarded(&offer.version)
-        }) else {
+        let mut offers = lineage.present().flat_map(|(_, record)| {
+            let ways_back = record.ways_back.iter().filter(|it| local.catalog.lacks_way_back(it));
+            ways_back.chain(record.floor.iter().filter(|it| local.catalog.lacks_floor(it)))
+        });
+        let Some(missing) = offers.find(|offer| !lineage.is_discarded(&offer.version)) else {
             return;
         };
+        drop(offers);
 
         if !local.begin_way_back_fetch(self.view.now.at) {
             return;
@@ -84,7 +87,9 @@ impl Evaluation<'_> {
 
         let sources = lineage
             .present()
-            .filter(|(_, record)| record.ways_back.contains(missing))
+            .filter(|(_, record)| {
+                record.ways_back.contains(missing) || record.floor.contains(missing)
+            })
             .map(|(node, _)| node)
             .collect();
         let snapshot = Box::new(missing.clone());

@@ -152,6 +152,7 @@ impl Replica {
                 | NodeRecordKey::Unmet
                 | NodeRecordKey::Addresses
                 | NodeRecordKey::Paths
+                | NodeRecordKey::DiskFaults
                 | NodeRecordKey::Images(_)
                 | NodeRecordKey::Spare(_)
                 | NodeRecordKey::Forwarding(_)

@@ -13,7 +13,7 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
-use super::replication::replication_problem;
+use super::{disks::way_out_remedy, replication::replication_problem};
 use crate::{
     data_folders::{DataConflict, DataRisk, DataService, DataStatus, DataWait},
     node::{Node, NodeView},
@@ -55,6 +55,8 @@ impl Node {
         }
 
         problems.extend(unconfirmed_problem(name, &status, nodes));
+        problems.extend(self.mass_change_problem(name, &status));
+        problems.extend(self.delayed_writes_notice(name, nodes));
 
         let unreplicated = replication_problem(name, &status, nodes);
         let is_unreplicated = unreplicated.is_some();
@@ -70,7 +72,14 @@ impl Node {
             Some(DataRisk::Damaged { node }) if *node == self.me => {}
             Some(risk) => {
                 let has_backup = self.agent_backup(name).is_some_and(|it| it.verified.is_some());
-                problems.push(risk_problem(name, risk, status.confirmation, has_backup, nodes));
+                let mut problem = risk_problem(name, risk, status.confirmation, has_backup, nodes);
+                self.offer_floor(name, &mut problem);
+                if let Some(remedy) =
+                    status.way_out.as_ref().and_then(|it| way_out_remedy(name, it, nodes))
+                {
+                    problem.remedies.insert(0, remedy);
+                }
+                problems.push(problem);
             }
             None => {}
         }
@@ -379,6 +388,17 @@ impl Node {
     }
 }
 
+/// Adds the remedies to a problem whose cause is a lack of room on the computer that it names.
+fn with_room_advice(problem: ProblemView) -> ProblemView {
+    if !super::incidents::mentions_full_disk(&problem) {
+        return problem;
+    }
+
+    let cause = problem.detail.trim_end_matches('.');
+    let detail = format!("{cause}. {}", super::incidents::ROOM_ADVICE);
+    problem.detail(detail)
+}
+
 /// Words a danger to the data of an agent.
 fn risk_problem(
     name: &Name,
@@ -391,9 +411,10 @@ fn risk_problem(
         DataRisk::SnapshotsFail { node, reason } => {
             let node = name_of(*node, nodes);
             let text = format!("Snapshots of {name} fail on {node}: {reason}");
-            agent_problem(ProblemKind::SnapshotFailing, name, text)
-                .detail(format!("Its latest changes are only on {node}, so it cannot move."))
-                .remedy(Remedy::view_snapshots(name))
+            let problem = agent_problem(ProblemKind::SnapshotFailing, name, text).detail(format!(
+                "Its latest changes are only on {node}, so it cannot move with them."
+            ));
+            with_room_advice(problem).remedy(Remedy::view_snapshots(name))
         }
         DataRisk::NoSecondCopy { node, refusal } => {
             let computer = name_of(*node, nodes);
@@ -416,8 +437,7 @@ fn risk_problem(
                 problem.quiet().detail(detail).remedy(Remedy::connect_computer())
             } else if let Some((refusing_node, reason)) = refusal {
                 let detail = format!("{} refuses a copy: {reason}", name_of(*refusing_node, nodes));
-                problem
-                    .detail(detail)
+                with_room_advice(problem.detail(detail))
                     .waiting_for(*refusing_node)
                     .remedy(Remedy::view_snapshots(name))
             } else {

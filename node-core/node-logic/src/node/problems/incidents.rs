@@ -215,6 +215,10 @@ impl Node {
             return problem.subject == cause.subject && (rejects_writes || !self.is_new(problem));
         }
 
+        if cause.kind == ProblemKind::DiskFailing && follows_failed_disk(node, cause, problem) {
+            return true;
+        }
+
         let needs_disk = matches!(
             problem.kind,
             ProblemKind::SnapshotFailing
@@ -268,6 +272,10 @@ pub(super) fn merge_waits(problems: &mut Vec<ProblemView>) {
     }
 }
 
+/// Remedies for a computer without room for snapshots.
+pub(super) const ROOM_ADVICE: &str = "Free some disk space there. Or, in its Settings, raise “Space for \
+    snapshots” or choose another disk for them.";
+
 /// Returns the state of a member that is no problem by itself, but may be the cause of several.
 fn possible_cause(node: &NodeView) -> Option<ProblemView> {
     let name = &node.name;
@@ -280,7 +288,7 @@ fn possible_cause(node: &NodeView) -> Option<ProblemView> {
         }
         NodeState::Alive | NodeState::Suspect | NodeState::Resuming => {
             ProblemView::new(ProblemKind::DiskFull, subject, format!("Not enough space on {name}"))
-                .detail("Free some disk space there, or raise “Space for snapshots” in Settings.")
+                .detail(ROOM_ADVICE)
         }
         NodeState::Down | NodeState::Unseen => return None,
     };
@@ -299,6 +307,31 @@ fn root_cause(problem: &ProblemView, all: &[ProblemView]) -> Option<ProblemKey> 
     None
 }
 
+/// Returns `true` if `problem` is to be expected while a disk of `node` fails.
+fn follows_failed_disk(node: NodeId, cause: &ProblemView, problem: &ProblemView) -> bool {
+    use ProblemKind as Kind;
+
+    let is_about_agent = matches!(
+        problem.kind,
+        Kind::AgentUnhealthy
+            | Kind::AgentUnplaced
+            | Kind::DataDamaged
+            | Kind::DataUnprotected
+            | Kind::DataWaiting
+            | Kind::NoFailover
+            | Kind::OriginalsDiffer
+            | Kind::SnapshotFailing
+            | Kind::Unreachable
+    );
+    let is_about_store =
+        problem.kind == Kind::DataDamaged && problem.subject == Subject::Node(node);
+
+    // Edits in original folders are a decision between two versions, unless they are only stale.
+    let is_decision = problem.kind == Kind::OriginalsDiffer && !problem.is_notice();
+    !cause.affects.is_empty()
+        && (is_about_store || (is_about_agent && !is_decision && is_affected(cause, problem)))
+}
+
 fn is_affected(cause: &ProblemView, problem: &ProblemView) -> bool {
     problem
         .subject
@@ -313,7 +346,7 @@ fn is_failure_to_serve(problem: &ProblemView) -> bool {
 }
 
 /// Returns `true` if `problem` quotes a lack of space. Other nodes know such errors only as text.
-fn mentions_full_disk(problem: &ProblemView) -> bool {
+pub(super) fn mentions_full_disk(problem: &ProblemView) -> bool {
     const PHRASES: [&str; 4] =
         ["disk is almost full", "No space left", "disk is full", "store is full"];
     PHRASES

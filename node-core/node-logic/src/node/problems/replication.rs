@@ -5,9 +5,36 @@ use covey_types::{alert::Subject, ids::Name};
 use super::data::name_of;
 use crate::{
     data_folders::{DataStatus, ReplicationStatus},
-    node::NodeView,
+    node::{Node, NodeView},
     problems::{ProblemKind, ProblemView, Remedy},
+    supervision::Lineage,
 };
+
+impl Node {
+    /// Returns the notice about responses that wait for the transfer of a large change.
+    pub(super) fn delayed_writes_notice(
+        &self,
+        name: &Name,
+        nodes: &[NodeView],
+    ) -> Option<ProblemView> {
+        let replication = Lineage::of(name, self.local_view()).replication()?;
+        let is_in_sync = matches!(replication.status, ReplicationStatus::InSync { .. });
+        if !replication.is_delayed || !is_in_sync {
+            return None;
+        }
+
+        let standby = name_of(replication.standby, nodes);
+        let text =
+            format!("Writes to {name} are waiting: a large change is being copied to {standby}");
+        let problem =
+            ProblemView::new(ProblemKind::DataUnprotected, Subject::Agent(name.clone()), text);
+        Some(
+            problem
+                .quiet()
+                .detail("With synchronous replication, all writes wait for that copy."),
+        )
+    }
+}
 
 /// Returns the problem of a running agent that acknowledges writes without its standby.
 pub(super) fn replication_problem(

@@ -4,7 +4,7 @@
 //! running ones there. Each history therefore ends with the set on one node, even if two nodes have
 //! disagreed on the way, and no order of moves can deadlock.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{cmp::Reverse, collections::BTreeMap, slice};
 
 use covey_types::{
     agent::AgentPhase,
@@ -18,6 +18,7 @@ use crate::{
         DecisionInputs, DesiredState, HoldReason, Lineage, TargetChoice, exclusions_of, is_leaving,
         move_trial::failed_move,
         placement::{self, Exclusion, MemberReachability, PlacementCandidate},
+        step_down,
     },
 };
 
@@ -79,7 +80,8 @@ impl<'a> DecisionInputs<'a> {
         // A stack that could not have run here waits at home, and is no reason to hurry there.
         let has_begun = self.tied_stacks(name).iter().any(|other| {
             self.host_of(&other.name).is_some_and(|(host, _)| host == site)
-                && self.can_run_on(other, self.me)
+                && (self.can_run_on(other, self.me)
+                    || self.has_stepped_down(slice::from_ref(other), self.me))
         });
         has_begun.then_some(site)
     }
@@ -172,7 +174,15 @@ impl<'a> DecisionInputs<'a> {
     /// there already.
     fn accepts_set(&self, candidate: &PlacementCandidate<'_>, stacks: &[DesiredState<'_>]) -> bool {
         self.keeps_agents(candidate.node)
+            && !self.has_stepped_down(stacks, candidate.node)
             && (!candidate.cordoned || self.count_on(stacks, candidate.node) > 0)
+    }
+
+    /// Returns `true` if `node` has stepped down for one of `stacks`, which takes the others along.
+    fn has_stepped_down(&self, stacks: &[DesiredState<'_>], node: NodeId) -> bool {
+        stacks
+            .iter()
+            .any(|stack| step_down(self.view.gossip, node, &stack.name).is_some())
     }
 
     /// Returns `true` if a node is online, and is not giving its agents up.
@@ -222,7 +232,7 @@ impl<'a> DecisionInputs<'a> {
     fn busiest_host(&self, stacks: &[DesiredState<'_>]) -> Option<NodeId> {
         self.candidates
             .iter()
-            .filter(|candidate| self.keeps_agents(candidate.node))
+            .filter(|it| self.keeps_agents(it.node) && !self.has_stepped_down(stacks, it.node))
             .map(|candidate| (self.count_on(stacks, candidate.node), candidate.node))
             .max()
             .filter(|(count, _)| *count > 0)
@@ -237,7 +247,10 @@ impl<'a> DecisionInputs<'a> {
     /// Returns the node on which most stacks of a set could start. Among equals, it is the one that
     /// the group's other stacks choose too, and that therefore has the snapshots.
     fn standby_for(&self, stacks: &[DesiredState<'_>], home: NodeId) -> Option<NodeId> {
-        let available = self.candidates.iter().filter(|it| it.present() && !it.cordoned);
+        let available = self
+            .candidates
+            .iter()
+            .filter(|it| it.present() && !it.cordoned && !self.has_stepped_down(stacks, it.node));
         let best = available.max_by_key(|candidate| {
             let suited = stacks
                 .iter()

@@ -138,6 +138,7 @@ impl Supervision {
             | NodeRecordKey::Images(_)
             | NodeRecordKey::Addresses
             | NodeRecordKey::Paths
+            | NodeRecordKey::DiskFaults
             | NodeRecordKey::Later(_) => {}
         }
     }

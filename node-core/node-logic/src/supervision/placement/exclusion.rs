@@ -50,6 +50,9 @@ pub enum Exclusion {
     /// The stack has run elsewhere, and the node has not yet checked its originals for edits.
     #[error("the original folders are not checked for changes yet")]
     OriginalsUnchecked,
+    /// The agent has left the node because of its storage, which no person has confirmed since.
+    #[error("its disk has failed, and you haven't confirmed it since; see `covey status`")]
+    FailedDisk,
     /// The agent requires a different architecture.
     #[error("the agent does not support {0}")]
     Arch(String),
