@@ -10,6 +10,7 @@
 
 mod commit;
 mod data;
+mod disks;
 mod exec;
 mod handoff;
 mod images;
@@ -60,6 +61,7 @@ use crate::{
         agent::{EndpointServer, InstanceRuntime, RunningAgent},
         builtin,
         commit::CommitTable,
+        disks::DiskMonitor,
         host_state::{ExitCounts, HostInner},
         instance::{Instance, MailboxSlot},
         launch,
@@ -103,6 +105,7 @@ impl Host {
             node: config.node,
             closed: AtomicBool::new(false),
             exits: ExitCounts::default(),
+            disks: DiskMonitor::default(),
             ended: Notify::new(),
             programs: launch::start_programs(config, container_networks.clone(), &tasks),
             tasks,

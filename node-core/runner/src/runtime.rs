@@ -24,6 +24,8 @@ pub(crate) mod builtin;
 pub(crate) mod commit;
 pub(crate) mod container;
 pub(crate) mod data;
+#[cfg_attr(not(target_os = "linux"), path = "runtime/no_disks.rs")]
+pub(crate) mod disks;
 mod ended_instances;
 pub(crate) mod exec;
 pub(crate) mod folders;

@@ -1,11 +1,12 @@
 //! Synchronous replication, on the node that runs an agent and on its standby.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     Epoch, Name, NodeId,
     agent::{AgentSpec, CommitPolicy, PrimaryState},
 };
+use tokio::time::sleep;
 use tracing::Instrument as _;
 
 use super::Host;
@@ -18,6 +19,9 @@ use crate::{
     },
     span::agent_span,
 };
+
+/// Interval at which a response looks for the end of a trial, which lasts seconds.
+const TRIAL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Host {
     /// Returns `true` if the responses of an instance have to wait for [`Self::commit`]. The answer
@@ -50,6 +54,15 @@ impl Host {
         self.expect_write(name, epoch);
 
         let barrier = self.commits.barrier(name, epoch).ok_or(CommitError::Ended)?;
+
+        // A failed update takes its data back, so nothing may be confirmed before it has passed.
+        while self.catalog(name).trial.is_some() {
+            if barrier.has_ended() {
+                return Err(CommitError::Ended);
+            }
+            sleep(TRIAL_POLL_INTERVAL).await;
+        }
+
         barrier.pass(|| self.is_primary(name)).await
     }
 

@@ -13,12 +13,14 @@
 
 use std::{io, sync::Arc};
 
+use covey_os::timer;
 use covey_types::{
     ContentId, Epoch, Name,
     agent::{
         Catalog, DataOperation, DataOutcome, DataSetId, DataStart, FolderState, Replacement,
         ReplacementStage, ReplacementStep,
     },
+    disk_fault::DiskFault,
 };
 use tokio::sync::oneshot;
 use tracing::Instrument as _;
@@ -26,7 +28,10 @@ use tracing::Instrument as _;
 use super::Host;
 use crate::{
     node_api::FetchError,
-    runtime::{container::places::recreate_volume, process::tree, table::InstanceLookup},
+    runtime::{
+        container::places::recreate_volume, disks::DiskMonitor, process::tree,
+        table::InstanceLookup,
+    },
     span::agent_span,
 };
 
@@ -41,6 +46,20 @@ impl Host {
     #[must_use]
     pub fn catalog(&self, name: &Name) -> Arc<Catalog> {
         self.inner.programs.folders.catalog(name)
+    }
+
+    /// Watches the disks in use for [`Self::disk_faults`]. Never ends.
+    pub async fn watch_disks(&self) {
+        loop {
+            self.inner.check_disks().await;
+            timer::pause(DiskMonitor::INTERVAL).await;
+        }
+    }
+
+    /// Returns the disks in use that have failed. Only Linux tests them.
+    #[must_use]
+    pub fn disk_faults(&self) -> Vec<DiskFault> {
+        self.inner.disks.faults()
     }
 
     /// Records that a client has reached an instance. If its data later conflicts with another
@@ -68,7 +87,8 @@ impl Host {
         // Operations with an outcome of their own report it and return. The others report `Done`.
         let result = match operation {
             DataOperation::Fetch { snapshot, sources, is_standby } => {
-                return host.fetch(&name, &snapshot, &sources, is_standby).await;
+                let reception = self.commits.reception(&name);
+                return host.fetch(&name, &snapshot, &sources, is_standby, &reception).await;
             }
             DataOperation::SetCommitPolicy(policy) => return self.set_commit_policy(&name, policy),
             DataOperation::Close(primary) => {
@@ -314,6 +334,7 @@ impl Host {
         base: Box<DataStart>,
         replacement: Box<Replacement>,
     ) -> io::Result<()> {
+        self.stop_retained(&name).await;
         let _eviction_guard = self.inner.programs.folders.guard();
 
         // Fetch the snapshot that is being replaced, so that this node has the old data as well as

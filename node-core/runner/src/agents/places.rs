@@ -7,9 +7,14 @@
 //! Containers often write files that the node's user cannot read. These methods reach such files
 //! with the rights of the container engine, so the caller must authorize the request.
 
-use std::{collections::BTreeMap, io, path::Path, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
-use covey_blobs::{CopyProgress, OutsideFiles, PathProbe};
+use covey_blobs::{CopyProgress, LiveExclusions, LiveFolder, OutsideFiles, PathProbe};
 use covey_types::{
     Name,
     agent::{DataOperation, DataOutcome, DataSetId, Project},
@@ -231,6 +236,27 @@ impl Host {
     /// The node needs its file proxy, and the engine cannot start it.
     pub async fn outside_files(&self) -> io::Result<OutsideFiles> {
         self.inner.on_disk(|folders| folders.outside_files()).await
+    }
+
+    /// Opens the data folder of an agent with its places, to read it without a snapshot. The paths
+    /// are those of [`LiveExclusions`].
+    ///
+    /// # Errors
+    ///
+    /// A part of the folder is missing or half written, or an update may still be undone.
+    pub async fn open_live_folder(
+        &self,
+        name: Name,
+        node_folder: PathBuf,
+        backup_marker: PathBuf,
+    ) -> io::Result<LiveFolder> {
+        self.inner
+            .on_disk(move |folders| {
+                let exclusions =
+                    LiveExclusions { node_folder: &node_folder, backup_marker: &backup_marker };
+                folders.open_live(&name, &exclusions)
+            })
+            .await
     }
 
     /// Reads a file of up to 1 MiB.

@@ -36,7 +36,7 @@ use tokio::sync::{Mutex, Notify, mpsc};
 
 use self::{
     capture::{Attempt, Occasion, no_program},
-    pace::{Pace, QUIET_TIME},
+    pace::Pace,
 };
 use super::{
     folders::SnapshotContext,
@@ -486,7 +486,8 @@ pub(crate) async fn follow_folder(
             if matches!(attempt, Ok(Attempt::Postponed))
                 && !folder.pace.lock().is_recovering(start_time)
             {
-                interval = QUIET_TIME + QUIET_TIME / 10;
+                let quiet_time = folder.pace.lock().quiet_time();
+                interval = quiet_time + quiet_time / 10;
             }
 
             // From here on, changes count as real work: see `snapshot_context`.

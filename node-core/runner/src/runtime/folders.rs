@@ -1,7 +1,8 @@
 //! Data folders of agents on the disk of this node, their catalogs, and their snapshots in the
 //! content store.
 //!
-//! Each agent has a directory that holds its data folder, its catalog and its staged files.
+//! Each agent has a directory that holds its data folder, its catalog and its staged files. Its
+//! files may be in a second directory instead, on a disk that a person has chosen. See `disks`.
 //!
 //! - The *catalog* lists the agent's snapshots, and says which version the data folder is at.
 //! - A *tree* is the content of one snapshot in the store.
@@ -17,14 +18,17 @@ mod access;
 mod adoption;
 mod attachment;
 mod closed;
+mod disks;
 mod edits;
 mod journal;
 mod links;
 mod loading;
+mod losses;
 mod places;
 mod replacement;
 mod snapshot_eviction;
 mod snapshots;
+mod staging_backlog;
 mod unsaved;
 
 use std::{
@@ -48,6 +52,8 @@ use covey_types::{
 };
 use parking_lot::{Mutex, RwLock};
 
+use self::disks::Disks;
+pub use self::disks::SnapshotDisk;
 use self::journal::CatalogJournal;
 use self::places::{FolderRequest, crash_point};
 pub use self::places::{GrantNeed, PlaceGrant};
@@ -62,6 +68,7 @@ pub(crate) struct DataFolders {
     /// Parent folder, with one directory per agent.
     root: PathBuf,
     content: ContentStore,
+    pub(crate) disks: Disks,
     node: NodeId,
     /// Wall clock that dates the snapshots.
     wall: fn() -> Wall,
@@ -90,6 +97,10 @@ struct AgentEntry {
     /// Tells which files have changed. It exists from the first snapshot of a running program to
     /// the snapshot that closes the folder.
     watch: Mutex<Option<FolderWatch>>,
+    /// Changes that the staged files lack; `None` until they are first written by this process.
+    staging_backlog: Mutex<Option<staging_backlog::StagingBacklog>>,
+    /// Error of the last scan, if it has found the store full.
+    full_error: Mutex<Option<String>>,
     /// Catalog as it is on the disk, in its own file or in the journal.
     catalog: RwLock<Arc<Catalog>>,
 }
@@ -148,6 +159,7 @@ impl DataFolders {
         // The path must be absolute, because programs have other working folders.
         let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
         let folders = Self {
+            disks: Disks::load(&root, &content),
             root,
             content,
             node,
@@ -165,7 +177,24 @@ impl DataFolders {
 
     /// Returns the path of an agent's data folder.
     pub(crate) fn path(&self, name: &Name) -> PathBuf {
-        self.agent_path(name).join(FILES)
+        self.files_parent(name).join(FILES)
+    }
+
+    /// Returns the node's own folder.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn node_folder(&self) -> &Path {
+        self.root.parent().unwrap_or(&self.root)
+    }
+
+    /// Returns the folders and files to which an agent writes its data.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn written_paths(&self, name: &Name) -> Vec<PathBuf> {
+        let grants = self.grants(name).unwrap_or_default();
+        let places = grants
+            .into_iter()
+            .filter(PlaceGrant::is_writable)
+            .map(|grant| grant.path);
+        places.chain([self.path(name)]).collect()
     }
 
     /// Returns the node that has these folders.
@@ -175,7 +204,7 @@ impl DataFolders {
 
     /// Returns the path of a temporary folder for the files of a program, beside its data folder.
     pub(crate) fn sent_path(&self, name: &Name) -> PathBuf {
-        self.agent_path(name).join(SENT)
+        self.files_parent(name).join(SENT)
     }
 
     /// Returns the catalog of an agent, which is empty if this node has nothing of it.
@@ -258,8 +287,7 @@ impl DataFolders {
         request: FolderRequest<'_>,
     ) -> io::Result<DataOutcome> {
         let FolderRequest { start, exclude, .. } = request;
-        let path = self.agent_path(name);
-        let has_files = self.folder_exists(name)? && path.join(FILES).is_dir();
+        let has_files = self.folder_exists(name)? && self.path(name).is_dir();
 
         // The catalog must first agree with the disk on whether the folder exists.
         self.update(name, |catalog| match (&catalog.folder, has_files) {
@@ -333,13 +361,15 @@ impl DataFolders {
     ) -> io::Result<()> {
         let FolderRequest { start, exclude, owners } = request;
         let agent_entry = self.agent_entry(name);
-        let path = self.agent_path(name);
         self.check_replaceable(name)?;
 
         // The new files are written completely before the folder is touched.
         let _guard = self.guard();
         let staging = agent_entry.staging.lock();
         let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
+        // Data that begins on this computer does not depend on the disk of the snapshots.
+        self.settle(name, content.and(self.disks.store()).as_deref())?;
+        let path = self.files_parent(name);
         self.write_staged(name, content)?;
         self.restore_owners(name, content, owners)?;
 
@@ -388,8 +418,8 @@ impl DataFolders {
     /// Places belong to the user, so they are left alone, and only their grants end.
     pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
-        let path = self.agent_path(name);
         let mut folder = agent_entry.folder.lock();
+        let path = self.files_parent(name);
 
         if folder.has_instance
             || !self.can_retire(name, version)
@@ -435,7 +465,10 @@ impl DataFolders {
 
     /// Adds a snapshot of another node, all of whose files are in the store.
     pub(crate) fn add(&self, name: &Name, snapshot: DataSnapshot) -> io::Result<()> {
-        self.update(name, |catalog| catalog.add(snapshot)).map(drop)
+        self.update_journal(name, |catalog| {
+            catalog.add(snapshot);
+            Ok(())
+        })
     }
 
     /// Rolls back a failed update by recording the files from before it as a new snapshot. The
@@ -478,7 +511,7 @@ impl DataFolders {
         let _staging = agent_entry.staging.lock();
         self.write_staged(name, None)?;
 
-        let path = self.agent_path(name).join(STAGED);
+        let path = self.files_parent(name).join(STAGED);
         let (exclude, previous_tree) = (&[], None);
         self.content
             .put_data(name, &path, exclude, previous_tree)
@@ -490,8 +523,9 @@ impl DataFolders {
     /// while the folder is in use, or if the files would leave the disk almost full.
     pub(crate) fn stage(&self, name: &Name, files: SnapshotFiles) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
-        let staged_path = self.agent_path(name).join(STAGED);
         let _staging = agent_entry.staging.lock();
+        self.settle(name, self.disks.store().as_deref())?;
+        let staged_path = self.files_parent(name).join(STAGED);
 
         if self
             .catalog(name)
@@ -519,23 +553,23 @@ impl DataFolders {
         content: ContentId,
         needed_bytes: u64,
     ) -> io::Result<()> {
-        let result = if self.has_room(needed_bytes) {
+        let result = if self.has_room(name, needed_bytes) {
             self.write_staged(name, Some(content))
         } else {
             Ok(())
         };
 
         // `needed_bytes` is only an estimate, so the room is checked again afterwards.
-        if result.is_err() || !self.has_room(0) {
-            self.remove(&self.agent_path(name).join(STAGED))?;
+        if result.is_err() || !self.has_room(name, 0) {
+            self.remove(&self.files_parent(name).join(STAGED))?;
         }
         result
     }
 
     /// Returns `true` if the disk would still have its minimum of free space after `needed_bytes`
     /// more are written. Also returns `true` if the free space is unknown.
-    fn has_room(&self, needed_bytes: u64) -> bool {
-        let Some((free, total)) = volume::usable_room(&self.root) else {
+    fn has_room(&self, name: &Name, needed_bytes: u64) -> bool {
+        let Some((free, total)) = volume::usable_room(&self.files_root(name)) else {
             return true;
         };
         free.saturating_sub(needed_bytes) > volume::reserve(total)
@@ -545,7 +579,7 @@ impl DataFolders {
     pub(crate) fn unstage(&self, name: &Name) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let _staging = agent_entry.staging.lock();
-        self.remove(&self.agent_path(name).join(STAGED))
+        self.remove(&self.files_parent(name).join(STAGED))
     }
 
     /// Changes the catalog of an agent durably, and empties its journal.
@@ -644,7 +678,8 @@ impl DataFolders {
     /// Unpacks the tree `content` as the staged files, leaving out its places. With `None`, the
     /// staged files become an empty folder.
     fn write_staged(&self, name: &Name, content: Option<ContentId>) -> io::Result<()> {
-        let staged_path = self.agent_path(name).join(STAGED);
+        self.check_disk(name)?;
+        let staged_path = self.files_parent(name).join(STAGED);
         if content.is_none() {
             self.remove(&staged_path)?;
         }
@@ -671,9 +706,14 @@ impl DataFolders {
         Arc::clone(self.agents.lock().entry(name.clone()).or_default())
     }
 
+    /// Returns the directory that has the catalog of an agent.
     fn agent_path(&self, name: &Name) -> PathBuf {
-        self.root.join(name.as_str().replace('/', "+"))
+        self.root.join(directory_name(name))
     }
+}
+
+fn directory_name(name: &Name) -> String {
+    name.as_str().replace('/', "+")
 }
 
 /// Returns the owner of an agent's snapshots in the content store.

@@ -29,6 +29,7 @@ pub(crate) struct HostInner {
     pub(crate) closed: AtomicBool,
     /// Unexpected exits per agent.
     pub(crate) exits: ExitCounts,
+    pub(crate) disks: super::disks::DiskMonitor,
     /// Notified at the end of each instance.
     pub(crate) ended: Notify,
     /// Networks through which this node's containers reach the node.

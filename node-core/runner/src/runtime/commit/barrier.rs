@@ -34,11 +34,11 @@ struct AgentCommits {
 
 /// Work of this node as the standby of one agent, which all tunnels of that agent share.
 #[derive(Debug, Default)]
-pub(super) struct Reception {
+pub(crate) struct Reception {
     /// Held while a commit is stored.
     pub(super) storing: tokio::sync::Mutex<()>,
-    /// Held while its objects are fetched.
-    pub(super) fetching: tokio::sync::Mutex<()>,
+    /// Held while the objects of a commit, or of the newest snapshot, are fetched.
+    pub(crate) fetching: tokio::sync::Mutex<()>,
 }
 
 /// Barrier of one instance; cheap to clone.
@@ -126,7 +126,7 @@ impl CommitTable {
         (*latest == epoch).then(|| barrier.clone())
     }
 
-    pub(super) fn reception(&self, name: &Name) -> Arc<Reception> {
+    pub(crate) fn reception(&self, name: &Name) -> Arc<Reception> {
         Arc::clone(&self.0.lock().entry(name.clone()).or_default().reception)
     }
 }
@@ -150,6 +150,11 @@ impl Barrier {
         } else {
             Err(CommitError::Ended)
         }
+    }
+
+    /// Returns `true` once the instance has ended.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.read(|progress| progress.phase != Phase::Running)
     }
 
     /// Returns the last ticket that a round covers if it begins now, and lets its flush begin.

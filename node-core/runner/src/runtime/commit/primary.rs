@@ -11,7 +11,7 @@ use covey_types::{
 use futures::future::BoxFuture;
 use tokio::{
     io::AsyncReadExt as _,
-    time::{Instant, timeout},
+    time::{Instant, sleep, timeout},
 };
 
 use super::{
@@ -28,10 +28,17 @@ use crate::{
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after the end of an instance in which its last responses can still pass.
 const LINGER: Duration = Duration::from_secs(10);
+/// Time in which a node steps down for a failed disk, if it does so at all.
+const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(45);
+/// Pause between the attempts at a commit on a suspect disk.
+const DISK_RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// Time from which people are told that responses wait for a transfer.
+const NOTABLE_DELAY: Duration = Duration::from_secs(3);
 
 struct PrimarySteps {
     host: Arc<HostInner>,
     agent: Arc<RunningAgent>,
+    barrier: Barrier,
     standby: Option<NodeId>,
     /// Tunnel to the standby, between two pushes. A failed or cancelled push closes it.
     tunnel: Option<Box<dyn CommitTunnel>>,
@@ -39,6 +46,8 @@ struct PrimarySteps {
     base: Option<Arc<TreePin>>,
     /// Last snapshot that the standby has acknowledged under the current policy.
     acknowledged: Option<SnapshotId>,
+    /// `true` if the node may believe that responses wait for a transfer.
+    is_delayed: bool,
 }
 
 /// Commit that is durable on this node.
@@ -72,10 +81,13 @@ pub(crate) async fn run(host: Arc<HostInner>, agent: Arc<RunningAgent>, barrier:
     let mut steps = PrimarySteps {
         host: Arc::clone(&host),
         agent: Arc::clone(&agent),
+        barrier: barrier.clone(),
         standby: None,
         tunnel: None,
         base: None,
         acknowledged: None,
+        // An earlier instance may have ended during a transfer.
+        is_delayed: true,
     };
 
     tokio::join!(
@@ -100,7 +112,24 @@ impl Replication for PrimarySteps {
     type Commit = LocalCommit;
 
     fn record(&mut self) -> BoxFuture<'_, io::Result<LocalCommit>> {
-        Box::pin(record(&self.host, &self.agent))
+        Box::pin(async move {
+            // A stall would end the standby's lease, which it needs in order to take over from a
+            // failed disk. So a commit that fails here waits for the verdict about the disks.
+            let start = Instant::now();
+            loop {
+                let result = record(&self.host, &self.agent).await;
+                let is_running = self.barrier.read(|now| now.phase) == Phase::Running;
+                if result.is_ok() || !is_running || start.elapsed() > STEP_DOWN_TIMEOUT {
+                    return result;
+                }
+
+                self.host.check_disks().await;
+                if !self.host.disks.suspects_disk_of(&self.agent.instance.name) {
+                    return result;
+                }
+                sleep(DISK_RETRY_PAUSE).await;
+            }
+        })
     }
 
     fn push(&mut self, standby: NodeId, commit: LocalCommit) -> BoxFuture<'_, io::Result<Version>> {
@@ -154,7 +183,20 @@ impl PrimarySteps {
                 in_time(node.open_commit_tunnel(name.clone(), standby)).await?
             }
         };
-        exchange(&mut tunnel, &Push { primary, snapshot, objects }).await?;
+        let push = Push { primary, snapshot, objects };
+        let mut exchange = Box::pin(exchange(&mut tunnel, &push));
+        if let Ok(result) = timeout(NOTABLE_DELAY, &mut exchange).await {
+            result?;
+        } else {
+            self.is_delayed = true;
+            self.host.report_data(&name, DataOutcome::CommitDelayed(true)).await;
+            (&mut exchange).await?;
+        }
+        drop(exchange);
+
+        if std::mem::take(&mut self.is_delayed) {
+            self.host.report_data(&name, DataOutcome::CommitDelayed(false)).await;
+        }
         self.tunnel = Some(tunnel);
         self.set_base(Some(pin));
 

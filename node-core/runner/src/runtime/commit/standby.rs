@@ -234,7 +234,7 @@ async fn stage_newest(
         let agent = name.clone();
         let staging = host.on_disk(move |folders| {
             let _pin = folders.content().pin(files.content).map_err(io::Error::other)?;
-            folders.stage(&agent, files)
+            folders.stage_if_behind(&agent, files)
         });
         if let Err(error) = staging.await {
             tracing::debug!(agent = %name, %error, "cannot stage the files of a commit");

@@ -47,13 +47,14 @@ const GUARD_PATH: &str = "/covey-guard";
 /// Time for the proxy to open its socket on a busy computer.
 const LISTEN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Proxy for the data folders of a node; started by its first use.
+/// Proxies for the data folders of a node, one for each disk; started by their first use.
 #[derive(Debug)]
 pub(crate) struct ProxyContainer {
     node: NodeId,
     guard: GuardProgram,
     ended: Arc<EndedInstances>,
-    proxy: Mutex<Option<FileProxy>>,
+    /// Root folders, each with its proxy. The position in this list names the container.
+    proxies: Mutex<Vec<(PathBuf, Option<FileProxy>)>>,
 }
 
 impl ProxyContainer {
@@ -70,21 +71,24 @@ impl ProxyContainer {
         let is_needed = false;
 
         if is_needed {
-            Some(Self { node, guard, ended, proxy: Mutex::default() })
+            Some(Self { node, guard, ended, proxies: Mutex::default() })
         } else {
             None
         }
     }
 
     /// Starts the container for the data folders in `root`, and connects to the proxy in it.
-    async fn start(&self, root: &Path) -> Result<FileProxy, ProgramStartError> {
+    async fn start(&self, root: &Path, position: usize) -> Result<FileProxy, ProgramStartError> {
         // The sweep kills the containers that earlier processes of this node have left. If it ran
         // later, it would take the proxy for one of them.
         sweep(&self.ended, self.node).await?;
         let engine = Engine::find().await?;
         engine.ensure_empty_image().await?;
 
-        let name = format!("covey-files-{}", self.node);
+        let name = match position {
+            0 => format!("covey-files-{}", self.node),
+            _ => format!("covey-files-{}-{position}", self.node),
+        };
         engine.clear(&name).await?;
         engine.create(&name, &self.creation_body(root)).await?;
         engine.start(&name).await?;
@@ -135,7 +139,13 @@ impl ProxyContainer {
 impl ProxySource for ProxyContainer {
     fn running(&self, root: &Path) -> io::Result<FileProxy> {
         // The lock is held during the start, so that concurrent callers share one container.
-        let mut current = self.proxy.lock();
+        let mut proxies = self.proxies.lock();
+        let count = proxies.len();
+        let position = proxies.iter().position(|(known, _)| known == root).unwrap_or(count);
+        if position == count {
+            proxies.push((root.to_owned(), None));
+        }
+        let (_, current) = proxies.get_mut(position).ok_or(io::ErrorKind::NotFound)?;
         if let Some(proxy) = current.as_ref()
             && proxy.is_alive()
         {
@@ -145,7 +155,7 @@ impl ProxySource for ProxyContainer {
         create_private(root)?;
         let root = fs::canonicalize(root)?;
         let runtime = Handle::try_current().map_err(io::Error::other)?;
-        let proxy = runtime.block_on(self.start(&root)).map_err(|error| {
+        let proxy = runtime.block_on(self.start(&root, position)).map_err(|error| {
             let reason = ExitReason::from(error);
             io::Error::other(format!("the container that reads the volumes {reason}"))
         })?;
@@ -153,6 +163,13 @@ impl ProxySource for ProxyContainer {
         tracing::debug!("started the container of the file proxy");
         *current = Some(proxy.clone());
         Ok(proxy)
+    }
+
+    fn stop(&self, root: &Path) {
+        let mut proxies = self.proxies.lock();
+        if let Some((_, proxy)) = proxies.iter_mut().find(|(known, _)| known == root) {
+            *proxy = None;
+        }
     }
 }
 

@@ -19,7 +19,6 @@ use tokio::{sync::OwnedMutexGuard, time::sleep};
 
 use super::{
     InstanceFolder,
-    pace::QUIET_TIME,
     pause::{self, PausedFiles},
 };
 use crate::runtime::{
@@ -29,8 +28,8 @@ use crate::runtime::{
     workload::Workload,
 };
 
-/// Counterpart of [`QUIET_TIME`] with synchronous replication, where clients wait meanwhile. It is
-/// a few ticks of the file system's clock.
+/// Quiet time of a large file with synchronous replication, where clients wait meanwhile. It is a
+/// few ticks of the file system's clock.
 const COMMIT_QUIET_TIME: Duration = Duration::from_millis(40);
 /// Maximum number of first passes that try to spare containers a pause.
 const MAX_CONTAINER_PASSES: u32 = 3;
@@ -203,7 +202,11 @@ impl InstanceFolder {
         };
 
         let start = Instant::now();
-        let quiet_time = if is_synchronous { COMMIT_QUIET_TIME } else { QUIET_TIME };
+        let quiet_time = if is_synchronous {
+            COMMIT_QUIET_TIME
+        } else {
+            self.pace.lock().quiet_time()
+        };
         let mut pass = FirstPass {
             quiet_since: Wall(clock::wall().0.saturating_sub(quiet_time.saturating_millis())),
             may_postpone: is_synchronous

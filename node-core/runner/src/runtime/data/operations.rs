@@ -15,7 +15,7 @@ use covey_types::{
 use crate::{
     event::HostEvent,
     node_api::FetchError,
-    runtime::{folders::DataFolders, host_state::HostInner},
+    runtime::{commit::Reception, folders::DataFolders, host_state::HostInner},
     span::agent_span,
 };
 
@@ -122,8 +122,17 @@ impl HostInner {
         snapshot: &DataSnapshot,
         sources: &[NodeId],
         is_standby: bool,
+        reception: &Reception,
     ) {
+        // A commit of synchronous replication may need the same files. Side by side, the two
+        // fetches would each transfer all of them.
+        let fetching = if is_standby {
+            Some(reception.fetching.lock().await)
+        } else {
+            None
+        };
         let result = self.store_snapshot(name, snapshot, sources).await;
+        drop(fetching);
         if let Err(error) = &result {
             tracing::warn!(%error, "cannot copy a snapshot to this computer");
         }
@@ -138,10 +147,22 @@ impl HostInner {
             // Reports the new catalog before the staging, so that the snapshot already counts as
             // replicated. The outcome, which allows the next fetch, is reported afterwards.
             self.report_data(name, DataOutcome::Done).await;
-            self.stage(name, snapshot.files).await;
+
+            let (agent, files) = (name.clone(), snapshot.files);
+            let staging = self.on_disk(move |folders| folders.stage_if_behind(&agent, files));
+            if let Err(error) = staging.await {
+                tracing::warn!(%error, "cannot stage the files of a snapshot");
+            }
         }
 
         self.report_data(name, outcome).await;
+    }
+
+    /// Looks at the disks in use, and tests those that give a reason.
+    pub(crate) async fn check_disks(self: &Arc<Self>) {
+        let host = Arc::clone(self);
+        // This fails only while the runtime shuts down.
+        let _ = spawn_blocking(move || host.disks.check(&host.programs.folders)).await;
     }
 
     /// Changes the catalog of an agent durably.

@@ -1,21 +1,30 @@
 //! Pace of the periodic snapshots of a folder with large files.
 //!
 //! Without reflinks, a large file that keeps changing is read while its program is paused. Such
-//! snapshots are postponed, so that these pauses take at most a hundredth of the time. A snapshot
-//! in which no large file is busy, as when only the log of a database has changed, never waits.
+//! snapshots are postponed, so that long pauses take at most a hundredth of the time. Short ones,
+//! as for the redo log of a small `MariaDB`, may take a twentieth. A snapshot in which no large file
+//! is busy never waits.
 
 use std::time::{Duration, Instant};
 
 /// Time without a change after which a periodic snapshot expects a file to stay unchanged.
-pub(super) const QUIET_TIME: Duration = Duration::from_secs(2);
-/// Running time that a program gets for each unit of time that it was paused for large files.
-const RUN_TIME_PER_PAUSE: u32 = 100;
+const MAX_QUIET_TIME: Duration = Duration::from_secs(2);
+/// The same for files that are read so quickly that they fit between two writes.
+const MIN_QUIET_TIME: Duration = Duration::from_millis(200);
+/// Longest pause that a client hardly notices. It may recur at the default interval of snapshots.
+const SHORT_PAUSE: Duration = Duration::from_millis(300);
+/// Running time that a program gets for each unit of time in a short pause for large files.
+const RUN_TIME_PER_SHORT_PAUSE: u32 = 20;
+/// The same for a long pause. In between, the factor grows with the length of the pause.
+const RUN_TIME_PER_LONG_PAUSE: u32 = 100;
 
 /// History that decides whether a busy large file postpones a snapshot.
 #[derive(Debug, Default)]
 pub(super) struct Pace {
     /// Earliest time of the next pause for a large file.
     next_long_pause: Option<Instant>,
+    /// Time that the last such pause has spent on reading.
+    read_time: Option<Duration>,
     /// `true` if the last attempt at a snapshot met a busy large file.
     pub(super) was_busy: bool,
 }
@@ -29,6 +38,14 @@ impl Pace {
         !self.was_busy || self.is_recovering(now)
     }
 
+    /// Returns the time without a change after which a large file is read while its program runs.
+    /// The read is in vain if a write meets it, so a slow one needs more evidence.
+    pub(super) fn quiet_time(&self) -> Duration {
+        self.read_time.map_or(MAX_QUIET_TIME, |read_time| {
+            read_time.saturating_mul(2).clamp(MIN_QUIET_TIME, MAX_QUIET_TIME)
+        })
+    }
+
     /// Returns `true` while the program is owed running time for its last long pause.
     pub(super) fn is_recovering(&self, now: Instant) -> bool {
         self.next_long_pause.is_some_and(|due| now < due)
@@ -37,7 +54,13 @@ impl Pace {
     /// Records that a pause has spent `read_time` on large files. Returns the time until the next
     /// such pause.
     pub(super) fn record_long_pause(&mut self, now: Instant, read_time: Duration) -> Duration {
-        let interval = read_time.saturating_mul(RUN_TIME_PER_PAUSE);
+        let factor = (read_time * RUN_TIME_PER_SHORT_PAUSE).as_millis() / SHORT_PAUSE.as_millis();
+        let factor = u32::try_from(factor)
+            .unwrap_or(u32::MAX)
+            .clamp(RUN_TIME_PER_SHORT_PAUSE, RUN_TIME_PER_LONG_PAUSE);
+
+        let interval = read_time.saturating_mul(factor);
+        self.read_time = Some(read_time);
         self.next_long_pause = now.checked_add(interval);
         interval
     }
@@ -55,10 +78,21 @@ mod tests {
         pace.was_busy = true;
         assert!(!pace.may_postpone(now));
 
-        let interval = pace.record_long_pause(now, Duration::from_millis(700));
+        let interval = pace.record_long_pause(now, Duration::from_secs(2));
 
-        assert_eq!(interval, Duration::from_secs(70));
-        assert!(pace.may_postpone(now + Duration::from_secs(69)));
+        assert_eq!(interval, Duration::from_secs(200));
+        assert!(pace.may_postpone(now + Duration::from_secs(199)));
         assert!(!pace.may_postpone(now + interval));
+        assert_eq!(pace.quiet_time(), MAX_QUIET_TIME);
+    }
+
+    #[test]
+    fn short_pause_recurs_at_the_default_interval() {
+        let mut pace = Pace::default();
+
+        let interval = pace.record_long_pause(Instant::now(), Duration::from_millis(250));
+
+        assert_eq!(interval, Duration::from_secs(5));
+        assert_eq!(pace.quiet_time(), Duration::from_millis(500));
     }
 }

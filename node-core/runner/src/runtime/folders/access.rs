@@ -40,6 +40,9 @@ pub(crate) trait ProxySource: Debug + Send + Sync {
     /// Returns the proxy for `root`, and starts it unless it runs. Must be called on a blocking
     /// thread of the runtime.
     fn running(&self, root: &Path) -> io::Result<FileProxy>;
+
+    /// Ends the proxy for `root`, which would keep its disk in use.
+    fn stop(&self, root: &Path);
 }
 
 impl DataFolders {
@@ -62,16 +65,20 @@ impl DataFolders {
         let Some(source) = &self.proxy else { return Err(denial) };
 
         source
-            .running(&self.root)
+            .running(&self.root_above(path))
             .and_then(|proxy| proxy.reclaim(path))
             .map_err(|cause| io::Error::other(format!("{denial}; {cause}")))?;
         operation()
     }
 
-    /// Returns the proxy through which the folder of an agent must be read, if it needs one.
+    /// Returns the proxy through which the folder of an agent must be read, if it needs one. Fails
+    /// while the disk of the folder is missing, so that no reader sees a bare mount point.
     pub(super) fn proxy_for(&self, name: &Name) -> io::Result<Option<FileProxy>> {
-        if self.proxy.is_some() && self.agent_path(name).join(FOREIGN).try_exists()? {
-            self.running_proxy()
+        self.check_disk(name)?;
+        if let Some(source) = &self.proxy
+            && self.agent_path(name).join(FOREIGN).try_exists()?
+        {
+            source.running(&self.files_root(name)).map(Some)
         } else {
             Ok(None)
         }
@@ -113,7 +120,7 @@ impl DataFolders {
             return Ok(());
         };
 
-        let staged = self.agent_path(name).join(STAGED);
+        let staged = self.files_parent(name).join(STAGED);
         match (owners, content) {
             (FileOwners::Containers, Some(content)) => {
                 let _guard = self.guard();

@@ -32,7 +32,10 @@ impl DataFolders {
 
         let agent_entry = self.agent_entry(name);
         let _folder = agent_entry.folder.lock();
-        let agent_path = self.agent_path(name);
+        let _staging = agent_entry.staging.lock();
+        let own_folder = None;
+        self.settle(name, own_folder)?;
+        let agent_path = self.files_parent(name);
         let path = self.path(name);
 
         let origin = LeftoverOrigin::Agent(name.clone());
@@ -53,7 +56,6 @@ impl DataFolders {
             // A leftover on another disk is copied through the store, and then renamed into place.
             Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
                 let _guard = self.guard();
-                let _staging = agent_entry.staging.lock();
                 let tree = self.store_leftover(&leftover)?;
                 self.write_staged(name, Some(tree))?;
                 fs::rename(agent_path.join(STAGED), &path)?;

@@ -1,4 +1,5 @@
-//! Commits: snapshots of synchronous replication, which become durable in the agent's journal.
+//! The agent's journal, in which the snapshots of a running program become durable, on its node and
+//! on the standby. *Commits* are those of synchronous replication.
 //!
 //! Each record of the journal has the whole catalog. The catalog's own file is the *checkpoint*,
 //! and [`DataFolders::update`] brings it up to date.
@@ -12,7 +13,7 @@ use covey_types::{
     wire,
 };
 
-use super::{DataFolders, SnapshotContext, snapshot_trees};
+use super::{DataFolders, SnapshotContext, owner_of, snapshot_trees};
 
 /// Name of the journal, in the directory of its agent.
 pub(super) const JOURNAL: &str = "journal";
@@ -49,6 +50,7 @@ impl DataFolders {
             let links = catalog.folder_snapshot().map(|parent| parent.outward_links.clone());
             let is_changed = !catalog.is_unchanged(&files);
 
+            self.assess_losses(catalog, &capture);
             catalog.commit(&capture);
             if is_changed && let Some(snapshot) = catalog.snapshots.last_mut() {
                 snapshot.outward_links = links.unwrap_or_default();
@@ -85,7 +87,7 @@ impl DataFolders {
     }
 
     /// Changes the catalog durably like [`Self::update`], but usually with a single sync.
-    fn update_journal(
+    pub(super) fn update_journal(
         &self,
         name: &Name,
         change: impl FnOnce(&mut Catalog) -> io::Result<()>,
@@ -138,7 +140,8 @@ impl DataFolders {
     }
 
     pub(super) fn new_journal(&self, name: &Name) -> CatalogJournal {
-        let file = Journal::new(self.content.clone(), self.agent_path(name).join(JOURNAL));
+        let file =
+            Journal::new(self.content.clone(), owner_of(name), self.agent_path(name).join(JOURNAL));
         CatalogJournal { file, checkpoint: None }
     }
 }

@@ -68,6 +68,8 @@ impl DataFolders {
             )));
         }
 
+        // The advice below would be harmful for a disk that is merely not mounted.
+        self.content.check_disk()?;
         self.load_catalog(name).map_err(|error| {
             io::Error::other(format!(
                 "its latest snapshots cannot be loaded ({error}): check the disk and its free \
@@ -85,6 +87,7 @@ impl DataFolders {
     ///
     /// The answer is unknown, for example because the folder links to a disk that is not mounted.
     pub(super) fn folder_exists(&self, name: &Name) -> io::Result<bool> {
+        self.check_disk(name)?;
         let path = self.path(name);
         if path.try_exists()? {
             return Ok(true);
@@ -101,7 +104,7 @@ impl DataFolders {
     /// Reads the catalog of an agent, and corrects it for a folder or snapshots that have gone.
     /// If the replay of the journal fails, the catalog is out of date, and must not be written.
     fn load_catalog(&self, name: &Name) -> io::Result<()> {
-        let Some(mut catalog) = self.read_catalog(name) else {
+        let Some(mut catalog) = self.read_catalog(name)? else {
             return Ok(());
         };
         let replay = self.replay_journal(name, &mut catalog);
@@ -125,21 +128,23 @@ impl DataFolders {
     }
 
     /// Reads an agent's catalog. If the file is damaged or lost, rebuilds it from the snapshots in
-    /// the store. Returns `None` if there is neither a file nor a snapshot.
-    fn read_catalog(&self, name: &Name) -> Option<Catalog> {
+    /// the store. Returns `None` if there is neither a file nor a snapshot, and fails if
+    /// that is unknown.
+    fn read_catalog(&self, name: &Name) -> io::Result<Option<Catalog>> {
         let text = fs::read(self.agent_path(name).join(CATALOG));
         let error = match text.and_then(|text| Ok(serde_json::from_slice(&text)?)) {
-            Ok(catalog) => return Some(catalog),
+            Ok(catalog) => return Ok(Some(catalog)),
             Err(error) => error,
         };
 
+        self.content.check_disk()?;
         let captures = self.stored_captures(name).unwrap_or_default();
         if error.kind() == io::ErrorKind::NotFound && captures.is_empty() {
-            return None;
+            return Ok(None);
         }
 
         tracing::error!(agent = %name, %error, "catalog of a data folder is damaged");
-        Some(Catalog::recovered(self.node, &captures))
+        Ok(Some(Catalog::recovered(self.node, &captures)))
     }
 
     /// Describes the trees that the store keeps for an agent, oldest first.

@@ -15,6 +15,7 @@ mod disk;
 mod filling;
 mod granting;
 mod links;
+mod live;
 mod offers;
 mod opening;
 #[cfg(test)]
@@ -194,6 +195,14 @@ impl DataFolders {
     pub(crate) fn granted_paths(&self, name: &Name) -> io::Result<Vec<String>> {
         let record = self.place_record(name)?;
         Ok(record.active.into_keys().chain(record.dormant.into_keys()).collect())
+    }
+
+    /// Returns `true` if `path` lies in a place for which an agent has a grant of any kind.
+    pub(super) fn has_place_around(&self, name: &Name, path: &Path) -> bool {
+        let PlaceRecord { offered, active, dormant, .. } =
+            self.place_record(name).unwrap_or_default();
+        let mut grants = offered.values().chain(active.values()).chain(dormant.values());
+        grants.any(|grant| path.starts_with(&grant.path))
     }
 
     /// Returns the places of a data folder; fails if one of them, or its disk, is missing.

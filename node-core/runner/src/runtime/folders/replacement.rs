@@ -5,8 +5,9 @@
 //! the next start turns into the data folder. A data folder with *places* (parts that lie elsewhere
 //! on this computer; see `has_grants`) is written at once instead.
 
-use std::io;
+use std::{fs, io};
 
+use covey_blobs::{ContentError, ScanSource};
 use covey_os::{mount, writers};
 use covey_types::{
     ContentId, Name,
@@ -14,6 +15,9 @@ use covey_types::{
 };
 
 use super::{DataFolders, FileOwners, FolderRequest, FolderUse, STAGED, SnapshotContext, files_of};
+
+/// Room in bytes that the pages of a snapshot are taken to need, if it only lacks files.
+const MIN_ROOM: u64 = 1 << 20;
 
 impl DataFolders {
     /// Checks that the data folder can be replaced by a rename.
@@ -125,25 +129,88 @@ impl DataFolders {
 
         self.check_unused(name)?;
 
-        let folder_set = self.catalog(name).folder.as_ref().map(|state| state.version.set);
+        let catalog = self.catalog(name);
+        let folder_set = catalog.folder.as_ref().map(|state| state.version.set);
+        let discards_unsaved = replacement.discards_unsaved
+            && catalog.folder.as_ref().is_some_and(|state| state.is_open());
         if self.has_grants(name) && folder_set == Some(base.set) {
+            if discards_unsaved {
+                self.delete_unsaved(name, replacement)?;
+            }
             return self.replace_in_place(name, &mut folder, base.clone(), replacement);
         }
 
         let capture = self.capture_result(name, base, replacement)?;
+        if discards_unsaved {
+            self.give_up_folder(name, &mut folder)?;
+        }
 
         // Unpack the files now, to find out whether they fit on the disk. If we recorded the
         // snapshot and they did not fit, every later start would fail.
         if self.path(name).is_dir() {
             let _staging = agent_entry.staging.lock();
             if let Err(error) = self.write_staged(name, Some(capture.files.content)) {
-                self.remove(&self.agent_path(name).join(STAGED))?;
+                self.remove(&self.files_parent(name).join(STAGED))?;
                 return Err(error);
             }
         }
 
         self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))?;
         Ok(())
+    }
+
+    /// Turns a folder with changes that are in no snapshot into the staged files. The next start
+    /// then needs room only for what differs from them.
+    fn give_up_folder(&self, name: &Name, folder: &mut FolderUse) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let _staging = agent_entry.staging.lock();
+        let path = self.path(name);
+        let staged_path = path.with_file_name(STAGED);
+
+        let no_extra_patterns = &[];
+        self.stash_unsaved(name, no_extra_patterns)?;
+        self.remove(&staged_path)?;
+        fs::rename(&path, &staged_path)?;
+        covey_os::folder::sync(path.parent().unwrap_or(&path))?;
+        folder.scanned = None;
+
+        tracing::warn!(agent = %name, "gave up changes that are in no snapshot, on request");
+        self.update(name, |catalog| catalog.folder = None).map(drop)
+    }
+
+    /// Deletes the files of a folder with places that are in no snapshot. A write to places begins
+    /// with a snapshot, and that of the remaining files needs hardly any room.
+    fn delete_unsaved(&self, name: &Name, replacement: &Replacement) -> io::Result<()> {
+        self.repair_places(name)?;
+        self.check_writable(name, replacement)?;
+
+        // Nothing is deleted if the rest of the replacement is bound to fail.
+        self.content.collect().map_err(io::Error::other)?;
+        if self.content.room().map_err(io::Error::other)? < MIN_ROOM {
+            return Err(io::Error::other("there is no room even for a list of its files"));
+        }
+
+        let catalog = self.catalog(name);
+        let saved = catalog
+            .folder_snapshot()
+            .ok_or_else(|| io::Error::other("it has no snapshot"))?;
+        let path = self.path(name);
+        let (proxy, places) = (self.proxy_for(name)?, self.places(name)?);
+        let source = ScanSource {
+            exclude: &catalog.exclude,
+            proxy: proxy.as_ref(),
+            places: &places,
+            ..ScanSource::new(&path)
+        };
+
+        self.reclaiming(&path, || match self.content.delete_unsaved(source, saved.files.content) {
+            Ok(count) => {
+                tracing::warn!(agent = %name, count, "deleted files that are in no snapshot, on request");
+                Ok(())
+            }
+            Err(ContentError::Io(error)) => Err(error),
+            Err(error) => Err(io::Error::other(error)),
+        })
     }
 
     /// Writes a replacement to a folder with places. The new snapshot is recorded only once the

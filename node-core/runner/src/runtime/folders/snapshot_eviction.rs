@@ -1,12 +1,12 @@
 //! Deletion of old snapshots to make room for a new snapshot in a full content store.
 //!
 //! Scans and fetches *shed* history in this way when they find the store full. Only *expendable*
-//! snapshots are deleted: never the newest ones, the snapshot that a data folder descends from, or
-//! a snapshot from before a recent update.
+//! snapshots are deleted: never the newest ones, the snapshot that a data folder descends from, a
+//! snapshot from before a recent update, or the [floor](Catalog::floor).
 
-use std::{cmp::Reverse, collections::BTreeMap, mem};
+use std::{cmp::Reverse, collections::BTreeMap, io, mem};
 
-use covey_blobs::{ContentError, ContentStore};
+use covey_blobs::{ContentError, ContentStore, ScanSource};
 use covey_types::{
     ContentId, Name,
     agent::{Catalog, SnapshotId},
@@ -35,6 +35,54 @@ struct ExpendableSnapshot {
 }
 
 impl DataFolders {
+    /// Stores `source` with `read`. While the store is full, deletes old snapshots if that helps, and
+    /// retries. `last` is the previous tree of the folder.
+    pub(super) fn read_with_room<T>(
+        &self,
+        name: &Name,
+        source: ScanSource<'_>,
+        last: Option<ContentId>,
+        read: impl Fn() -> Result<T, ContentError>,
+    ) -> io::Result<T> {
+        let agent_entry = self.agent_entry(name);
+        let measure = |limit| self.content.unstored_size(source, last, limit);
+
+        // A folder that did not fit is measured first. Otherwise each attempt would fill the store
+        // again, which wears the disk, and leaves no room for the snapshots of other agents.
+        let mut full_error = agent_entry.full_error.lock().take();
+        if full_error.is_some() && self.fits(measure).map_err(io::Error::other)? {
+            full_error = None;
+        }
+
+        loop {
+            let error = match full_error.take() {
+                Some(error) => error,
+                None => match read() {
+                    Err(error) if error.is_full() => error.to_string(),
+                    result => return result.map_err(super::snapshots::with_remedy),
+                },
+            };
+
+            // This comes first, because it may add to the floor.
+            self.assess_losses_on_disk(name, source);
+            if !self.shed_history(measure).map_err(io::Error::other)? {
+                *agent_entry.full_error.lock() = Some(error.clone());
+                return Err(io::Error::other(error));
+            }
+        }
+    }
+
+    /// Returns `true` if the store has room for a snapshot; see [`Self::shed_history`] for `measure`.
+    fn fits(
+        &self,
+        measure: impl Fn(u64) -> Result<u64, ContentError>,
+    ) -> Result<bool, ContentError> {
+        self.content.collect()?;
+
+        let room = self.content.room()?;
+        Ok(measure(room)? <= room)
+    }
+
     /// Deletes just enough old snapshots for a new one to fit, beginning with the agent whose old
     /// snapshots take the most space. Returns `false`, and deletes nothing, if even deleting all of
     /// them would not be enough.
@@ -45,6 +93,17 @@ impl DataFolders {
         &self,
         measure: impl FnOnce(u64) -> Result<u64, ContentError>,
     ) -> Result<bool, ContentError> {
+        // A checkpoint releases the trees that were thinned out since the last one.
+        let stored_room = self.content.room()?;
+        for (name, _) in self.catalogs() {
+            if let Err(error) = self.update(&name, |_| ()) {
+                tracing::debug!(agent = %name, %error, "cannot empty the journal of a data folder");
+            }
+        }
+        if self.content.room()? > stored_room.saturating_add(PAGE_MARGIN) {
+            return Ok(true);
+        }
+
         // Skip the measurement if nothing can be freed, or not even enough for an empty snapshot.
         // `deficit(n)` is the number of bytes to free before `n` more bytes fit.
         let available = total_size(&self.expendable_histories()?);
@@ -125,7 +184,7 @@ impl DataFolders {
         let mut released_trees = Vec::new();
         // Each round removes one snapshot, so their number bounds the loop.
         for _ in &catalog.snapshots {
-            let Some(oldest) = remaining.expendable().cloned() else {
+            let Some(oldest) = remaining.expendable(self.now()).cloned() else {
                 break;
             };
 

@@ -114,12 +114,25 @@ impl DataFolders {
             return Ok(());
         }
 
-        if self.has_only_new_modes(name, files) {
-            self.update(name, |catalog| catalog.capture_modes(&capture))?;
-        } else {
-            self.update(name, |catalog| catalog.capture(&capture))?;
+        let has_only_new_modes = self.has_only_new_modes(name, files);
+        let record = |catalog: &mut Catalog| {
+            self.assess_losses(catalog, &capture);
+            if has_only_new_modes {
+                catalog.capture_modes(&capture);
+            } else {
+                catalog.capture(&capture);
+            }
+        };
+        if context.cause != SnapshotCause::Running {
+            return self.update(name, record).map(drop);
         }
-        Ok(())
+
+        self.update_journal(name, |catalog| {
+            let old_catalog = self.catalog(name);
+            record(catalog);
+            self.name_links(name, &old_catalog, catalog);
+            Ok(())
+        })
     }
 
     /// Returns `true` if [`record`](Self::record) would change nothing for a running program. Does
@@ -296,19 +309,7 @@ impl DataFolders {
             ..ScanSource::new(&path)
         };
 
-        loop {
-            let full_error = match read(&self.content, name, source, last) {
-                Err(error) if error.is_full() => error,
-                result => return result.map_err(io::Error::other),
-            };
-
-            let has_made_room = self
-                .shed_history(|limit| self.content.unstored_size(source, last, limit))
-                .map_err(io::Error::other)?;
-            if !has_made_room {
-                return Err(io::Error::other(full_error));
-            }
-        }
+        self.read_with_room(name, source, last, || read(&self.content, name, source, last))
     }
 
     /// Describes scanned files for the catalog: when, why and on which system they were taken.
@@ -335,6 +336,19 @@ impl DataFolders {
             writer,
             os: Some(std::env::consts::OS),
         })
+    }
+}
+
+/// Adds advice to the error of a scan that met an unreadable file. Such a file fails the snapshot,
+/// because a takeover from a snapshot without it would lose it.
+pub(super) fn with_remedy(error: ContentError) -> io::Error {
+    match error {
+        ContentError::Io(denial) if denial.kind() == io::ErrorKind::PermissionDenied => {
+            io::Error::other(format!(
+                "{denial}. Let Covey's user read it, or move it out of the folder"
+            ))
+        }
+        error => io::Error::other(error),
     }
 }
 

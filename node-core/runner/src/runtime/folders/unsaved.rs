@@ -32,6 +32,7 @@ impl DataFolders {
         let catalog = self.catalog(name);
         let Some(state) = &catalog.folder else { return Ok(()) };
 
+        self.check_disk(name)?;
         let stash = self.stash_path(name, state.version.set);
         let patterns = [&catalog.exclude[..], next_exclude].concat();
         let selection = FileSelection::Unsaved(patterns.clone());
@@ -40,7 +41,7 @@ impl DataFolders {
         // stash, and try once more with an empty one.
         for _round in 0..2 {
             folder::create_private(&stash)?;
-            folder::sync(&self.agent_path(name))?;
+            folder::sync(&self.files_parent(name))?;
 
             let all_moved = self.move_files(name, &self.path(name), &stash, &selection);
             // This removes only an empty stash, and is meant to fail otherwise.
@@ -89,9 +90,24 @@ impl DataFolders {
         self.stash_unsaved(name, no_extra_patterns)
     }
 
+    /// Returns `true` if an agent has a stash.
+    pub(super) fn has_stash(&self, name: &Name) -> io::Result<bool> {
+        let entries = match fs::read_dir(self.files_parent(name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+            entries => entries?,
+        };
+
+        for entry in entries {
+            if entry?.file_name().to_string_lossy().starts_with(STASH_PREFIX) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Lists the stashes of an agent.
     pub(crate) fn stashes(&self, name: &Name) -> Vec<Leftover> {
-        let Ok(entries) = fs::read_dir(self.agent_path(name)) else {
+        let Ok(entries) = fs::read_dir(self.files_parent(name)) else {
             return Vec::new();
         };
 
@@ -152,7 +168,7 @@ impl DataFolders {
         let no_set = DataSetId(u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?));
         fs::rename(stash, self.stash_path(name, no_set))?;
         tracing::info!(agent = %name, "excluded files are set aside: their paths are taken");
-        folder::sync(&self.agent_path(name))
+        folder::sync(&self.files_parent(name))
     }
 
     /// Moves the selected files. Returns `false` if some of them had to stay behind.
@@ -170,6 +186,6 @@ impl DataFolders {
     }
 
     fn stash_path(&self, name: &Name, set: DataSetId) -> PathBuf {
-        self.agent_path(name).join(format!("{STASH_PREFIX}{:016x}", set.0))
+        self.files_parent(name).join(format!("{STASH_PREFIX}{:016x}", set.0))
     }
 }

@@ -101,9 +101,11 @@ fn plan(
     folder::create_private(&paths.scratch)?;
 
     let mut read = vec![public_folder];
-    read.extend(system_paths(&home)?);
+    let mut closed = paths.disks.clone();
+    closed.push(home);
+    read.extend(system_paths(&closed)?);
     for path in &confinement.read {
-        read.push(resolve_allowed_path(path, &home)?);
+        read.push(resolve_allowed_path(path, &closed)?);
     }
 
     check_no_devices(&paths.own)?;
@@ -115,7 +117,7 @@ fn plan(
         write.push(path.canonicalize()?);
     }
     for path in confinement.write.iter().chain(&paths.stated_folder) {
-        write.push(resolve_allowed_path(path, &home)?);
+        write.push(resolve_allowed_path(path, &closed)?);
     }
 
     let executable = executable.canonicalize()?;
@@ -129,8 +131,8 @@ fn plan(
     Ok(Sandbox { read, write })
 }
 
-/// Returns the `SYSTEM_PATHS` that exist here and the `covey` command, leaving out `home`.
-fn system_paths(home: &Path) -> io::Result<Vec<PathBuf>> {
+/// Returns the `SYSTEM_PATHS` that exist here and the `covey` command, leaving out `closed`.
+fn system_paths(closed: &[PathBuf]) -> io::Result<Vec<PathBuf>> {
     let mut candidates = Vec::from(SYSTEM_PATHS.map(PathBuf::from));
     if let Ok(node) = env::current_exe() {
         candidates.push(node.with_file_name("covey"));
@@ -139,7 +141,7 @@ fn system_paths(home: &Path) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for candidate in candidates {
         if let Ok(path) = candidate.canonicalize() {
-            add_without(&mut paths, path, home)?;
+            add_without(&mut paths, path, closed)?;
         }
     }
     Ok(paths)
@@ -195,22 +197,22 @@ fn is_inaccessible(folder: &Path) -> bool {
     is_foreign && access(folder, Access::EXEC_OK) == Err(Errno::ACCESS)
 }
 
-/// Adds `path` to `paths`; if `path` contains `home`, adds everything around `home` instead.
+/// Adds `path` to `paths`; if it contains a `closed` folder, adds everything around that instead.
 /// Landlock has no rule that denies a folder inside an allowed folder.
-fn add_without(paths: &mut Vec<PathBuf>, path: PathBuf, home: &Path) -> io::Result<()> {
-    if !home.starts_with(&path) {
+fn add_without(paths: &mut Vec<PathBuf>, path: PathBuf, closed: &[PathBuf]) -> io::Result<()> {
+    if !closed.iter().any(|folder| folder.starts_with(&path)) {
         paths.push(path);
         return Ok(());
     }
-    if path == home {
+    if closed.contains(&path) || !path.is_dir() {
         return Ok(());
     }
 
     for entry in fs::read_dir(&path)? {
         let entry = entry?;
-        // A link could lead into `home`.
+        // A link could lead into a closed folder.
         if !entry.file_type()?.is_symlink() {
-            add_without(paths, entry.path(), home)?;
+            add_without(paths, entry.path(), closed)?;
         }
     }
     Ok(())
@@ -218,10 +220,15 @@ fn add_without(paths: &mut Vec<PathBuf>, path: PathBuf, home: &Path) -> io::Resu
 
 /// Resolves and checks a path that the specification allows. Links are refused, because an earlier
 /// run of the program may have planted them to gain access to other folders.
-fn resolve_allowed_path(text: &str, home: &Path) -> Result<PathBuf, ProgramStartError> {
+fn resolve_allowed_path(text: &str, closed: &[PathBuf]) -> Result<PathBuf, ProgramStartError> {
+    let overlaps = |path: &Path| {
+        closed
+            .iter()
+            .any(|folder| path.starts_with(folder) || folder.starts_with(path))
+    };
     let problem = match Path::new(text).canonicalize() {
         Err(error) => error.to_string(),
-        Ok(path) if path.starts_with(home) || home.starts_with(&path) => {
+        Ok(path) if overlaps(&path) => {
             "it would open the folder of Covey; choose a narrower folder".to_owned()
         }
         Ok(path) if path != Path::new(text) => {
@@ -243,8 +250,9 @@ mod tests {
     fn stated_path_never_opens_the_folder_of_the_node() {
         let (_root, root, home) = root_with_home();
         symlink(root.join("photos"), root.join("link")).unwrap();
+        let closed = [home];
         let is_accepted =
-            |path: &str| resolve_allowed_path(root.join(path).to_str().unwrap(), &home).is_ok();
+            |path: &str| resolve_allowed_path(root.join(path).to_str().unwrap(), &closed).is_ok();
 
         assert!(is_accepted("photos") && is_accepted("photos/"));
         for path in ["", "apps", "apps/covey", "apps/covey/data", "link", "missing"] {
@@ -258,7 +266,7 @@ mod tests {
         symlink(&home, root.join("link")).unwrap();
         let mut paths = Vec::new();
 
-        add_without(&mut paths, root.clone(), &home).unwrap();
+        add_without(&mut paths, root.clone(), &[home]).unwrap();
 
         paths.sort();
         assert_eq!(paths, [root.join("apps/editor"), root.join("photos")]);
@@ -271,6 +279,7 @@ mod tests {
         let plan_with = |folder: PathBuf| {
             let paths = RunPaths {
                 home: home.clone(),
+                disks: Vec::new(),
                 scratch: root.join("scratch"),
                 own: vec![folder],
                 stated_folder: None,

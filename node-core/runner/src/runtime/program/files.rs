@@ -41,6 +41,8 @@ pub(crate) struct PreparedProgram {
 pub(super) struct RunPaths {
     /// Data folder of the node.
     pub(super) home: PathBuf,
+    /// Folders of the node on other disks, without symbolic links.
+    pub(super) disks: Vec<PathBuf>,
     /// Folder for temporary files, which the caller deletes after the run.
     pub(super) scratch: PathBuf,
     /// Files and folders that the node has created for this run. The program may write to them,

@@ -113,6 +113,7 @@ pub(crate) async fn run(
 
     let paths = RunPaths {
         home: programs.home.clone(),
+        disks: programs.folders.disks.folders(),
         scratch: job.scratch,
         // The program may open its input again, as `/dev/stdin`.
         own: job

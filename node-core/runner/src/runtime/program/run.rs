@@ -316,6 +316,7 @@ pub(super) async fn grant_rights(
 
     let paths = RunPaths {
         home: programs.home.clone(),
+        disks: programs.folders.disks.folders(),
         scratch,
         own: own_folder.iter().cloned().collect(),
         stated_folder: program.folder.clone(),

@@ -221,8 +221,12 @@ impl DataFolders {
         let table = MountTable::read();
         let disk = DiskIdentity::of(&probe, &table);
 
-        let own_folder = files.probe(&self.root, COUNT_NO_FILES)?.path;
-        if own_folder.starts_with(&probe.path) || probe.path.starts_with(&own_folder) {
+        let mut own_folders = self.disks.folders();
+        own_folders.push(files.probe(&self.root, COUNT_NO_FILES)?.path);
+        if own_folders
+            .iter()
+            .any(|own| own.starts_with(&probe.path) || probe.path.starts_with(own))
+        {
             return Err(refuse("it overlaps Covey's own folder"));
         }
         if let Some(point) = table.missing_above(&probe.path) {
@@ -282,10 +286,11 @@ impl DataFolders {
         if is_first && deficit > 0 {
             return Err(io::Error::other(format!(
                 "there is no room for a snapshot of its {} MiB. Free {} MiB on the disk of {}, \
-                 raise the setting `content.quota`, or let a large mount stay here",
+                 raise the setting `content.quota`, choose another disk with `covey data disk`, or \
+                 let a large mount stay here",
                 size.div_ceil(1 << 20),
                 deficit.div_ceil(1 << 20),
-                self.root.display()
+                self.content.folder().display()
             )));
         }
         Ok(())

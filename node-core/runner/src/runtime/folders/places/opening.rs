@@ -238,7 +238,7 @@ impl DataFolders {
         folder: &mut FolderUse,
     ) -> io::Result<()> {
         self.repair_places(name)?;
-        let path = self.agent_path(name);
+        let path = self.files_parent(name);
         let catalog = self.catalog(name);
 
         if catalog.folder.is_some() && self.folder_exists(name)? {

@@ -1,6 +1,7 @@
 //! Histories of a stack whose data lies in place.
 
 mod computer;
+mod disks;
 mod grants;
 mod repair;
 

@@ -121,8 +121,8 @@ impl DataFolders {
                 .map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;
             self.restore_owners(name, content, FileOwners::Containers)?;
-            fs::rename(self.agent_path(name).join(STAGED), self.path(name))?;
-            folder::sync(&self.agent_path(name))?;
+            fs::rename(self.files_parent(name).join(STAGED), self.path(name))?;
+            folder::sync(&self.files_parent(name))?;
         }
 
         create_parents(&self.path(name), &active)?;

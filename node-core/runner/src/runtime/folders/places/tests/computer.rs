@@ -113,6 +113,7 @@ impl Computer {
             cause: SnapshotCause::Restored,
             resolves: side.map(|side| side.version.clone()),
             fork: None,
+            discards_unsaved: false,
         };
 
         self.folders
