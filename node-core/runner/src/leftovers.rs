@@ -4,6 +4,9 @@
 //! which a person can fetch them. They are deleted earlier if there are too many, or if the disk is
 //! full.
 //!
+//! Sizeable files of containers are probably data that belongs in a volume. They are *held*: a
+//! problem tells of them, and neither their age nor a full disk deletes them before it is answered.
+//!
 //! A working folder is set aside by renaming it, which is instant and works on a full disk. The new
 //! name records where the folder came from, so no separate index is needed.
 
@@ -36,6 +39,11 @@ const MAX_RUNS: usize = 5;
 const MAX_JOBS: usize = 10_000;
 /// Number of files that a [`Leftover`] names.
 const MAX_NAMES: usize = 3;
+/// Size from which the files of containers are held, in bytes. Most containers write some
+/// kilobytes of generated settings at each start.
+const MIN_HELD_SIZE: u64 = 1 << 20;
+/// Folders of a container that do not count toward [`MIN_HELD_SIZE`].
+const SCRATCH_FOLDERS: [&str; 3] = ["tmp", "var/log", "var/tmp"];
 
 /// Leftovers on this node; cheap to clone. All methods block.
 #[derive(Clone, Debug)]
@@ -46,6 +54,18 @@ pub struct Leftovers {
     entries: Arc<OnceLock<Mutex<Vec<LeftoverEntry>>>>,
     /// Why files could not be copied out of an agent's ended containers, until the node asks.
     failures: Arc<Mutex<BTreeMap<Name, String>>>,
+    /// See [`Self::held`].
+    held: Arc<Mutex<Vec<HeldFiles>>>,
+}
+
+/// Files of an agent's former containers about which a person has to decide.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HeldFiles {
+    pub agent: Name,
+    /// Time of the copy out of the containers.
+    pub at: Wall,
+    /// Size in bytes; `None` if the copy has failed, and the files are still in the containers.
+    pub size: Option<u64>,
 }
 
 /// Program that wrote the files of a [`Leftover`].
@@ -62,7 +82,7 @@ pub struct Leftover {
     pub path: PathBuf,
     /// Time at which the files were set aside.
     pub at: Wall,
-    /// Time of their deletion; `None` for the excluded files of a data folder, which stay.
+    /// Time of their deletion; `None` for held files, and for the excluded files of a data folder.
     pub expires: Option<Wall>,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -70,6 +90,8 @@ pub struct Leftover {
     pub files: u64,
     /// Names of some of the files.
     pub names: Vec<String>,
+    /// `true` until a person has answered the problem about these files.
+    pub is_held: bool,
 }
 
 /// A leftover with the facts that decide how long it stays.
@@ -96,7 +118,7 @@ impl Leftovers {
     #[must_use]
     pub fn new(root: PathBuf, wall: fn() -> Wall) -> Self {
         let root = std::path::absolute(&root).unwrap_or(root);
-        Self { root, wall, entries: Arc::default(), failures: Arc::default() }
+        Self { root, wall, entries: Arc::default(), failures: Arc::default(), held: Arc::default() }
     }
 
     /// Records the files with which a program starts, in a file beside its working `folder`.
@@ -143,27 +165,82 @@ impl Leftovers {
             Ok(started) => started.elapsed().unwrap_or_default(),
             Err(_) => Duration::ZERO,
         };
-        self.add(folder, origin, run_time.as_secs())
+        self.add(folder, &label_of(origin), run_time.as_secs())
     }
 
-    /// Returns the folder in which files from containers are collected for [`Self::add`].
+    /// Returns the folder in which files from containers are collected.
     pub(crate) fn draft_path(&self) -> PathBuf {
         self.root.join("draft")
     }
 
-    /// Sets aside all of `folder`, whose program ran for `ran_s` seconds.
-    pub(crate) fn add(
+    /// Sets aside `folder`, which has a subfolder with the written files of each service, and holds
+    /// it if those are sizeable.
+    pub(crate) fn add_from_containers(
         &self,
         folder: &Path,
-        origin: &LeftoverOrigin,
+        agent: &Name,
         ran_s: u64,
-    ) -> io::Result<Option<Leftover>> {
+    ) -> io::Result<()> {
+        let origin = LeftoverOrigin::Agent(agent.clone());
+        let size_of = |path: PathBuf| Leftover::measure(origin.clone(), path, Wall(0)).size;
+
+        let mut size = size_of(folder.to_owned());
+        for service in fs::read_dir(folder)? {
+            let root = service?.path();
+            for scratch in SCRATCH_FOLDERS.map(|path| root.join(path)) {
+                // A link would make files elsewhere on this computer count.
+                if scratch.ancestors().take(2).all(|path| !path.is_symlink()) {
+                    size = size.saturating_sub(size_of(scratch));
+                }
+            }
+        }
+
+        let label = if size >= MIN_HELD_SIZE {
+            format!("held-{}", agent.as_str().replace('/', "+"))
+        } else {
+            label_of(&origin)
+        };
+        self.add(folder, &label, ran_s).map(drop)
+    }
+
+    /// Returns the held files, oldest first, as of the last [`Self::trim`]. Does not block.
+    #[must_use]
+    pub fn held(&self) -> Vec<HeldFiles> {
+        self.held.lock().clone()
+    }
+
+    /// Turns the files of `agent` that were held by the time `until` into ordinary leftovers, whose
+    /// week begins now.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors; the remaining files stay held.
+    pub fn release(&self, agent: &Name, until: Wall) -> io::Result<()> {
+        let origin = LeftoverOrigin::Agent(agent.clone());
+        let released: Vec<(PathBuf, u64)> = self
+            .entries()
+            .iter()
+            .filter(|it| it.leftover.is_held && it.leftover.origin == origin)
+            .filter(|it| it.leftover.at <= until)
+            .map(|it| (it.leftover.path.clone(), it.ran_s))
+            .collect();
+
+        for (path, ran_s) in released {
+            match self.add(&path, &label_of(&origin), ran_s) {
+                // A person may have deleted the folder by hand.
+                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+                _ => self.entries().retain(|entry| entry.leftover.path != path),
+            }
+        }
+
+        self.held.lock().retain(|it| it.agent != *agent || it.at > until);
+        Ok(())
+    }
+
+    /// Sets aside all of `folder`, whose program ran for `ran_s` seconds.
+    fn add(&self, folder: &Path, label: &str, ran_s: u64) -> io::Result<Option<Leftover>> {
         // `LeftoverEntry::read` parses this name.
         let unique = u32::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
-        let label = match origin {
-            LeftoverOrigin::Agent(name) => format!("agent-{}", name.as_str().replace('/', "+")),
-            LeftoverOrigin::Job(job) => format!("job-{job}"),
-        };
         let Wall(now_ms) = (self.wall)();
         let path = self.root.join(format!("{now_ms}-{ran_s}-{unique:x}-{label}"));
 
@@ -184,6 +261,7 @@ impl Leftovers {
     #[must_use]
     pub fn trim(&self) -> usize {
         let entries = self.entries();
+        self.list_held(&entries);
         if entries.is_empty() {
             return 0;
         }
@@ -211,6 +289,10 @@ impl Leftovers {
 
     pub(crate) fn record_failure(&self, agent: &Name, error: &io::Error) {
         self.failures.lock().insert(agent.clone(), error.to_string());
+
+        let mut held = self.held.lock();
+        held.retain(|it| it.size.is_some() || it.agent != *agent);
+        held.push(HeldFiles { agent: agent.clone(), at: (self.wall)(), size: None });
     }
 
     pub(crate) fn list(&self) -> Vec<Leftover> {
@@ -221,6 +303,22 @@ impl Leftovers {
         self.entries()
             .retain(|entry| entry.leftover.path.as_os_str() != path.as_os_str());
         folder::remove(path)
+    }
+
+    /// Brings [`Self::held`] up to date with `entries`.
+    fn list_held(&self, entries: &[LeftoverEntry]) {
+        let mut held = self.held.lock();
+        held.retain(|it| it.size.is_none());
+
+        for LeftoverEntry { leftover, .. } in entries {
+            if let LeftoverOrigin::Agent(agent) = &leftover.origin
+                && leftover.is_held
+            {
+                let size = Some(leftover.size);
+                held.push(HeldFiles { agent: agent.clone(), at: leftover.at, size });
+            }
+        }
+        held.sort_by_key(|it| it.at);
     }
 
     fn entries(&self) -> MutexGuard<'_, Vec<LeftoverEntry>> {
@@ -247,10 +345,10 @@ impl Leftovers {
 
 impl Leftover {
     /// Returns the agent if this leftover is a *stash*: the files in the agent's data folder that
-    /// snapshots exclude. Stashes are the only leftovers that never expire.
+    /// snapshots exclude. Stashes never expire.
     pub(crate) fn stash_owner(&self) -> Option<&Name> {
         match &self.origin {
-            LeftoverOrigin::Agent(name) if self.expires.is_none() => Some(name),
+            LeftoverOrigin::Agent(name) if self.expires.is_none() && !self.is_held => Some(name),
             _ => None,
         }
     }
@@ -258,8 +356,16 @@ impl Leftover {
     /// Describes the folder at `path` by counting its readable files. The result has no expiry.
     pub(crate) fn measure(origin: LeftoverOrigin, path: PathBuf, at: Wall) -> Self {
         let mut folders = vec![path.clone()];
-        let mut leftover =
-            Self { origin, path, at, expires: None, size: 0, files: 0, names: Vec::new() };
+        let mut leftover = Self {
+            origin,
+            path,
+            at,
+            expires: None,
+            size: 0,
+            files: 0,
+            names: Vec::new(),
+            is_held: false,
+        };
 
         while let Some(folder) = folders.pop() {
             let Ok(listing) = fs::read_dir(folder) else { continue };
@@ -295,16 +401,25 @@ impl LeftoverEntry {
         };
 
         let origin = match kind {
-            "agent" => LeftoverOrigin::Agent(Name::new(&subject.replace('+', "/")).ok()?),
+            "agent" | "held" => LeftoverOrigin::Agent(Name::new(&subject.replace('+', "/")).ok()?),
             "job" => LeftoverOrigin::Job(subject.parse().ok()?),
             _ => return None,
         };
         let at = Wall(at.parse().ok()?);
         let ran_s = ran_s.parse().ok()?;
 
-        let leftover =
-            Leftover { expires: Some(at + RETENTION), ..Leftover::measure(origin, path, at) };
+        let is_held = kind == "held";
+        let expires = if is_held { None } else { Some(at + RETENTION) };
+        let leftover = Leftover { expires, is_held, ..Leftover::measure(origin, path, at) };
         Some(Self { leftover, ran_s, spared_until: Instant::now() + spared_for })
+    }
+}
+
+/// Returns the end of the folder name of a leftover that is not held.
+fn label_of(origin: &LeftoverOrigin) -> String {
+    match origin {
+        LeftoverOrigin::Agent(name) => format!("agent-{}", name.as_str().replace('/', "+")),
+        LeftoverOrigin::Job(job) => format!("job-{job}"),
     }
 }
 
@@ -317,15 +432,19 @@ pub(crate) fn start_record_of(folder: &Path) -> PathBuf {
 fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Surplus {
     let mut outdated = Vec::new();
     let mut kept = Vec::new();
-    let mut runs_by_agent = BTreeMap::<&Name, Vec<&LeftoverEntry>>::new();
+    // Held leftovers are counted apart, so that small ones cannot push them out.
+    let mut runs_by_agent = BTreeMap::<(&Name, bool), Vec<&LeftoverEntry>>::new();
 
     // The newest come first. In this loop, `kept` holds only the leftovers of jobs.
     for entry in entries.iter().rev() {
-        let has_expired =
-            entry.leftover.expires <= Some(now) && entry.spared_until <= Instant::now();
+        let has_expired = entry.leftover.expires.is_some_and(|at| at <= now)
+            && entry.spared_until <= Instant::now();
         match &entry.leftover.origin {
             LeftoverOrigin::Agent(name) if !has_expired => {
-                runs_by_agent.entry(name).or_default().push(entry);
+                runs_by_agent
+                    .entry((name, entry.leftover.is_held))
+                    .or_default()
+                    .push(entry);
             }
             LeftoverOrigin::Job(_) if !has_expired && kept.len() < MAX_JOBS => kept.push(entry),
             LeftoverOrigin::Agent(_) | LeftoverOrigin::Job(_) => outdated.push(entry),
@@ -340,6 +459,7 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Su
         outdated.append(&mut runs);
     }
 
+    kept.retain(|entry| !entry.leftover.is_held);
     let mut excess = match room {
         Some((free, capacity)) => {
             let free_after_deletion = free.saturating_add(total_size(&outdated));

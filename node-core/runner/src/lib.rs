@@ -19,6 +19,7 @@
 //! - **H5 Open under containers.** Stacks (agents from compose files) are exempt from H1 and H4:
 //!   their containers may pass to the next instance. Their data folder stays *open*, which means
 //!   that it counts as still being written, until the engine confirms that the containers ended.
+//!   The ended containers stay for the next start.
 //!
 //! # Not here
 //!
@@ -73,7 +74,7 @@ pub use event::HostEvent;
 pub use exec::ExecStreams;
 pub use identity::{JobIdentity, ProgramIdentity};
 pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
-pub use leftovers::{Leftover, LeftoverOrigin, Leftovers};
+pub use leftovers::{HeldFiles, Leftover, LeftoverOrigin, Leftovers};
 pub use log::AgentLogStore;
 pub use machine_load::{MachineMeasure, SampleError, Sampler};
 pub use method_counters::MethodMeasure;
@@ -94,7 +95,7 @@ pub use runtime::container::{
     project::network::preparation::bridge_networks,
     writers::{WriterScope, other_writer},
 };
-pub use runtime::folders::{GrantNeed, PlaceGrant};
+pub use runtime::folders::{GrantNeed, PlaceGrant, SnapshotDisk};
 pub use sandbox::can_confine;
 pub use span::agent_span;
 pub use wait_meter::MeasuredWait;

@@ -15,7 +15,7 @@ use covey_os::task::spawn_blocking;
 use covey_runner::PlaceGrant;
 use covey_types::{
     Name,
-    agent::{AgentSpec, MountClass, Project, Runtime, SystemPath},
+    agent::{AgentSpec, MountClass, MountReason, Project, Runtime, SystemPath},
     certificate::Role,
 };
 
@@ -80,6 +80,7 @@ pub(super) async fn classify_after(
 
         if is_home {
             add_address_notes(agent, &contents, &mut plan.notes).await;
+            suggest_disk(node, agent).await;
         }
 
         if let Some((computer, free_bytes)) = roomiest_standby(&node.view_now().await?.nodes) {
@@ -106,6 +107,25 @@ pub(super) async fn classify_after(
     }
 
     Ok(())
+}
+
+/// Points to a disk with more room, at each mount that is too large for snapshots.
+async fn suggest_disk(node: &NodeHandle, agent: &mut ImportedAgent) {
+    let Some(project) = agent.spec.compose_project() else {
+        return;
+    };
+
+    for mount in &mut agent.mounts {
+        let record = project.mounts.get(&mount.source);
+        if record.is_some_and(|record| record.reason == MountReason::TooLarge)
+            && let Some((disk, free_bytes)) = node.host().roomier_disk().await
+            && mount.bytes.is_some_and(|bytes| bytes < free_bytes)
+        {
+            let (reason, disk) = (&mount.reason, disk.display());
+            mount.reason =
+                format!("{reason}; {disk} has more room: first run `covey data disk {disk}`");
+        }
+    }
 }
 
 /// Warns about the places where a stack uses the address of this computer, which is its home.
@@ -136,7 +156,8 @@ fn roomiest_standby(members: &[NodeView]) -> Option<(&str, u64)> {
             continue;
         }
 
-        let free_mib = member.disk_mib?.saturating_sub(member.disk_used_mib?);
+        let own_free_mib = member.disk_mib?.saturating_sub(member.disk_used_mib?);
+        let free_mib = member.snapshot_free_mib.unwrap_or(own_free_mib);
         standbys.push((member.name.as_str(), u64::from(free_mib) << 20));
     }
 

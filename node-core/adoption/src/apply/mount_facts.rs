@@ -121,7 +121,10 @@ async fn describe_computer(
     };
 
     computer.others = others;
-    computer.node_folder = Some(node_folder);
+    computer.node_folders = vec![node_folder];
+    for folder in node.host().snapshot_folders() {
+        computer.node_folders.push(path_string(&folder));
+    }
     Ok(survey)
 }
 

@@ -253,7 +253,7 @@ impl StackOperation {
     /// number of its stopped containers that were not removed.
     pub(crate) async fn await_containers(&self) -> io::Result<usize> {
         // A timeout is no error here, because the remaining containers are counted below.
-        let removal = self.stacks.base.host.await_removed_containers(&self.name);
+        let removal = self.stacks.base.host.remove_containers(&self.name);
         let _ = timeout(ImportedAgent::START_TIMEOUT, removal).await;
 
         let (running, total) = ComposeEngine::find().await?.count_own(&self.name).await?;

@@ -9,10 +9,10 @@ use std::{sync::Arc, time::Duration};
 use covey_node::base::{Base, ticks::Ticks};
 use covey_node_logic::{
     Node,
-    problems::{ProblemKind, ProblemView},
+    problems::{ProblemKind, ProblemView, Remedy},
 };
 use covey_runner::{ComposeEngine, WriterScope};
-use covey_types::{NodeId, agent::AgentSpec, alert::Subject};
+use covey_types::{Name, NodeId, agent::AgentSpec, alert::Subject};
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
@@ -89,6 +89,8 @@ pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
                 let writer = Box::pin(covey_runner::other_writer(spec, WriterScope::Home)).await;
                 if let Some(writer) = writer {
                     problems.push(problem(spec, &writer));
+                } else if Box::pin(is_started_by_hand(&base, &engine, &spec.name)).await {
+                    problems.push(unsupervised_problem(&spec.name));
                 }
             }
             stacks.set_foreign_containers(problems);
@@ -120,6 +122,22 @@ fn absent_stacks(node: &Node, me: NodeId) -> Vec<Arc<AgentSpec>> {
     }
 
     absent
+}
+
+/// Returns `true` if a person has started the containers that a stopped stack has retained.
+async fn is_started_by_hand(base: &Base, engine: &ComposeEngine, stack: &Name) -> bool {
+    // The second check rules out that Covey has started them meanwhile.
+    let is_retained = || base.host.retained_stacks().contains(stack);
+    is_retained()
+        && engine.count_own(stack).await.is_ok_and(|(running, _)| running > 0)
+        && is_retained()
+}
+
+fn unsupervised_problem(stack: &Name) -> ProblemView {
+    let text = format!("The containers of {stack} were started outside of Covey");
+    ProblemView::new(ProblemKind::ForeignContainer, Subject::Agent(stack.clone()), text)
+        .detail(format!("Covey doesn't protect or restart them until you start {stack} in Covey."))
+        .remedy(Remedy::resume_agent(stack))
 }
 
 /// Returns the problem that reports a foreign container, which `writer` describes.

@@ -305,11 +305,11 @@ impl<'a> Classifier<'a> {
             return Some(reason);
         }
 
-        // The first snapshot may take half of the room; the rest is for the history and a restore.
+        // The first snapshot may take two thirds of the room; the rest is for the history.
         let Some((bytes, _)) = facts.size else {
             return Some(MountReason::TooManyFiles);
         };
-        let fits = self.used_bytes.saturating_add(bytes) <= self.computer.room_bytes / 2;
+        let fits = self.used_bytes.saturating_add(bytes) <= self.computer.room_bytes / 3 * 2;
         if fits { None } else { Some(MountReason::TooLarge) }
     }
 

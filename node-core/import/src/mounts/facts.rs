@@ -21,8 +21,8 @@ pub struct ComputerFacts {
     pub node: Option<NodeId>,
     /// Bytes that snapshots may take on the disk of the node.
     pub room_bytes: u64,
-    /// The folder in which Covey keeps its own files, with symbolic links resolved.
-    pub node_folder: Option<String>,
+    /// The folders in which Covey keeps its own files, with symbolic links resolved.
+    pub node_folders: Vec<String>,
     /// Facts for each path or volume name. A volume that doesn't exist yet has no entry.
     pub mounts: BTreeMap<String, MountFacts>,
     /// Mounts of other stacks, and of all other containers of the engine.
@@ -111,11 +111,7 @@ impl ComputerFacts {
             MountKind::Local | MountKind::WholeDisk => {}
         }
 
-        if self
-            .node_folder
-            .as_ref()
-            .is_some_and(|folder| overlaps(folder, &facts.path))
-        {
+        if self.node_folders.iter().any(|folder| overlaps(folder, &facts.path)) {
             return Some(MountReason::CoveyFolder);
         }
 

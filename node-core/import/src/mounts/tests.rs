@@ -223,7 +223,7 @@ fn plan(
     let computer = ComputerFacts {
         node: Some(NodeId([7; 32])),
         room_bytes: 1_000,
-        node_folder: Some("/var/lib/covey".to_owned()),
+        node_folders: vec!["/var/lib/covey".to_owned()],
         mounts: paths.map(|path| (path.to_owned(), facts(path))).collect(),
         others: vec![
             other("sonarr", "/data/tv"),
@@ -245,7 +245,7 @@ fn plan(
 fn facts(path: &str) -> MountFacts {
     let mut facts = MountFacts { path: path.into(), size: Some((10, 1)), ..MountFacts::default() };
     match path {
-        "/srv/books" => facts.size = Some((495, 1)),
+        "/srv/books" => facts.size = Some((660, 1)),
         "/srv/films" => facts.size = Some((5_000, 1)),
         "/srv/link" => facts.path = "/srv/db/wal".to_owned(),
         "/mnt" => facts.inner_disks = vec!["/mnt/usb".to_owned()],

@@ -15,7 +15,11 @@ use covey_types::{
 use tokio::time::sleep;
 
 use super::Host;
-use crate::runtime::{container::detached, table::InstanceLookup, workload::NO_SERVICES};
+use crate::runtime::{
+    container::{cleanup, detached},
+    table::InstanceLookup,
+    workload::NO_SERVICES,
+};
 
 /// Interval at which the end or the removal of containers is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -138,11 +142,42 @@ impl Host {
         stopped
     }
 
-    /// Waits until the containers of a stopped agent are removed, so that Compose can't start
-    /// them. Does not return while their engine is down.
-    pub async fn await_removed_containers(&self, name: &Name) {
+    /// Returns the stacks that do not run here, and whose containers stay for their next start.
+    #[must_use]
+    pub fn retained_stacks(&self) -> BTreeSet<Name> {
+        self.inner.programs.ended.retained()
+    }
+
+    /// Begins the removal of the retained containers of a stack, unless an instance is starting.
+    /// The stack stays in [`Self::retained_stacks`] if that fails.
+    pub async fn discard_containers(&self, name: &Name) {
         let programs = &self.inner.programs;
-        while programs.stacks.get(name).is_some() || programs.ended.count(name) > 0 {
+        let Ok(_lock) = programs.stacks.lock_of(name).try_lock_owned() else {
+            return;
+        };
+
+        if let Err(error) = Box::pin(cleanup::discard_retained(programs, name)).await {
+            tracing::debug!(agent = %name, ?error, "the retained containers stay");
+        }
+    }
+
+    /// Stops the retained containers of a stack, if a person has started them.
+    pub(super) async fn stop_retained(&self, name: &Name) {
+        // An engine that does not answer is no reason to keep a stopped stack from its data.
+        if let Err(error) = Box::pin(cleanup::stop_retained(&self.inner.programs, name)).await {
+            tracing::debug!(agent = %name, ?error, "cannot check the retained containers");
+        }
+    }
+
+    /// Removes the containers of a stopped agent, so that Compose can't start them. Does not return
+    /// while their engine is down.
+    pub async fn remove_containers(&self, name: &Name) {
+        let programs = &self.inner.programs;
+        while programs.stacks.get(name).is_some()
+            || self.retained_stacks().contains(name)
+            || programs.ended.count(name) > 0
+        {
+            self.discard_containers(name).await;
             sleep(POLL_INTERVAL).await;
         }
     }

@@ -2,8 +2,12 @@
 //!
 //! Removing a container can take long, because the files that it wrote are saved first. An instance
 //! therefore only queues its containers here, and `container::cleanup` removes them afterwards.
+//! The containers of a stack are *retained* instead: they stay for its next start on this computer.
 
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    sync::Arc,
+};
 
 use covey_types::{Epoch, Name};
 use parking_lot::Mutex;
@@ -23,6 +27,8 @@ pub(crate) struct EndedInstances {
     queue: Mutex<VecDeque<EndedInstance>>,
     /// Wakes the task that waits for the first entry.
     pushed: Notify,
+    /// Stacks whose containers were retained at an end. They may have started again since.
+    retained: Mutex<BTreeSet<Name>>,
 }
 
 /// Ended instance of a project.
@@ -40,7 +46,38 @@ pub(crate) struct EndedInstance {
 
 impl EndedInstances {
     pub(crate) fn new(stacks: Arc<StackTable>) -> Self {
-        Self { stacks, swept: OnceCell::new(), queue: Mutex::default(), pushed: Notify::new() }
+        Self {
+            stacks,
+            swept: OnceCell::new(),
+            queue: Mutex::default(),
+            pushed: Notify::new(),
+            retained: Mutex::default(),
+        }
+    }
+
+    /// Notes that the engine keeps the ended containers of a stack.
+    pub(crate) fn retain(&self, stack: &Name) {
+        self.retained.lock().insert(stack.clone());
+    }
+
+    pub(crate) fn forget_retained(&self, stack: &Name) {
+        self.retained.lock().remove(stack);
+    }
+
+    /// Returns the stacks that have retained containers, and do not run.
+    pub(crate) fn retained(&self) -> BTreeSet<Name> {
+        let mut names = self.retained.lock().clone();
+        names.retain(|name| self.stacks.get(name).is_none());
+        names
+    }
+
+    /// Returns `true` if the container with this id is queued.
+    pub(crate) fn has_container(&self, id: &str) -> bool {
+        let queue = self.queue.lock();
+        queue
+            .iter()
+            .flat_map(|instance| &instance.containers)
+            .any(|it| it == id)
     }
 
     /// Queues the ended containers with these ids.

@@ -44,11 +44,7 @@ pub(crate) fn start_programs(
     // on that port by now, and clients would send them their token. The file may not exist.
     let _ = fs::remove_file(profile::address_file(&config.home));
 
-    // If the node was killed, it may have left processes behind, or paused for a snapshot.
-    #[cfg(target_os = "linux")]
-    crate::process_guard::daemons::kill_orphans_below(&config.data_dir);
-    tree::resume_below(&config.data_dir);
-
+    let data_dir = config.data_dir.clone();
     let stacks = Arc::new(StackTable::load(&config.home.join("running")));
     tasks.spawn_critical("leases of stacks", stacks.feed_watchdog(config.guard.clone()));
 
@@ -63,6 +59,13 @@ pub(crate) fn start_programs(
         container_networks,
         tasks,
     );
+
+    // If the node was killed, it may have left processes behind, or paused for a snapshot.
+    for folder in programs.folders.disks.folders().iter().chain([&data_dir]) {
+        #[cfg(target_os = "linux")]
+        crate::process_guard::daemons::kill_orphans_below(folder);
+        tree::resume_below(folder);
+    }
 
     tasks.spawn(cleanup::run(ended, programs.node, programs.leftovers.clone()));
     files::sweep(&programs.work_dir, &programs.leftovers);
@@ -167,6 +170,7 @@ async fn prepare(
         && !stacks.has_ended(name).await;
     if !attaches {
         detached::stop(host, name).await?;
+        cleanup::stop_retained(&host.programs, name).await?;
     }
 
     let Some(folder) = &agent.folder else { return Ok(None) };

@@ -77,6 +77,8 @@ pub(crate) struct ServiceRecord {
     pub(crate) data_paths: BTreeSet<String>,
     /// Reason to leave the container stopped.
     pub(crate) halt: Option<Halt>,
+    /// Last start of a retained container before it entered this record, in nanoseconds since 1970.
+    pub(crate) former_start_ns: Option<i64>,
 }
 
 /// Reason why a service is not started again.
@@ -140,7 +142,7 @@ impl StackTable {
     /// Sets a stack's record, or deletes it if `record` is `None`.
     ///
     /// A failed write is only logged. The stack keeps running, but after a restart of the node its
-    /// containers are replaced instead of taken over.
+    /// containers are restarted instead of taken over.
     pub(crate) async fn set(self: &Arc<Self>, name: &Name, record: Option<Arc<StackRecord>>) {
         match record {
             Some(record) => self.records.lock().insert(name.clone(), record),
@@ -187,7 +189,7 @@ impl StackTable {
             return folder::remove(&path);
         };
 
-        // The record needs no sync, because no container outlives a power loss.
+        // The record needs no sync, because no container runs after a power loss.
         folder::create_private(&path)?;
         let draft = path.join(RECORD).with_extension("new");
         fs::write(&draft, serde_json::to_vec(&*record)?)?;

@@ -26,7 +26,7 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::socket::connect;
 use crate::runtime::{lifecycle::ProgramStartError, usage::GroupUsage};
@@ -88,6 +88,9 @@ const START_COMMAND: &str = if cfg!(target_os = "macos") {
 /// Timeout of a request that does not wait for the program in a container. A busy engine takes
 /// seconds to create a container.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+/// Longest wait for a start or a stop while the engine answers pings. It only ends the wait for a
+/// container that hangs in the engine.
+const PATIENT_TIMEOUT: Duration = Duration::from_hours(1);
 /// Maximum size of a response in bytes: the description of an image is some 10 KiB.
 const MAX_RESPONSE_LEN: usize = 4 << 20;
 /// Maximum length in bytes of an error text for `CannotRun`. It is bounded because every node
@@ -144,22 +147,16 @@ impl Engine {
     }
 
     pub(super) async fn start(&self, name: &str) -> Result<(), EngineError> {
-        self.call(Method::POST, &format!("/containers/{name}/start"), None)
+        self.call_patiently(&format!("/containers/{name}/start"), Duration::ZERO)
             .await
-            .map(drop)
     }
 
     /// Requests a graceful stop. The engine kills the container after `grace`, which is rounded up
     /// to whole seconds.
     pub(super) async fn stop(&self, name: &str, grace: Duration) -> Result<(), EngineError> {
         let seconds = grace.as_secs() + u64::from(grace.subsec_nanos() > 0);
-        let path = format!("/containers/{name}/stop?t={seconds}");
-
-        let request = self.request(Method::POST, &path, None);
-        timeout(grace + REQUEST_TIMEOUT, request)
+        self.call_patiently(&format!("/containers/{name}/stop?t={seconds}"), grace)
             .await
-            .map_err(no_response)??;
-        Ok(())
     }
 
     /// Freezes all processes of a container.
@@ -271,6 +268,30 @@ impl Engine {
     ) -> Result<Bytes, EngineError> {
         let response = async { read(self.request(method, path, body).await?).await };
         timeout(REQUEST_TIMEOUT, response).await.map_err(no_response)?
+    }
+
+    /// Posts to `path`, and waits for as long as the engine answers pings. A slow computer can take
+    /// minutes to start or stop a container, and would do so even if the request were given up.
+    /// The timeouts begin after `grace`.
+    pub(super) async fn call_patiently(
+        &self,
+        path: &str,
+        grace: Duration,
+    ) -> Result<(), EngineError> {
+        let request = self.request(Method::POST, path, None);
+        let request = Box::pin(timeout(grace + PATIENT_TIMEOUT, request));
+        let silence = Box::pin(async {
+            sleep(grace + REQUEST_TIMEOUT).await;
+            while self.answers().await {
+                sleep(REQUEST_TIMEOUT).await;
+            }
+        });
+
+        tokio::select! {
+            biased;
+            response = request => response.map_err(no_response)?.map(drop),
+            () = silence => Err(no_response("it has stopped answering pings")),
+        }
     }
 
     /// Sends a request, and returns the response as soon as its head has arrived. An error status

@@ -3,7 +3,8 @@
 //! A **pin** is the digest and the id of the image for which a tag stood, so that an agent keeps
 //! its image when the tag moves. An image that the engine has is used without a request to its
 //! registry. Each image that the node brings into the engine gets an extra tag, its **mark**, and
-//! the node removes only marked images.
+//! the node removes only marked images. A further tag, the **hold**, keeps a pinned image from
+//! vanishing.
 
 mod local;
 mod login;

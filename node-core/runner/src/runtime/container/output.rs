@@ -77,7 +77,13 @@ impl OutputCursor {
         Self { position: Arc::new(Mutex::new(position)), file: Some(file) }
     }
 
-    /// Moves the cursor. Its file needs no sync, because no container outlives a power loss.
+    /// Moves the cursor past the output of the earlier runs of a container.
+    pub(super) async fn skip_to_now(&self) {
+        self.set(OutputPosition { second: clock::wall().0 / 1_000, frames: 0 })
+            .await;
+    }
+
+    /// Moves the cursor. Its file needs no sync, because no run outlasts a power loss.
     async fn set(&self, position: OutputPosition) {
         *self.position.lock() = position;
         let Some(path) = self.file.clone() else { return };

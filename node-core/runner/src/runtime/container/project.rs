@@ -5,7 +5,8 @@
 //!
 //! When the node restarts or the agent is updated, the old instance *detaches*: it ends, but leaves
 //! its containers running. The new instance *attaches* to those that still fit its specification,
-//! and replaces the rest. If an instance ends for any other reason, all containers are removed.
+//! and replaces the rest. If an instance ends for any other reason, all containers stop. Those of a
+//! stack stay in the engine for its next start; see `reuse`.
 //!
 //! A *standalone* project is an agent with a single container. Any other project is a *stack*.
 
@@ -23,6 +24,7 @@ mod outage;
 mod proxies;
 mod relays;
 mod request;
+mod reuse;
 mod service;
 mod sockets;
 mod start;
@@ -154,6 +156,10 @@ async fn run(
             return Err(error);
         }
     };
+
+    if context.spec.outlives_node() {
+        cleanup::discard_replaced(&containers.engine, programs, &context.spec.name).await;
+    }
 
     // Services that a person has stopped stay off. An attached stack has recorded that already.
     if !is_attached {
@@ -338,7 +344,7 @@ impl RunningProject<'_> {
         }
     }
 
-    /// Confirms that all containers have ended, and queues their removal. If the engine does not
+    /// Confirms that all containers have ended, and retains or removes them. If the engine does not
     /// answer, a stack keeps its record, so that the node can stop its containers later.
     async fn retire(&self, reason: &ExitReason) {
         let (programs, spec) = (self.programs, self.context.spec);

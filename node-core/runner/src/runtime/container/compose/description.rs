@@ -32,11 +32,17 @@ impl ComposeEngine {
         service: &mut ProjectService,
         container: &ComposeContainer,
     ) -> io::Result<()> {
-        let pin = self
-            .0
-            .pin_of(&service.image, &container.image_id)
-            .await
-            .map_err(io::Error::other)?;
+        let pin = match self.0.pin_of(&service.image, &container.image_id).await {
+            // The image that has the tag instead has never run on this data.
+            Err(EngineError::Missing(_)) => {
+                return Err(io::Error::other(format!(
+                    "{} runs an image that Docker has deleted, because {} was built or pulled \
+                     again: first update the stack with `docker compose up -d`",
+                    container.service, service.image
+                )));
+            }
+            result => result.map_err(io::Error::other)?,
+        };
         service.pin(&pin);
         Ok(())
     }
@@ -59,7 +65,11 @@ impl ComposeEngine {
     ) -> Result<ComposeContainer, EngineError> {
         let container: Value = self.0.get(&format!("/containers/{id}/json")).await?;
         let image_id: String = field(&container, "/Image");
-        let image: Value = self.0.get(&format!("/images/{image_id}/json")).await?;
+        let image: Value = match self.0.get(&format!("/images/{image_id}/json")).await {
+            // `pin_image` explains that.
+            Err(EngineError::Missing(_)) => Value::Null,
+            result => result?,
+        };
 
         let labels: BTreeMap<String, String> = field(&container, "/Config/Labels");
         let networks: BTreeMap<String, Value> = field(&container, "/NetworkSettings/Networks");

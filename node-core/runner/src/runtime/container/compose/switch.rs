@@ -160,9 +160,8 @@ impl ComposeEngine {
             return Ok(());
         }
 
-        let path = format!("/containers/{0}/rename?name=covey-ended-{0:.12}", found.id);
-        match self.0.call(Method::POST, &path, None).await {
-            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+        match self.0.rename_ended(&found.id).await {
+            Ok(()) | Err(EngineError::Missing(_)) => Ok(()),
             // The engine refuses while it is removing the container. This kind of error makes the
             // caller try again.
             Err(error) => Err(no_response(error)),

@@ -32,7 +32,8 @@ impl LocalImage {
         self.repo_tags.iter().flatten().map(String::as_str)
     }
 
-    /// Returns the image's digests in the repository of `name`; none if it was built or loaded.
+    /// Returns the image's digests in the repository of `name`. Only Docker's containerd store has
+    /// any for an image that was built or loaded.
     pub(super) fn digests(&self, name: &str) -> Vec<&str> {
         let wanted = ImageName::parse(name);
 
@@ -105,7 +106,7 @@ impl Engine {
         };
 
         let pinned_id = if is_digest(&local.id) { Some(local.id) } else { None };
-        Ok(PinnedImage { name: name.to_owned(), digest, id: pinned_id })
+        Ok(PinnedImage { name: name.to_owned(), digest, id: pinned_id, never_pull: false })
     }
 
     /// Gives the image `id` a further name.

@@ -4,6 +4,10 @@
 //! *mark* is the tag `TAG.covey-NODE-ID` in the repository of the image. It needs no record outside
 //! the engine. It also keeps `docker image prune` from deleting the previous image of an agent,
 //! which the rollback of an update needs.
+//!
+//! A pinned image of any origin also gets a *hold*: the tag `NODE-ID` in a repository of Covey's
+//! own. Docker's containerd store drops an image when its last tag moves, as in each build, even
+//! while a container runs it.
 
 use std::collections::BTreeSet;
 
@@ -18,10 +22,13 @@ use crate::runtime::container::engine::{Engine, EngineError, NODE_LABEL};
 
 /// Text between the original tag and the node.
 const SEPARATOR: &str = ".covey-";
+/// Repository of the holds. In the image's own, a hold would vouch for a name that only a
+/// specification has given it; see [`LocalImage::belongs_to`].
+const HOLD_REPOSITORY: &str = "localhost/covey-pinned";
 
 impl ImageStore {
-    /// Returns the ids of the images that this node has brought into the engine and may remove. An
-    /// image stays if it is in `kept`, if a container uses it, or if a person has tagged it.
+    /// Returns the ids of the images that this node has brought into the engine or holds, except
+    /// those that are in `kept`, or that a container uses.
     ///
     /// # Errors
     ///
@@ -33,7 +40,7 @@ impl ImageStore {
         let images = self.engine.all_images().await?;
         let mut ids: BTreeSet<String> = images
             .into_iter()
-            .filter(|image| self.owns(image))
+            .filter(|image| self.owns(image) || self.hold_of(image).is_some())
             .map(|image| image.id)
             .collect();
         if ids.is_empty() {
@@ -52,7 +59,8 @@ impl ImageStore {
         Ok(ids)
     }
 
-    /// Removes an image that [`Self::unused`] has listed.
+    /// Removes an image that [`Self::unused`] has listed, or only its hold if a person has built,
+    /// pulled or tagged it. The engine deletes an image that has no other name.
     ///
     /// # Errors
     ///
@@ -61,6 +69,13 @@ impl ImageStore {
         let Some(image) = self.engine.local_image(id).await? else {
             return Ok(());
         };
+
+        if !self.owns(&image) {
+            if let Some(hold) = self.hold_of(&image) {
+                self.engine.remove_tag(hold).await?;
+            }
+            return Ok(());
+        }
 
         // The engine removes the image together with its last tag. The marks go last, so that the
         // image is still marked if the engine refuses.
@@ -82,11 +97,23 @@ impl ImageStore {
     /// Marks the image `id`, which has arrived as `name`. An unmarked image is never removed.
     pub(super) async fn mark(&self, id: &str, name: &str) {
         let ImageName { repository, tag, .. } = ImageName::parse(name);
-        let short_id = id.trim_start_matches("sha256:").get(..12).unwrap_or_default();
-        let mark = format!("{repository}:{tag}{}{short_id}", self.mark_infix());
+        let mark = format!("{repository}:{tag}{}{}", self.mark_infix(), short_id(id));
 
         if let Err(error) = self.engine.add_tag(id, &mark).await {
             tracing::debug!(image = name, %error, "the image has no mark");
+        }
+    }
+
+    /// Gives `image` a hold, unless it has one. After a failure, the next check of the images tries
+    /// again.
+    pub(super) async fn hold(&self, image: &LocalImage) {
+        if self.hold_of(image).is_some() {
+            return;
+        }
+
+        let hold = format!("{}{}", self.hold_prefix(), short_id(&image.id));
+        if let Err(error) = self.engine.add_tag(&image.id, &hold).await {
+            tracing::debug!(image = image.id, %error, "the image has no hold");
         }
     }
 
@@ -126,7 +153,18 @@ impl ImageStore {
 
     /// Returns `true` if this node has marked `image`, and nobody else has given it a name.
     pub(super) fn owns(&self, image: &LocalImage) -> bool {
-        has_only_own_tags(&Vec::from_iter(image.tags()), &self.mark_infix())
+        let hold = self.hold_of(image);
+        let tags: Vec<&str> = image.tags().filter(|tag| Some(*tag) != hold).collect();
+        has_only_own_tags(&tags, &self.mark_infix())
+    }
+
+    fn hold_of<'a>(&self, image: &'a LocalImage) -> Option<&'a str> {
+        let prefix = self.hold_prefix();
+        image.tags().find(|tag| tag.starts_with(&prefix))
+    }
+
+    fn hold_prefix(&self) -> String {
+        format!("{HOLD_REPOSITORY}:{}-", self.node.short())
     }
 
     /// Returns the text that all marks of this node contain.
@@ -168,6 +206,10 @@ impl Engine {
             .await
             .map(drop)
     }
+}
+
+fn short_id(id: &str) -> &str {
+    id.trim_start_matches("sha256:").get(..12).unwrap_or_default()
 }
 
 /// Returns `true` if an image has a mark with `infix`, and no name that the node has not given it.

@@ -99,18 +99,16 @@ impl ImageStore {
         for service in project.services.values_mut() {
             let image = service.pinned_image();
             let is_pinned = image.hash().is_some();
-            if service.never_pull && !is_pinned && self.engine.find_image(&image).await?.is_none() {
-                return Err(EngineError::Missing(format!(
-                    "the image {} is not on this computer, and must not be pulled: build or load it",
-                    image.name
-                )));
-            }
 
             // Without DNS a pull hangs, while the node may be copying the image from a member.
             let local = tokio::select! {
                 pulled = Box::pin(self.find_or_pull(&image)) => pulled?,
                 copied = Box::pin(self.await_copy(&image)), if image.id.is_some() => copied,
             };
+            // The first pin follows the start, and will be this image.
+            if is_pinned || !project.standalone {
+                self.hold(&local).await;
+            }
             if !is_pinned {
                 continue;
             }
@@ -139,6 +137,22 @@ impl ImageStore {
         Ok(self.engine.find_image(image).await?.is_some())
     }
 
+    /// Like [`Self::has`], and keeps the engine from dropping a pinned image when its tag moves.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn keep(&self, image: &PinnedImage) -> Result<bool, ImageError> {
+        let Some(local) = self.engine.find_image(image).await? else {
+            return Ok(false);
+        };
+
+        if image.hash().is_some() {
+            self.hold(&local).await;
+        }
+        Ok(true)
+    }
+
     /// Returns `true` if the engine has `image` to copy. An unpinned one must be in no registry.
     ///
     /// # Errors
@@ -148,7 +162,7 @@ impl ImageStore {
         let Some(local) = self.engine.find_image(image).await? else {
             return Ok(false);
         };
-        if image.hash().is_some() {
+        if image.hash().is_some() || image.never_pull {
             return Ok(true);
         }
 
@@ -239,7 +253,7 @@ impl ImageStore {
             Ok(NewestImage::Remote(digest)) => {
                 let pulled = self.pull(&reference(name, Some(&digest)), name).await?;
                 self.engine.add_tag(&pulled.id, name).await?;
-                PinnedImage { name: name.clone(), digest: Some(digest), id: Some(pulled.id) }
+                PinnedImage { digest: Some(digest), id: Some(pulled.id), ..image.clone() }
             }
             // A pull may still succeed, for example through a mirror.
             Err(_) => {
@@ -266,6 +280,7 @@ impl ImageStore {
         // An image without a digest did not come from a registry. It counts as the service's own
         // build, unless the service runs a pulled image and the build is not known to be newer.
         let is_local_build = match &tagged {
+            _ if image.never_pull => true,
             Some(tagged) if tagged.digests(name).is_empty() => {
                 image.digest.is_none()
                     || current.as_ref().is_some_and(|old| tagged.is_newer_than(old))
@@ -348,6 +363,12 @@ impl ImageStore {
             return Ok(local);
         }
 
+        if image.never_pull && image.hash().is_none() {
+            return Err(EngineError::Missing(format!(
+                "the image {} is not on this computer, and must not be pulled: build or load it",
+                image.name
+            )));
+        }
         let Some(source) = image.remote_reference() else {
             let ImageError(message) = ImageError::missing(image);
             return Err(EngineError::Missing(message));

@@ -57,10 +57,10 @@ pub(super) async fn unchanged_services(
         let has_image = old.runtime.images() == new.runtime.images()
             || has_image_id(engine, service, &entry.image).await?;
 
-        // If the previous instance created a container but never started it, it is created again.
+        // A container that the previous instance recorded but never started must be started anew.
         let container = engine.find_container(&entry.id).await?;
-        let awaits_first_start =
-            entry.halt.is_none() && container.is_some_and(|it| it.started_ns().is_none());
+        let awaits_first_start = entry.halt.is_none()
+            && container.is_some_and(|it| it.started_ns() == entry.former_start_ns);
         if has_image && !awaits_first_start {
             names.insert(name.clone());
         }
@@ -137,7 +137,7 @@ pub(super) fn hash_secrets(
 }
 
 /// Returns `true` if the image that `service` names has the id `id` in the engine.
-async fn has_image_id(
+pub(super) async fn has_image_id(
     engine: &Engine,
     service: &ProjectService,
     id: &str,

@@ -1,7 +1,7 @@
 //! Files whose contents are written in the compose file itself.
 //!
 //! The cluster keeps these contents as secrets. Like Compose, the node copies the files into a
-//! container before its first start.
+//! container whenever the stack starts.
 
 use std::io;
 
@@ -13,7 +13,7 @@ use hyper::Method;
 
 use crate::runtime::{container::engine::Engine, lifecycle::ProgramStartError};
 
-/// Copies the files of `service` into its new container.
+/// Copies the files of `service` into its container.
 pub(super) async fn copy(
     engine: &Engine,
     container: &str,

@@ -29,7 +29,7 @@ use super::{
 use crate::{
     log::InstanceLog,
     runtime::{
-        container::{InstanceContainer, exit_reason, output::OutputCursor},
+        container::{InstanceContainer, engine::EngineError, exit_reason, output::OutputCursor},
         lifecycle::ProgramStartError,
         ports::AssignedPort,
         stack_table::Halt,
@@ -89,13 +89,17 @@ impl<'a> RunningService<'a> {
         }
 
         let is_kept = project.kept.contains(name);
-        let halt = project
+        let entry = project
             .containers
             .record()
             .services
             .get(name)
-            .and_then(|entry| entry.halt);
-        let needs_start = !is_kept && halt.is_none();
+            .cloned()
+            .unwrap_or_default();
+        let needs_start = !is_kept && entry.halt.is_none();
+        if !is_kept && entry.former_start_ns.is_some() {
+            cursor.skip_to_now().await;
+        }
         if is_kept && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
             // The container may still have earlier values of its secrets, which are masked as well.
             let own_secrets = found.secrets(&service.secrets);
@@ -274,8 +278,14 @@ impl<'a> RunningService<'a> {
         }
 
         let not_paused = self.containers().gate.read().await;
-        engine.start(name).await?;
+        let result = engine.start(name).await;
         drop(not_paused);
+        if !is_later_start
+            && matches!(result, Err(EngineError::Missing(_) | EngineError::Reported(_)))
+        {
+            self.give_up_retained().await;
+        }
+        result?;
         self.log.write(LogStream::Host, "started".to_owned());
 
         // As in Compose, a failed hook fails the start of the stack, and dependent services wait
@@ -294,6 +304,28 @@ impl<'a> RunningService<'a> {
             status.phase = ServicePhase::Starting;
         });
         Ok(())
+    }
+
+    /// Lets the next start replace a retained container that the engine has refused to start, as
+    /// after damage by a power loss. It stays if it has written files, because the cause may pass.
+    async fn give_up_retained(&self) {
+        let InstanceContainer { engine, name: id, .. } = &self.container;
+        let record = self.containers().record();
+        if record
+            .services
+            .get(self.name)
+            .is_none_or(|it| it.former_start_ns.is_none())
+        {
+            return;
+        }
+
+        let is_dispensable = match engine.written_paths(id).await {
+            Ok(paths) => paths.is_empty(),
+            Err(error) => !matches!(error, EngineError::NoResponse(_)),
+        };
+        if is_dispensable {
+            let _tried_again_at_the_next_start = engine.rename_ended(id).await;
+        }
     }
 
     /// Runs the `post_start` hooks up to the first failure; returns `true` if all have succeeded.

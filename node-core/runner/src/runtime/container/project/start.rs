@@ -2,8 +2,8 @@
 //!
 //! The instance keeps the containers that fit its specification, and creates the others, in three
 //! steps. `prepare` pulls images and makes checks while an earlier version still runs. `clear`
-//! stops the outdated containers. `create` creates the new containers, which their supervisors then
-//! start.
+//! stops the outdated containers. `create` creates the new containers, or finds retained ones that
+//! fit, and their supervisors then start them.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,7 +17,7 @@ use futures::future::BoxFuture;
 
 use super::{
     ProjectContainers, changes, image_volumes, inline_files, network, obstacles, relays,
-    request::ProjectPlan, service, volume_record::VolumeRecord, volumes,
+    request::ProjectPlan, reuse, service, volume_record::VolumeRecord, volumes,
 };
 use crate::{
     node_api::AgentSecrets,
@@ -102,8 +102,8 @@ pub(super) async fn prepare(
     Ok(Preparation { project, secrets, kept, volumes: Some(volumes) })
 }
 
-/// Stops the containers that are not `kept`, and queues their removal. Then awaits `begin_trial`,
-/// which takes the snapshot to which a failed update returns.
+/// Stops the containers that are not `kept`, and drops them from the record. Then awaits
+/// `begin_trial`, which takes the snapshot to which a failed update returns.
 pub(super) async fn clear(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -126,9 +126,6 @@ pub(super) async fn clear(
         containers
             .change(|record| record.services.retain(|name, _| kept.contains(name)))
             .await;
-
-        let ids = outdated.services.into_values().map(|service| service.id).collect();
-        programs.ended.push_containers(&context.spec.name, ids);
     }
 
     begin_trial
@@ -153,7 +150,9 @@ pub(super) async fn create(
     let mut record = StackRecord { spec: spec.clone(), ..StackRecord::clone(&containers.record()) };
     // The agent has all its ports, even if some lead to services that have stayed at home.
     let whole = spec.compose_project().unwrap_or(project);
-    let (ports, relays) = relays::assign(spec, whole, &relays::kept_numbers(&record)).await?;
+    let mut numbers = reuse::port_numbers(engine, project, &record).await?;
+    numbers.extend(relays::kept_numbers(&record));
+    let (ports, relays) = relays::assign(spec, whole, &numbers).await?;
     let networks = network::ensure(programs, engine, spec, project, &record.prefix).await;
     let listeners = relays::open(programs, context, engine, &record, &relays).await?;
 
@@ -236,7 +235,8 @@ pub(super) async fn keep_stopped(
         .await;
 }
 
-/// Creates the container of one service, and returns its entry for the record of the stack.
+/// Creates the container of one service, unless a retained one fits. Returns its entry for the
+/// record of the stack.
 async fn create_container(
     programs: &RuntimeResources,
     engine: &Engine,
@@ -247,15 +247,21 @@ async fn create_container(
     let RunContext { spec, secrets, log, .. } = plan.context;
     let container = plan.project.container_name(plan.prefix, name);
 
-    cleanup::free_name(engine, programs, &container).await?;
-    engine
-        .create_service(&container, &plan.creation_body(name, service))
-        .await?;
+    let ports = port_numbers(plan, name, service);
+    let mut request = plan.creation_body(name, service);
+    reuse::add_labels(engine, spec, &ports, &mut request).await?;
+
+    let retained = reuse::find(programs, engine, &container, service, &request).await?;
+    if retained.is_none() {
+        cleanup::free_name(engine, programs, &container).await?;
+        engine.create_service(&container, &request).await?;
+    }
     inline_files::copy(engine, &container, service, secrets).await?;
     if cpu_limit::quota(service, &spec.limits) > 0 {
         engine.check_cpu_limit(&container).await?;
     }
-    log.write(LogStream::Host, format!("created the container {container}"));
+    let verb = if retained.is_some() { "kept" } else { "created" };
+    log.write(LogStream::Host, format!("{verb} the container {container}"));
 
     let Some(created) = engine.find_container(&container).await? else {
         return Err(io::Error::other("its container was removed at once").into());
@@ -271,17 +277,8 @@ async fn create_container(
             .await;
     }
 
-    let mut ports = BTreeMap::new();
-    for (port, assigned) in spec.ports.iter().zip(plan.ports) {
-        if service.ports.iter().any(|link| link.name == port.name) {
-            ports.insert(port.name.clone(), assigned.local.number);
-        }
-    }
-    for relay in plan.relays_of(name) {
-        ports.insert(relays::record_key(relay.port), relay.private);
-    }
-
     Ok(ServiceRecord {
+        former_start_ns: created.started_ns(),
         id: created.id,
         image: created.image,
         secrets: changes::hash_secrets(service, secrets),
@@ -289,6 +286,24 @@ async fn create_container(
         data_paths: data_paths(plan.project, service),
         halt: None,
     })
+}
+
+/// Returns the numbers on this computer of the named and the relayed ports of a service.
+fn port_numbers(
+    plan: &ProjectPlan<'_>,
+    name: &str,
+    service: &ProjectService,
+) -> BTreeMap<String, u16> {
+    let mut ports = BTreeMap::new();
+    for (port, assigned) in plan.context.spec.ports.iter().zip(plan.ports) {
+        if service.ports.iter().any(|link| link.name == port.name) {
+            ports.insert(port.name.clone(), assigned.local.number);
+        }
+    }
+    for relay in plan.relays_of(name) {
+        ports.insert(relays::record_key(relay.port), relay.private);
+    }
+    ports
 }
 
 /// Returns the paths in the data folder to which a service can write.

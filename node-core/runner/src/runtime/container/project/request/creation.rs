@@ -12,7 +12,8 @@ use serde_json::{Map, Value, json};
 
 use crate::runtime::container::engine::{Engine, EngineError};
 
-/// Minor version of the API from which each interface has a MAC address of its own: Docker 25.
+/// Minor version of the API from which a creation takes several networks, each with a MAC address
+/// of its own: Docker 25.
 const MAC_ADDRESS_VERSION: u32 = 44;
 /// Minor version of the API from which the default route can be chosen: Docker 28.
 const GATEWAY_VERSION: u32 = 48;
@@ -29,10 +30,13 @@ impl Engine {
     ) -> Result<(), EngineError> {
         let mut request = body.clone();
 
-        // Only the network of the `NetworkMode` stays in the request. The others are joined later.
+        // An older engine keeps only the network of the `NetworkMode`, and joins the others later.
+        // A newer one would ignore their MAC addresses at that point.
+        let count = body.pointer(ENDPOINTS).and_then(Value::as_object).map_or(0, Map::len);
+        let is_split = count > 1 && self.api_version().await? < MAC_ADDRESS_VERSION;
         let mode = body.pointer("/HostConfig/NetworkMode").and_then(Value::as_str);
         let mut joined_later = Map::new();
-        if let Some(Value::Object(endpoints)) = request.pointer_mut(ENDPOINTS) {
+        if is_split && let Some(Value::Object(endpoints)) = request.pointer_mut(ENDPOINTS) {
             for (network, endpoint) in mem::take(endpoints) {
                 if Some(network.as_str()) == mode {
                     endpoints.insert(network, endpoint);
@@ -75,8 +79,7 @@ impl Engine {
             return Err(too_old("`gw_priority`", 28));
         }
 
-        let has_further_address = find_setting(joined_later, "MacAddress").is_some();
-        if has_further_address && self.api_version().await? < MAC_ADDRESS_VERSION {
+        if find_setting(joined_later, "MacAddress").is_some() {
             return Err(too_old("`mac_address` in a second network", 25));
         }
 
