@@ -39,7 +39,15 @@ impl Activity {
     }
 
     pub(super) fn view(&self) -> BackupProgress {
+        let awaited_lock = self.progress.awaited_lock().map(|(holder, left)| {
+            let minutes = left.as_secs() / 60 + 1;
+            format!(
+                "a lock by {holder} in the backup's storage; if it isn't in use, Covey removes it \
+                 within {minutes} min"
+            )
+        });
         BackupProgress {
+            awaited_lock,
             files: self.progress.files(),
             bytes: self.progress.bytes(),
             uploaded_bytes: self.progress.uploaded_bytes(),

@@ -8,6 +8,7 @@ pub(crate) mod addresses;
 mod agent;
 mod cluster;
 mod images;
+mod primary;
 pub(crate) mod recovery;
 mod state;
 
@@ -25,11 +26,16 @@ pub(crate) use self::{
     agent::{back_up_agent, instances},
     cluster::back_up_cluster,
 };
-use super::source::{Entries, LiveMount, SourceTree, join_parts};
+use super::{
+    layout,
+    source::{Entries, LiveMount, SourceTree, join_parts},
+};
 use covey_node::base::requests::AskError;
 
 /// Maximum number of unreadable files that are logged for a snapshot.
 const MAX_LOGGED_FILES: usize = 20;
+/// Maximum number of unreadable files that a gap names, because every member stores it.
+const MAX_NAMED_FILES: usize = 3;
 
 /// Published snapshot, with what it has and lacks.
 #[derive(Debug)]
@@ -68,6 +74,8 @@ struct Draft {
     /// all parts are in the order that the repository needs.
     parts: BTreeMap<PathBuf, Entries>,
     live_mounts: Vec<LiveMount>,
+    /// Data folder, if it is read without a snapshot.
+    live_data: Option<LiveMount>,
 }
 
 impl Draft {
@@ -87,6 +95,12 @@ impl Draft {
         self.live_mounts.push(mount);
     }
 
+    fn add_live_data(&mut self, folder: LiveMount) {
+        self.parts
+            .insert(layout::DATA.into(), folder.entries(Path::new(layout::DATA)));
+        self.live_data = Some(folder);
+    }
+
     /// Writes and publishes the snapshot. `gaps` and `left_out` are those known in advance.
     async fn publish(
         self,
@@ -99,14 +113,26 @@ impl Draft {
         let work = spawn_blocking(move || {
             let entries = join_parts(self.parts, labels.data_time_ms);
             let mut staged = writer.stage(labels, entries)?;
-            let mut unreadable = Vec::new();
-            for mount in &self.live_mounts {
-                unreadable.extend(mount.gaps());
-                left_out.extend(mount.left_out());
-            }
+            left_out.extend(
+                self.live_mounts
+                    .iter()
+                    .chain(&self.live_data)
+                    .flat_map(LiveMount::left_out),
+            );
+
+            let mut named = Vec::from_iter(self.live_data.iter().flat_map(LiveMount::unreadable));
+            let mut unreadable =
+                Vec::from_iter(self.live_mounts.iter().flat_map(LiveMount::unreadable));
             for file in &staged.omitted {
-                unreadable.push(format!("{}: {}", file.path.display(), file.reason));
+                match file.path.strip_prefix(layout::DATA) {
+                    Ok(path) => named.push(format!("{}: {}", path.display(), file.reason)),
+                    Err(_) => unreadable.push(format!("{}: {}", file.path.display(), file.reason)),
+                }
             }
+
+            // The problem of a failed snapshot names a file of the data folder to all members too.
+            unreadable.extend(named.split_off(named.len().min(MAX_NAMED_FILES)));
+            gaps.extend(named.iter().map(|cause| format!("Covey skipped {cause}.")));
             if !unreadable.is_empty() {
                 gaps.push(unreadable_gap(writer.host(), &unreadable));
             }

@@ -4,6 +4,9 @@
 //! carries it out. The configuration and the results are shared values, whose rules are in
 //! `covey_node_logic::node::backup`.
 
+// The future of a backup nests those of its queries and of its storage, and must be proven `Send`.
+#![recursion_limit = "256"]
+
 mod access;
 mod activity;
 mod commands;

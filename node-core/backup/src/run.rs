@@ -210,6 +210,7 @@ impl BackupRun<'_> {
             agent: None,
             data_set: String::new(),
             complete: true,
+            live: false,
             time_ms: started.0,
             data_time_ms: started.0,
         };
@@ -405,6 +406,7 @@ fn add_damage(report: &mut BackupReport, findings: &CheckReport) {
 
     // A missing snapshot is listed among the files, under its id.
     let affected = findings.affected.iter().map(|snapshot| &snapshot.id);
+    report.affected_snapshots = affected.clone().cloned().collect();
     report.damaged_snapshots = affected.chain(&findings.damaged_files).cloned().collect();
 }
 

@@ -1,7 +1,8 @@
 //! Files on their way into a backup, and back out of it.
 //!
 //! [`SourceTree`] reads a snapshot or the files of a program, and [`LiveMount`] a mount without
-//! snapshots. Both stream from the members that have the files, and store nothing on this node.
+//! snapshots, or a data folder whose snapshots fail. Both stream from the members that have the
+//! files, and store nothing on this node.
 //! [`BackupFiles`] brings files back. `covey_blobs` does the work on trees and disks.
 
 mod entry;

@@ -32,6 +32,9 @@ const REMOVAL_ATTEMPTS: u32 = 5;
 const POLLS_PER_LEASE: u32 = 180;
 /// Restic renews its locks every five minutes, and regards them as stale after thirty.
 const RESTIC_LEASES: u32 = 10;
+/// Wait for a lock of restic that is stale by its own time. A clock may be wrong, so restic still
+/// gets the time for one renewal.
+const OLD_RESTIC_LEASES: u32 = 2;
 
 /// Identity and lease of the locks of one program.
 #[derive(Clone, Debug)]
@@ -62,6 +65,26 @@ struct LockFile {
     pid: u32,
     /// `None` in a lock of restic.
     covey_owner: Option<Id>,
+}
+
+impl LockFile {
+    /// Returns the time for which this file must stay to be stale.
+    fn patience(&self, lease: Duration) -> Duration {
+        if self.covey_owner.is_some() {
+            return lease;
+        }
+
+        let age = self
+            .time
+            .parse::<Timestamp>()
+            .ok()
+            .and_then(|time| Duration::try_from(time.duration_until(Timestamp::now())).ok());
+        if age.is_some_and(|age| age > lease * RESTIC_LEASES) {
+            lease * OLD_RESTIC_LEASES
+        } else {
+            lease * RESTIC_LEASES
+        }
+    }
 }
 
 /// The lock files of one holder, which are removed when it is dropped.
@@ -187,8 +210,10 @@ impl Holder {
                 if !is_patient && !first_seen.contains_key(&id) {
                     return Err(RepositoryError::Locked { holder: lock.hostname });
                 }
-                let leases = if lock.covey_owner.is_some() { 1 } else { RESTIC_LEASES };
-                if first_seen.entry(id).or_insert_with(Instant::now).elapsed() > lease * leases {
+                let waited = first_seen.entry(id).or_insert_with(Instant::now).elapsed();
+                if let Some(left) = lock.patience(lease).checked_sub(waited) {
+                    progress.set_awaited_lock(Some((lock.hostname, left)));
+                } else {
                     tracing::info!(holder = lock.hostname, "removing a stale lock of the backup");
                     self.files.remove(FileKind::Lock, id)?;
                 }
@@ -235,7 +260,9 @@ impl Lock {
         };
         let mut holder =
             Holder { files: files.clone(), content, current: None, leftovers: Vec::new() };
-        holder.acquire(lease, progress)?;
+        let result = holder.acquire(lease, progress);
+        progress.set_awaited_lock(None);
+        result?;
 
         let holder = Arc::new(Mutex::new(holder));
         let renewed = Arc::clone(&holder);
@@ -295,6 +322,24 @@ impl Drop for Lock {
         let _ = self.stop.send(());
         if let Some(renewal) = self.renewal.take() {
             let _ = renewal.join();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn old_lock_of_restic_gets_time_for_one_renewal() {
+        let patience = |time: &str| {
+            let lock = LockFile { time: time.to_owned(), ..LockFile::default() };
+            lock.patience(LockPolicy::default().lease)
+        };
+
+        assert_eq!(patience("2020-01-31T09:42:07.123456789+01:00"), Duration::from_mins(6));
+        for time in [Timestamp::now().to_string().as_str(), "2099-01-01T00:00:00Z", ""] {
+            assert_eq!(patience(time), Duration::from_mins(30), "{time}");
         }
     }
 }

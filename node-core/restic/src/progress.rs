@@ -1,9 +1,14 @@
 //! Progress and cancellation of long operations.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, AtomicU64, Ordering},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
+    time::Duration,
 };
+
+use parking_lot::Mutex;
 
 use crate::error::{RepositoryError, Result};
 
@@ -17,6 +22,7 @@ struct Counters {
     bytes: AtomicU64,
     uploaded_bytes: AtomicU64,
     cancelled: AtomicBool,
+    awaited_lock: Mutex<Option<(String, Duration)>>,
 }
 
 impl Progress {
@@ -45,6 +51,12 @@ impl Progress {
         self.0.uploaded_bytes.load(Ordering::Relaxed)
     }
 
+    /// Returns the holder of a lock that the operation waits for, and the time until that lock
+    /// counts as stale.
+    pub fn awaited_lock(&self) -> Option<(String, Duration)> {
+        self.0.awaited_lock.lock().clone()
+    }
+
     /// Counts a file as done.
     pub fn add_file(&self) {
         self.0.files.fetch_add(1, Ordering::Relaxed);
@@ -60,6 +72,10 @@ impl Progress {
             return Err(RepositoryError::Cancelled);
         }
         Ok(())
+    }
+
+    pub(crate) fn set_awaited_lock(&self, lock: Option<(String, Duration)>) {
+        *self.0.awaited_lock.lock() = lock;
     }
 
     pub(crate) fn add_uploaded(&self, bytes: u64) {

@@ -56,16 +56,24 @@ impl Retention {
             .filter(|snapshot| snapshot.labels.writer == writer)
             .collect();
 
-        // Each series is thinned twice: as a whole, and its complete snapshots alone.
+        // Each series is thinned as a whole, then its complete snapshots alone, and then those that
+        // are of one instant, which may all be partial.
         let mut all = BTreeMap::<_, Vec<&Snapshot>>::new();
         let mut complete = all.clone();
+        let mut instant = all.clone();
         for snapshot in own.iter().rev() {
             all.entry(snapshot.labels.series()).or_default().push(snapshot);
             if snapshot.labels.complete {
                 complete.entry(snapshot.labels.series()).or_default().push(snapshot);
             }
+            if !snapshot.labels.live {
+                instant.entry(snapshot.labels.series()).or_default().push(snapshot);
+            }
         }
-        let histories: Vec<_> = all.into_values().chain(complete.into_values()).collect();
+        let histories: Vec<_> = [all, complete, instant]
+            .into_iter()
+            .flat_map(BTreeMap::into_values)
+            .collect();
         let mut kept: Vec<_> = histories.iter().flat_map(|history| self.thin(history)).collect();
 
         // A restore of a run needs each agent's snapshot of that run, or else its last before it.

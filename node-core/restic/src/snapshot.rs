@@ -24,6 +24,8 @@ pub struct Labels {
     /// Distinguishes the series of snapshots of one agent, such as those of its replicas.
     pub data_set: String,
     pub complete: bool,
+    /// `true` if the data folder was read while in use, so that its files are not of one instant.
+    pub live: bool,
     /// Start of the run, in milliseconds since the Unix epoch.
     pub time_ms: u64,
     /// Time of the data, in milliseconds since the Unix epoch.
@@ -63,6 +65,9 @@ impl Labels {
             }
             .to_owned(),
         );
+        if self.live {
+            tags.add("covey:live".to_owned());
+        }
         if let Some(agent) = &self.agent {
             tags.add(agent.clone());
             tags.add(format!("covey:agent={agent}"));
@@ -86,6 +91,7 @@ impl Labels {
             agent: values.remove("agent"),
             data_set: values.remove("data-set")?,
             complete: file.tags.contains("covey:complete"),
+            live: file.tags.contains("covey:live"),
             time_ms: file.time.timestamp().as_millisecond().try_into().ok()?,
             data_time_ms: values.remove("data-time")?.parse().ok()?,
         })

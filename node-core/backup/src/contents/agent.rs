@@ -10,11 +10,11 @@ use std::{
 use covey_node::{
     NodeHandle,
     base::requests::AskError,
-    operations::{data::refresh::refresh, stack_text},
+    operations::{data::refresh::RefreshFailure, stack_text},
 };
 use covey_node_logic::Node;
 use covey_os::clock;
-use covey_restic::{Labels, Snapshot, SourceEntry, SourceKind, Writer};
+use covey_restic::{Labels, RepositoryError, Snapshot, SourceEntry, SourceKind, Writer};
 use covey_types::{
     Name,
     agent::{
@@ -23,7 +23,7 @@ use covey_types::{
     },
 };
 
-use super::{ContentsError, Draft, SavedSnapshot, images, state};
+use super::{ContentsError, Draft, SavedSnapshot, images, primary, state};
 use crate::{
     layout::{self, ImageVolumes},
     manifest::{AgentManifest, FORMAT},
@@ -34,10 +34,12 @@ use crate::{
 struct AgentBackup {
     manifest: AgentManifest,
     data_set: DataSetId,
-    /// Snapshot of the data folder; `None` if the agent has no data.
+    /// Snapshot of the data folder; `None` if the agent has no data, or if its folder is read live.
     data: Option<DataSnapshot>,
-    /// Reason why `data` is only another member's copy, which may be old.
-    absence: Option<String>,
+    /// Reason why `data` may be old.
+    lag: Option<String>,
+    /// `true` if `data` is only another member's copy.
+    is_primary_absent: bool,
     draft: Draft,
     image_volumes: ImageVolumes,
     /// Sources of the mounts that were found.
@@ -54,7 +56,7 @@ pub(crate) async fn instances(node: &NodeHandle) -> Result<Vec<Name>, AskError> 
 }
 
 /// Writes the snapshot of the agent or replica `name`. `live` are the sources of the mounts without
-/// snapshots that a person has chosen.
+/// snapshots that a person has chosen. Starts again if the agent's computer is lost meanwhile.
 pub(crate) async fn back_up_agent(
     node: &NodeHandle,
     writer: &Arc<Writer>,
@@ -62,30 +64,60 @@ pub(crate) async fn back_up_agent(
     name: &Name,
     live: &BTreeSet<String>,
 ) -> Result<SavedSnapshot, ContentsError> {
-    let agent = name.clone();
-    let failure = match node.read(move |node| node.present_primary(&agent)).await? {
-        Some(primary) => refresh(node, name, primary).await?,
-        None => None,
-    };
+    let first_primary = primary::present(node, name).await?;
+    let result = Box::pin(attempt(node, writer, labels.clone(), name, live)).await;
+
+    let has_lost_source = matches!(
+        result,
+        Err(ContentsError::Source(_) | ContentsError::Repository(RepositoryError::Source { .. }))
+    );
+    if has_lost_source && primary::present(node, name).await? != first_primary {
+        return Box::pin(attempt(node, writer, labels, name, live)).await;
+    }
+    result
+}
+
+async fn attempt(
+    node: &NodeHandle,
+    writer: &Arc<Writer>,
+    labels: Labels,
+    name: &Name,
+    live: &BTreeSet<String>,
+) -> Result<SavedSnapshot, ContentsError> {
+    let failure = primary::take_snapshot(node, name).await?;
+    let mut folder = None;
+    if matches!(failure, Some(RefreshFailure::Failed(_))) {
+        match Box::pin(LiveMount::open_data(node, writer, name)).await {
+            Ok(opened) => folder = Some(opened),
+            Err(error) => tracing::info!(agent = %name, %error, "data folder is unreadable"),
+        }
+    }
 
     // One read yields the specification, the secrets and the data, so that they fit each other.
     let (agent, chosen) = (name.clone(), live.clone());
+    let (failure, is_live) = (failure.as_ref().map(ToString::to_string), folder.is_some());
     let mut backup = node
-        .read(move |node| AgentBackup::read(node, &agent, &chosen, failure))
+        .read(move |node| AgentBackup::read(node, &agent, &chosen, failure, is_live))
         .await??;
     let labels = Labels {
         agent: Some(name.to_string()),
         data_set: format!("{:016x}", backup.data_set.0),
         data_time_ms: backup.manifest.time.0,
+        live: is_live,
         ..labels
     };
-    if let Some(reason) = backup.absence.take()
-        && is_superseded(&labels, writer.earlier_snapshots())
+    // While its primary is present, an old snapshot may only have had no changes since.
+    if let Some(reason) = backup.lag.take()
+        && later_backup(&labels, writer.earlier_snapshots())
+            .is_some_and(|later| later.live || backup.is_primary_absent)
     {
         return Err(ContentsError::NoNewerData { reason });
     }
 
-    Box::pin(backup.add_data(node)).await?;
+    match folder {
+        Some(folder) => Box::pin(backup.add_live_data(folder)).await,
+        None => Box::pin(backup.add_data(node)).await?,
+    }
     Box::pin(backup.add_program(node)).await;
     Box::pin(backup.add_text(node)).await?;
     Box::pin(backup.add_images(node)).await;
@@ -100,27 +132,39 @@ pub(crate) async fn back_up_agent(
 }
 
 impl AgentBackup {
-    /// Reads the state of an agent. `failure` is the reason why it has taken no fresh snapshot.
+    /// Reads the state of an agent. `failure` is the reason why it has taken no fresh snapshot, and
+    /// `is_live` is `true` if its folder is read instead.
     fn read(
         node: &Node,
         name: &Name,
         live: &BTreeSet<String>,
         failure: Option<String>,
+        is_live: bool,
     ) -> Result<Box<Self>, ContentsError> {
         let (Some(spec), Some(data_set)) = (node.spec(name), node.data_set(name)) else {
             return Err(ContentsError::Removed);
         };
 
         let lag = node.data_lag(name).or(failure);
-        let data = newest_data(node, spec, name, lag.as_deref())?;
         let mut time = clock::wall();
         let mut gaps = Vec::new();
-        let mut absence = None;
-        if let (Some(data), Some(reason)) = (&data, lag) {
-            time = time.min(data.taken);
-            gaps.push(format!("The data may be out of date: {reason}."));
-            absence = node.present_primary(name).is_none().then_some(reason);
+        let data = if is_live {
+            None
+        } else {
+            newest_data(node, spec, name, lag.as_deref())?
+        };
+        match (&data, &lag) {
+            (Some(data), Some(reason)) => {
+                time = time.min(data.taken);
+                gaps.push(format!("The data may be out of date: {reason}."));
+            }
+            (None, Some(reason)) if is_live => gaps.push(format!(
+                "Its files were copied one by one, so a database among them may be inconsistent. \
+                 That is because {reason}."
+            )),
+            _ => {}
         }
+        let has_snapshot = data.is_some();
 
         let secrets = state::secrets(
             node,
@@ -146,7 +190,8 @@ impl AgentBackup {
             manifest,
             data_set,
             data,
-            absence,
+            lag: lag.filter(|_| has_snapshot),
+            is_primary_absent: node.present_primary(name).is_none(),
             draft: Draft::default(),
             image_volumes: ImageVolumes::new(),
             mounts: BTreeSet::new(),
@@ -179,6 +224,16 @@ impl AgentBackup {
             }
         }
         Ok(())
+    }
+
+    /// Adds the data folder as it is now, which needs no room on its computer.
+    async fn add_live_data(&mut self, folder: LiveMount) {
+        if let Ok(record) = folder.read(Project::VOLUME_RECORD).await {
+            self.image_volumes = serde_json::from_slice(&record).unwrap_or_default();
+        }
+
+        self.draft.add_live_data(folder);
+        self.manifest.data = Some(layout::DATA.to_owned());
     }
 
     async fn add_program(&mut self, node: &NodeHandle) {
@@ -299,13 +354,13 @@ fn newest_data(
     Err(ContentsError::NoData { reason: reason.to_owned() })
 }
 
-/// Returns `true` if the agent's last snapshot, even a partial one, has later data than `copy`.
-/// Storing that copy would make it the one that a restore takes.
-fn is_superseded(copy: &Labels, earlier: &[Snapshot]) -> bool {
+/// Returns the agent's last snapshot, even a partial one, if it has later data than `copy`. Storing
+/// that copy would make it the one that a restore takes.
+fn later_backup<'a>(copy: &Labels, earlier: &'a [Snapshot]) -> Option<&'a Labels> {
     let last = earlier.iter().map(|snapshot| &snapshot.labels).rfind(|it| {
         it.writer == copy.writer && it.agent == copy.agent && it.data_set == copy.data_set
     });
-    last.is_some_and(|last| last.data_time_ms > copy.data_time_ms)
+    last.filter(|last| last.data_time_ms > copy.data_time_ms)
 }
 
 /// Returns `true` if a plan has found the files of a mount. A new volume has none.
@@ -333,10 +388,9 @@ fn left_out(node: &Node, spec: &AgentSpec, name: &Name, live: &BTreeSet<String>)
     }
     sentences.extend(places.iter().map(|place| format!("Not in the backup: {place}.")));
 
-    if node
-        .data_status(name)
-        .is_some_and(|status| status.conflicts.iter().any(|conflict| !conflict.is_unused))
-    {
+    // An unused or unreplicated conflict has no write that a client saw confirmed.
+    let conflicts = node.data_status(name).unwrap_or_default().conflicts;
+    if conflicts.iter().any(|it| !it.is_unused && !it.is_unreplicated) {
         sentences.push(format!(
             "Not in the backup: the changes that were set aside in a conflict. See `covey data \
              ls {name}`."
@@ -355,9 +409,10 @@ mod tests {
         partial.labels.data_time_ms = 5;
         let earlier = [partial];
         let copy = Labels { data_time_ms: 4, ..Labels::default() };
+        let is_superseded = |copy: &Labels| later_backup(copy, &earlier).is_some();
 
-        assert!(is_superseded(&copy, &earlier));
-        assert!(!is_superseded(&Labels { data_time_ms: 6, ..copy.clone() }, &earlier));
-        assert!(!is_superseded(&Labels { data_set: "other".to_owned(), ..copy }, &earlier));
+        assert!(is_superseded(&copy));
+        assert!(!is_superseded(&Labels { data_time_ms: 6, ..copy.clone() }));
+        assert!(!is_superseded(&Labels { data_set: "other".to_owned(), ..copy }));
     }
 }

@@ -4,6 +4,7 @@ pub(crate) mod files;
 pub(super) mod runs;
 
 use std::{
+    collections::BTreeSet,
     path::Path,
     sync::{Arc, Weak, atomic::AtomicBool},
     time::Duration,
@@ -47,6 +48,8 @@ pub(crate) struct ReadableBackup {
     snapshots: Vec<Snapshot>,
     /// Number of snapshot files that cannot be read.
     damaged: usize,
+    /// Ids of the snapshots that a check has found to lack data.
+    affected: BTreeSet<String>,
     reader: Mutex<Weak<Reader>>,
 }
 
@@ -110,11 +113,17 @@ impl ReadableBackup {
             .filter(|_| access.is_none())
             .map(|config| config.writer.clone());
 
-        let view = OpenedBackup {
-            backup: random_id()?,
-            location,
-            runs: runs::list(&list.snapshots, own_writer.as_deref()),
-        };
+        let history = node.read(covey_node_logic::Node::backup_history).await?;
+        let mut runs = runs::list(&list.snapshots, own_writer.as_deref());
+        let mut affected = BTreeSet::new();
+        for snapshot in list.snapshots.iter().filter(|it| history.is_damaged(&it.id)) {
+            affected.insert(snapshot.id.clone());
+            for run in &mut runs {
+                run.is_damaged |= run.id == snapshot.labels.run;
+            }
+        }
+
+        let view = OpenedBackup { backup: random_id()?, location, runs };
         let damaged = list.damaged.len();
         Ok(Self {
             view,
@@ -122,6 +131,7 @@ impl ReadableBackup {
             repository,
             snapshots: list.snapshots,
             damaged,
+            affected,
             reader: Mutex::default(),
         })
     }
@@ -204,7 +214,7 @@ impl ReadableBackup {
             errors.push("This backup was interrupted, so it has only some agents, and no schedules or settings.".to_owned());
         }
 
-        Ok(RunContents { run, history, cluster, notes, errors })
+        Ok(RunContents { run, history, affected: self.affected.clone(), cluster, notes, errors })
     }
 
     fn find_run(&self, id: Option<&str>) -> Result<StoredRun, BackupError> {

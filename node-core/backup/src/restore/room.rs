@@ -39,7 +39,7 @@ struct RoomBudget {
 /// Adds a note to each agent for which the earlier ones leave too little room.
 pub(super) async fn warn(node: &NodeHandle, plan: &mut PreparedRestore) -> Result<(), BackupError> {
     let snapshot_room = node.content().run(ContentStore::room).await.map_err(refused)?;
-    let data_dir = node.data_dir().to_owned();
+    let data_dir = node.host().snapshot_disk().folder;
     let destinations = plan.destinations.all.clone();
     let mut rows = mem::take(&mut plan.view.agents);
 

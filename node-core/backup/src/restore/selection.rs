@@ -145,7 +145,7 @@ async fn with_files(
     let mut notes = BTreeSet::new();
     for name in saved.spec.instances().collect::<Vec<_>>() {
         let instance = read_instance(reader, contents, &name).await?;
-        if listed.is_some() || !instance.snapshot.labels.complete {
+        if listed.is_some() || !contents.is_whole(&instance.snapshot) {
             notes.extend(contents.warning(&instance.snapshot));
         }
         notes.extend(

@@ -25,6 +25,8 @@ pub struct StoredRun {
     pub time: Wall,
     /// `false` if the run was interrupted, or could not save everything.
     pub is_complete: bool,
+    /// `true` if a check by this cluster has found that some of its files cannot be restored.
+    pub is_damaged: bool,
 }
 
 /// Backup of one agent or replica: its last good one, as of a run.
@@ -39,7 +41,7 @@ pub struct StoredAgent {
     pub size: u64,
     /// `true` if the agent had been removed by the time of the run.
     pub is_removed: bool,
-    /// Sentence that says why this backup is older than the run, partial or missing.
+    /// Sentence that says why this backup is damaged, older than the run, partial or missing.
     pub warning: Option<String>,
 }
 

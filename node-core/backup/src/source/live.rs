@@ -1,5 +1,5 @@
 //! Mounts without snapshots, as sources of a backup. They are read on their home computer while the
-//! containers run.
+//! containers run. A data folder whose snapshots fail is read in the same way.
 
 use std::{io, path::Path, sync::Arc, time::Duration};
 
@@ -28,7 +28,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Size of the buffer that replaces the tunnel on the home computer itself, in bytes.
 const LOCAL_BUFFER_SIZE: usize = 1 << 20;
 
-/// Mount that is open on its home computer.
+/// Mount or data folder that is open on its computer.
 #[derive(Debug)]
 pub(crate) struct LiveMount(LiveReader);
 
@@ -64,12 +64,44 @@ impl LiveMount {
             ))
         })?;
 
+        Self::open_on(node, writer, home, agent, Some(source)).await
+    }
+
+    /// Opens the data folder of an agent. Fails unless a present member has its latest files.
+    pub(crate) async fn open_data(
+        node: &NodeHandle,
+        writer: &Arc<Writer>,
+        agent: &Name,
+    ) -> io::Result<Self> {
+        let name = agent.clone();
+        let holder = node
+            .read(move |node| node.latest_folder_holder(&name))
+            .await
+            .map_err(io::Error::other)?;
+        let holder = holder.ok_or_else(|| io::Error::other("no folder has its latest files"))?;
+
+        Self::open_on(node, writer, holder, agent, None).await
+    }
+
+    /// Opens the mount `source` on `home`, or with `None` the data folder.
+    async fn open_on(
+        node: &NodeHandle,
+        writer: &Arc<Writer>,
+        home: NodeId,
+        agent: &Name,
+        source: Option<&str>,
+    ) -> io::Result<Self> {
         // The address would not identify the repository's folder: the home computer may be the SFTP
         // server, or may share the folder by NFS.
         let writer = Arc::clone(writer);
         let backup_key = on_thread(move || writer.key_file().map_err(io::Error::other)).await?;
 
-        let request = MountRequest { agent: agent.clone(), source: source.to_owned(), backup_key };
+        let request = MountRequest {
+            agent: agent.clone(),
+            source: source.unwrap_or_default().to_owned(),
+            backup_key,
+            is_data_folder: source.is_none(),
+        };
         let client = MountClient { node: node.clone(), home, request };
         let mut tunnel = Some(client.connect().await?);
 
@@ -89,14 +121,15 @@ impl LiveMount {
         entry::below(prefix, self.0.entries(), live)
     }
 
-    /// Describes the paths that the entries lack because they could not be listed.
-    pub(crate) fn gaps(&self) -> Vec<String> {
-        self.0
-            .report()
-            .unreadable
-            .iter()
-            .map(|cause| format!("Covey couldn't read {cause}."))
-            .collect()
+    /// Reads a small file.
+    pub(crate) async fn read(&self, path: &'static str) -> io::Result<Vec<u8>> {
+        let reader = self.0.clone();
+        on_thread(move || reader.read_file(Path::new(path))).await
+    }
+
+    /// Returns the paths that the entries lack because they could not be listed, with the reasons.
+    pub(crate) fn unreadable(&self) -> Vec<String> {
+        self.0.report().unreadable
     }
 
     /// Describes the folders that the entries lack on purpose.
@@ -164,9 +197,14 @@ impl MountClient {
     }
 
     fn no_answer(&self) -> io::Error {
+        let MountRequest { agent, source, is_data_folder, .. } = &self.request;
+        let files = if *is_data_folder {
+            agent.as_str()
+        } else {
+            source.as_str()
+        };
         io::Error::other(format!(
-            "the computer with {} doesn't answer; check that it is on, and that its disk works",
-            self.request.source
+            "the computer with {files} doesn't answer; check that it is on, and that its disk works"
         ))
     }
 }

@@ -1,4 +1,4 @@
-//! Serves a mount without snapshots to the admin that runs a backup.
+//! Serves a mount without snapshots, or a data folder, to the admin that runs a backup.
 //!
 //! The admin names an agent and one of its mounts, and this node finds the path itself.
 
@@ -42,6 +42,9 @@ pub(super) struct MountRequest {
     pub(super) source: String,
     /// Name of a key file, by which the folder of the repository is recognized.
     pub(super) backup_key: String,
+    /// `true` to open the agent's data folder instead of `source`.
+    #[serde(default)]
+    pub(super) is_data_folder: bool,
 }
 
 impl TunnelRequest for MountRequest {
@@ -105,7 +108,13 @@ impl MountServer {
     }
 
     async fn open(self, request: MountRequest) -> io::Result<LiveFolder> {
-        let MountRequest { agent, source, backup_key } = request;
+        let MountRequest { agent, source, backup_key, is_data_folder } = request;
+        let marker = Path::new("keys").join(backup_key);
+        // An admin may read the snapshots of every agent, and so its data folder too.
+        if is_data_folder {
+            return self.host.open_live_folder(agent, self.node_folder, marker).await;
+        }
+
         let project = self.project_with(agent, &source).await?;
         let record = project.mounts.get(&source).cloned().unwrap_or_default();
 
@@ -129,11 +138,10 @@ impl MountServer {
             }
             check_present(&record, &probe, &MountTable::read()).map_err(io::Error::other)?;
 
-            let backup_marker = &Path::new("keys").join(backup_key);
             LiveFolder::open(
                 files,
                 probe,
-                &LiveExclusions { node_folder: &self.node_folder, backup_marker },
+                &LiveExclusions { node_folder: &self.node_folder, backup_marker: &marker },
             )
         })
         .await

@@ -46,6 +46,16 @@ fn partial_snapshots_and_other_series_displace_nothing() {
 }
 
 #[test]
+fn live_copies_displace_no_snapshot_of_one_instant() {
+    let night = |run| Labels { complete: false, live: run > 1, ..labels(run) };
+    let mut history = Vec::new();
+
+    live_through(&mut history, (1..=500).map(night));
+
+    assert_eq!(history[0].labels, night(1));
+}
+
+#[test]
 fn a_clock_that_is_years_wrong_displaces_nothing() {
     for first_day in [0, 30_000] {
         let runs =

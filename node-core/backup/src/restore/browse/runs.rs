@@ -20,6 +20,8 @@ pub(crate) struct RunContents {
     pub(crate) run: StoredRun,
     /// Snapshots of the run, and the earlier ones of its writer; the newest first.
     pub(crate) history: Vec<Snapshot>,
+    /// Ids of the snapshots that a check has found to lack data.
+    pub(crate) affected: BTreeSet<String>,
     /// Newest snapshot of the cluster; `None` if it is missing or damaged.
     pub(crate) cluster: Option<(Snapshot, ClusterManifest)>,
     pub(crate) notes: Vec<String>,
@@ -47,6 +49,7 @@ pub(super) fn list(snapshots: &[Snapshot], own_writer: Option<&str>) -> Vec<Stor
             time: Wall(first.time_ms),
             is_complete: run.iter().all(|it| it.complete)
                 && run.iter().any(|it| it.agent.is_none()),
+            is_damaged: false,
         });
     }
     runs
@@ -87,15 +90,33 @@ impl RunContents {
         })
     }
 
-    /// Returns the sentence for a snapshot that is older than the run, or partial.
+    /// Returns `true` if a snapshot is complete, and not known to be damaged.
+    pub(crate) fn is_whole(&self, snapshot: &Snapshot) -> bool {
+        snapshot.labels.complete && !self.affected.contains(&snapshot.id)
+    }
+
+    /// Returns the sentences for a snapshot that is older than the run, partial or damaged.
     pub(crate) fn warning(&self, snapshot: &Snapshot) -> Option<String> {
-        let text = match (snapshot.labels.run == self.run.id, snapshot.labels.complete) {
-            (true, true) => return None,
-            (true, false) => "Its backup is partial: some files are missing or out of date.",
-            (false, true) => "Its files are from an earlier backup, because this one missed it.",
-            (false, false) => "Its files are from an earlier backup, which is partial.",
+        let labels = &snapshot.labels;
+        let extent = match (labels.run == self.run.id, labels.complete) {
+            (true, true) => None,
+            (true, false) => Some("Its backup is partial: some files are missing or out of date."),
+            (false, true) => {
+                Some("Its files are from an earlier backup, because this one missed it.")
+            }
+            (false, false) => Some("Its files are from an earlier backup, which is partial."),
         };
-        Some(text.to_owned())
+        let live = labels.live.then_some(
+            "Its files were copied without a snapshot, so a database may be inconsistent. If it is, \
+             choose an earlier backup.",
+        );
+        let damage = self
+            .affected
+            .contains(&snapshot.id)
+            .then_some("The last check found that some of its files can't be restored.");
+
+        let sentences = Vec::from_iter([extent, live, damage].into_iter().flatten());
+        (!sentences.is_empty()).then(|| sentences.join(" "))
     }
 
     /// Lists the agents and replicas by name, including removed ones.
@@ -130,7 +151,7 @@ impl RunContents {
                 Some(sequence) => snapshot.labels.sequence <= sequence,
                 None => snapshot.labels.run != self.run.id,
             };
-            if row.is_removed && snapshot.labels.complete {
+            if row.is_removed && self.is_whole(snapshot) {
                 row.warning = None;
             }
             agents.entry(name).or_insert(row);
@@ -185,6 +206,7 @@ mod tests {
         let contents = RunContents {
             history: history(&snapshots, &run),
             run,
+            affected: BTreeSet::new(),
             cluster: Some((snapshots[2].clone(), manifest)),
             notes: Vec::new(),
             errors: Vec::new(),
