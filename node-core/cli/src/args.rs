@@ -70,7 +70,7 @@ pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,
 };
-pub(super) use data::{DataVerb, LeftoverVerb};
+pub(super) use data::{DataVerb, DiskOptions, LeftoverVerb};
 pub(super) use demo::{DemoArgs, DemoProcess, DemoVerb};
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use exec::ExecArgs;

@@ -4,6 +4,7 @@
 //! computers. These commands list, compare and restore the snapshots. The node reads and
 //! writes the files itself, so requests carry absolute paths, and may take a long time.
 
+mod disk;
 pub(crate) mod edits;
 pub(crate) mod leftovers;
 pub(crate) mod mounts;
@@ -50,8 +51,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             download(client, out, &DownloadData { name, snapshot, path, folder }).await
         }
         DataVerb::Put { name, folder } => put(client, out, &name, &folder).await,
-        DataVerb::Restore { name, snapshot, path } => {
-            restore(client, out, &RestoreData { name, snapshot, path }).await
+        DataVerb::Restore { name, snapshot, path, discard_unsaved } => {
+            let discard_unsaved = discard_unsaved.then_some(true);
+            restore(client, out, &RestoreData { name, snapshot, path, discard_unsaved }).await
         }
         DataVerb::Diff { name, from, to } => {
             let request = DiffData { name, from, to, limit: Some(MAX_LISTED_FILES) };
@@ -60,6 +62,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
         DataVerb::Send { name } => edits::send(client, out, name).await,
         DataVerb::Discard { name, id } => discard(client, out, name, id).await,
         DataVerb::Mounts { name, choice } => mounts::run(client, out, name, choice).await,
+        DataVerb::Disk(options) => disk::run(client, out, options).await,
         DataVerb::Leftovers { verb } => leftovers::run(client, out, verb).await,
         DataVerb::AcceptLoss { name } => accept_loss(client, out, name).await,
     }
@@ -104,7 +107,11 @@ async fn restore(client: &Client, out: &Out, request: &RestoreData) -> CliResult
         None => name.to_string(),
     };
     out.result(&source, || {
-        format!("restored {subject} from {}; {HISTORY_NOTE}", snapshot_label(&source))
+        let note = match request.discard_unsaved {
+            Some(true) => "any changes that were in no snapshot are discarded",
+            _ => HISTORY_NOTE,
+        };
+        format!("restored {subject} from {}; {note}", snapshot_label(&source))
     });
 
     note_stopped_agent(client, out, name).await

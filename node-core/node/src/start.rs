@@ -272,6 +272,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     tasks::start(&base, messages.clone(), settings);
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
     snapshot_catalogs::start(&base);
+    base.supervise("snapshot disk", |base| async move { base.host.tend_snapshot_disk().await });
     commits::start(&base);
     snapshots::start(&base, &rpc);
     stack_services::start(&base, &rpc);
@@ -418,6 +419,9 @@ fn open_content(
     let quota = u64::from(settings.values().content_mib) << 20;
     let store = ContentStore::open(path.clone(), quota)
         .map_err(|source| StartError::Folder { path, source })?;
+
+    // This holds the recent snapshots of a few busy databases.
+    store.buffer_writes(32 << 20);
     Ok(Content::new(store, net.clone()))
 }
 

@@ -4,6 +4,7 @@
   import Folded from "$design/Folded.svelte";
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
+  import SnapshotDisk from "$features/data/SnapshotDisk.svelte";
   import OwnRules from "$features/problems/OwnRules.svelte";
   import Secrets from "$features/secrets/Secrets.svelte";
   import AccessToken from "$features/settings/AccessToken.svelte";
@@ -175,6 +176,9 @@
         />
       </Folded>
     {:else}
+      {#if tab.value === "data"}
+        <Section title="Disk for snapshots" card><SnapshotDisk /></Section>
+      {/if}
       <SettingList title={tab.label} filter={({ topic }) => topic === tab.value} />
     {/if}
   </div>

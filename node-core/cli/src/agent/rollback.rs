@@ -41,8 +41,8 @@ pub(super) async fn run(client: &Client, out: &Out, args: &RollbackArgs) -> CliR
     let changes = client.request_within(&request, MAX_TIMEOUT).await?;
     if with_data {
         out.note(&format!(
-            "restored the data of {name} from before the update; any later changes are kept as a \
-             conflict: see `covey data ls`"
+            "restored the protected folders of {name} from before the update; any later changes are \
+             kept as a conflict: see `covey data ls`"
         ));
     }
 

@@ -211,8 +211,8 @@ async fn wait_for_update(
             SpecVersionState::Updating { pending } => pending,
             SpecVersionState::Failed { instance, reason } => {
                 return Err(CliError::Failed(format!(
-                    "the update of {instance} failed: {reason}\nCovey went back to the previous \
-                     version"
+                    "the update of {instance} failed: {reason}\nCovey is going back to the \
+                     previous version; `covey show {instance}` tells you whether that runs"
                 )));
             }
             SpecVersionState::Current | SpecVersionState::Abandoned | SpecVersionState::Earlier => {

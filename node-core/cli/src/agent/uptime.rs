@@ -105,7 +105,7 @@ fn outage_text(outage: &Outage) -> String {
 
     let data = match &outage.data {
         None => String::new(),
-        Some(OutageData::Complete) => " It continued with its latest files.".to_owned(),
+        Some(OutageData::Complete) => " None of its protected data was lost.".to_owned(),
         Some(OutageData::Failover { text, after: None, .. }) => format!(" {text}."),
         Some(OutageData::Failover { text, after: Some(after), .. }) => {
             format!(" {text}. It has everything up to {}.", format_time(*after))

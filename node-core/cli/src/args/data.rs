@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use covey_types::{Name, agent::MountClass};
 
 /// Help below the verbs of `covey data`.
@@ -71,6 +71,10 @@ pub(crate) enum DataVerb {
         /// Restore only this file or folder
         #[arg(long)]
         path: Option<String>,
+        /// Restore even if there is no room for a snapshot of the current files. You lose the
+        /// changes since the last snapshot
+        #[arg(long, conflicts_with = "path")]
+        discard_unsaved: bool,
     },
     /// List the files that were added, removed or changed from one snapshot to another
     Diff {
@@ -96,18 +100,33 @@ pub(crate) enum DataVerb {
         /// Id of the snapshot, or its first digits
         id: String,
     },
+    /// Show where this computer keeps its snapshots, or move them to another disk
+    Disk(DiskOptions),
     /// Get back files that a job, or an agent without `--keep-data`, wrote into its working folder
     Leftovers {
         #[command(subcommand)]
         verb: LeftoverVerb,
     },
-    /// Stop waiting for a lost computer, and start the agent from the best snapshot. Later changes,
-    /// if any, will be missing
+    /// Continue on another computer, from the best snapshot, when an agent's computer is lost or its
+    /// disk fails. Later changes, if any, will be missing
     AcceptLoss {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Name,
     },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DiskOptions {
+    /// Move the snapshots into this folder, such as the mount point of a data disk
+    #[arg(group = "place")]
+    pub(crate) folder: Option<PathBuf>,
+    /// Move the snapshots back to Covey's data folder
+    #[arg(long, group = "place")]
+    pub(crate) default: bool,
+    /// Give up the snapshots and data on a disk that is missing for good
+    #[arg(long, requires = "place")]
+    pub(crate) lost: bool,
 }
 
 #[derive(Debug, Subcommand)]

@@ -131,7 +131,11 @@ pub(super) async fn list(client: &Client, out: &Out, source: &BackupSourceArgs) 
 
     let mut run_rows = Vec::new();
     for run in &opened.runs {
-        let state = if run.is_complete { "complete" } else { "incomplete" };
+        let state = match (run.is_damaged, run.is_complete) {
+            (true, _) => "damaged",
+            (false, true) => "complete",
+            (false, false) => "incomplete",
+        };
         run_rows.push(vec![
             short_id(&run.id).to_owned(),
             text::format_time(run.time),

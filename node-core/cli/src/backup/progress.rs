@@ -76,6 +76,10 @@ pub(super) async fn await_transfer(client: &Client, out: &Out, id: u32) -> CliRe
 }
 
 pub(super) fn backup_text(progress: &BackupProgress) -> String {
+    if let Some(lock) = &progress.awaited_lock {
+        return format!("waiting for {lock}");
+    }
+
     match (progress.step, &progress.agent) {
         (BackupStep::Connecting, _) => "opening the backup".to_owned(),
         (BackupStep::Agents, Some(agent)) => format!(

@@ -45,7 +45,8 @@ fn status_shows_the_age_of_the_oldest_part() {
 #[test]
 fn run_is_selected_by_id_age_or_listed_time() {
     let runs = [("3d000000aa", clock::wall()), ("77777777bb", Wall(60_500))].map(|(id, time)| {
-        StoredRun { id: id.to_owned(), writer: String::new(), time, is_complete: true }
+        let (id, writer) = (id.to_owned(), String::new());
+        StoredRun { id, writer, time, is_complete: true, is_damaged: false }
     });
 
     assert_eq!(browse::select_run(&runs, None).unwrap(), &runs[0]);

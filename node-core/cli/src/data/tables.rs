@@ -109,7 +109,7 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
 /// Describes the newest snapshot, followed by the `remarks` on the data.
 pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> String {
     let headline = match newest(data) {
-        Some(snapshot) => newest_snapshot_text(snapshot, names, now),
+        Some(snapshot) => newest_snapshot_text(data, snapshot, names, now),
         None => "Data: no snapshot yet.".to_owned(),
     };
 
@@ -118,10 +118,17 @@ pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> S
     lines.join("\n")
 }
 
-fn newest_snapshot_text(snapshot: &SnapshotView, names: &NodeNameTable, now: Wall) -> String {
+fn newest_snapshot_text(
+    data: &DataHistory,
+    snapshot: &SnapshotView,
+    names: &NodeNameTable,
+    now: Wall,
+) -> String {
     let mut other_nodes = snapshot.nodes.clone();
     other_nodes.retain(|node| *node != snapshot.node);
     let copies = match other_nodes.as_slice() {
+        // Without a risk, another computer has a snapshot from moments before.
+        [] if data.risk.is_none() && data.wait.is_none() => "being copied".to_owned(),
         [] => "not copied yet".to_owned(),
         other_nodes => format!("copied to {}", join_node_names(other_nodes, names, " and ")),
     };

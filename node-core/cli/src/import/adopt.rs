@@ -36,11 +36,12 @@ use crate::{
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(400);
 
 /// Advice on what the user has to do differently once Covey runs the stack.
-const ADOPTION_ADVICE: [&str; 4] = [
+const ADOPTION_ADVICE: [&str; 5] = [
+    "A failover usually loses under 10 seconds of changes, and at most 60. A large, busy database can raise that: see `covey node what-if`.",
     "After a reboot, the stack starts only when Covey does: see `covey autostart --help`.",
     "After the adoption, use `covey apply` instead of `docker compose up`, which can take the stack down.",
-    "In backup scripts, use `covey restart` instead of `docker compose start`, which can leave a service off.",
-    "They should also use `covey exec` instead of `docker exec`, which fails during a snapshot.",
+    "In scripts, replace `docker exec`, which fails during a snapshot, with `covey exec STACK --service SERVICE -- COMMAND`.",
+    "Replace `docker compose stop` and `start`, which can leave a service off, with `covey stop STACK` and `covey start STACK`.",
 ];
 
 /// Adopts stacks after consent. Without a selection, lists the stacks that Compose runs.

@@ -212,6 +212,12 @@ crate::commands! {
     "data.mounts" mount::list: ListMounts => Vec<MountView>,
         Operator Read "Show a stack's mounts" "Show which folders and volumes have history, a second \
         computer and a backup." ["bind", "volume", "protection"];
+    "data.disk" data::disk: GetSnapshotDisk => SnapshotDiskView,
+        Operator Read "Show the disk for snapshots" "Show where this computer keeps its snapshots, \
+        and how much space is free there." ["space", "storage", "folder"];
+    "data.set_disk" data::set_disk: SetSnapshotDisk => (),
+        Operator T1 "Choose the disk for snapshots" "Move the snapshots of this computer to another \
+        disk, or give up a disk that is lost." ["space", "storage", "full", "folder"];
     "leftover.list" leftover::list: ListLeftovers => Vec<LeftoverView>,
         Operator Read "List leftover files" "List the files that agents and jobs wrote, and that no \
         snapshot has." ["lost", "excluded", "results"];

@@ -10,12 +10,17 @@
 //! interface also runs. The node reads and writes these folders itself, which preserves all file
 //! names and attributes.
 
+mod disk;
 mod folder;
 
 use covey_types::{Name, NodeId, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+pub use self::disk::{
+    GetSnapshotDisk, RoomierDisk, SetSnapshotDisk, SnapshotDiskView, SnapshotMoveView,
+};
+pub(super) use self::disk::{disk, set_disk};
 pub(super) use self::folder::list_folder;
 pub use self::folder::{FolderEntry, FolderListing, ListFolder};
 use super::{ApiResult, Control, dispatch::up_to, requests::requests_with};
@@ -44,8 +49,8 @@ requests_with! {
     }
     /// Lists the snapshots of an agent on all reachable members.
     GetDataHistory
-    /// Starts an agent that is waiting for unreachable data. It uses the best reachable snapshot,
-    /// and so lacks any later changes.
+    /// Starts an agent that is waiting for unreachable data, or takes it off a computer whose disk or
+    /// snapshots fail. It uses the best snapshot elsewhere, and so lacks any later changes.
     AcceptDataLoss
     /// Lists the edits in the original folders of a stack that have not reached the stack yet.
     ListEdits
@@ -114,9 +119,12 @@ pub struct RestoreData {
     pub snapshot: String,
     /// File or folder to restore, while all other files stay as they are; default: everything.
     pub path: Option<String>,
+    /// `true` restores even while snapshots fail. The changes that no snapshot has are then lost.
+    pub discard_unsaved: Option<bool>,
 }
 
-/// Deletes a conflicting snapshot, or the data of a removed agent.
+/// Deletes a conflicting snapshot, the data of a removed agent, or a snapshot that Covey keeps even
+/// without room. The last kind takes all earlier snapshots along.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct DiscardData {
@@ -193,8 +201,10 @@ pub(super) async fn put(control: &Control, request: PutData) -> ApiResult<Snapsh
 }
 
 pub(super) async fn restore(control: &Control, request: RestoreData) -> ApiResult<SnapshotView> {
-    let RestoreData { name, snapshot, path } = request;
-    Ok(Box::pin(replace::restore(&control.node, &control.data, name, snapshot, path)).await?)
+    let RestoreData { name, snapshot, path, discard_unsaved } = request;
+    let discards = discard_unsaved.unwrap_or(false);
+    let restore = replace::restore(&control.node, &control.data, name, snapshot, path, discards);
+    Ok(Box::pin(restore).await?)
 }
 
 pub(super) async fn start(control: &Control, request: StartWithData) -> ApiResult<()> {

@@ -2,7 +2,8 @@
 //!
 //! A leftover is a set of files that an agent or a job wrote, and that no snapshot or result has.
 //! The host sets such files aside instead of deleting them. The queries of this module let an
-//! operator on any node list, fetch and delete them.
+//! operator on any node list, fetch and delete them. The module also decides when the containers of
+//! a stack that has ended here are removed, which turns their files into leftovers.
 
 use std::{
     cmp::Reverse,
@@ -11,11 +12,12 @@ use std::{
     time::Duration,
 };
 
-use covey_node_logic::Command;
+use covey_node_logic::{Command, Node, problems::ProblemKind};
 use covey_os::task::spawn_blocking;
-use covey_runner::{Host, Leftover, LeftoverOrigin};
+use covey_runner::{HeldFiles, Host, Leftover, LeftoverOrigin};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
+    agent::AgentPhase,
     certificate::Role,
     event::{EventKind, Excerpt},
 };
@@ -30,6 +32,8 @@ use crate::{
 
 /// Interval between two checks of the limits; short, because a program may have filled the disk.
 const TRIM_INTERVAL: Duration = Duration::from_secs(5);
+/// Interval between two checks of the retained containers; short, because Compose could start them.
+const RETAINED_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of leftovers in a response, which then fits into a frame.
 const MAX_LISTED: usize = 500;
 /// Timeout for reading or deleting a leftover: hundreds of gigabytes on a slow disk.
@@ -48,8 +52,8 @@ pub struct LeftoverView {
     pub folder: String,
     /// Time at which the files were set aside.
     pub at: Wall,
-    /// Time of their deletion. `None` for files that a data folder excludes from its snapshots,
-    /// which are not deleted automatically.
+    /// Time of their deletion. `None` for held files, and for files that a data folder excludes
+    /// from its snapshots, which are not deleted automatically.
     pub expires: Option<Wall>,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -57,6 +61,9 @@ pub struct LeftoverView {
     pub files: u64,
     /// Names of some of the files.
     pub names: Vec<String>,
+    /// `true` for files of replaced containers, until a person has dismissed their problem.
+    #[serde(default)]
+    pub is_held: bool,
 }
 
 /// Query for leftovers. Each field that is set acts as a filter.
@@ -134,6 +141,55 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     });
 
     base.supervise("leftover limits", trim);
+    base.supervise("retained containers", discard_containers);
+}
+
+/// Removes the containers that their stack will not start again, until the node stops.
+async fn discard_containers(base: Base) {
+    let mut ticks = Ticks::new(RETAINED_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        let mut stacks = base.host.retained_stacks();
+        if stacks.is_empty() {
+            continue;
+        }
+
+        let read = base.requests.read(move |node| {
+            stacks.retain(|name| has_left(node, name));
+            stacks
+        });
+        let Ok(departed) = read.await else { return };
+        for name in departed {
+            base.host.discard_containers(&name).await;
+        }
+    }
+}
+
+/// Returns `true` if a stack was removed, or runs on another node. A move that fails before that
+/// returns to the same containers.
+fn has_left(node: &Node, name: &Name) -> bool {
+    let is_stack = node
+        .spec(name)
+        .is_some_and(|spec| spec.outlives_node() && spec.compose_project().is_some());
+    let runs_elsewhere = node.agent(name).is_some_and(|agent| {
+        agent.phase == Some(AgentPhase::Running) && agent.node != Some(node.id())
+    });
+
+    runs_elsewhere || (!is_stack && node.is_settled())
+}
+
+/// Returns those of the `held` files whose problem a person has dismissed, or whose agent is gone.
+fn answered(node: &Node, mut held: Vec<HeldFiles>) -> Vec<HeldFiles> {
+    let mut dismissed = node.problems();
+    dismissed.retain(|problem| problem.kind == ProblemKind::FilesLeftBehind && problem.dismissed);
+
+    held.retain(|HeldFiles { agent, at, .. }| {
+        let is_removed = node.is_settled() && node.agent(agent).is_none();
+        is_removed
+            || dismissed
+                .iter()
+                .any(|problem| problem.subject.agent() == Some(agent) && problem.since == Some(*at))
+    });
+    held
 }
 
 /// Deletes the leftovers beyond the limits until the node stops. Records evictions and failed
@@ -142,8 +198,25 @@ async fn trim(base: Base) {
     let mut ticks = Ticks::new(TRIM_INTERVAL, &base.inputs);
     while ticks.next().await {
         let leftovers = base.host.leftovers().clone();
-        let evicted =
-            covey_os::task::propagate_panic(spawn_blocking(move || leftovers.trim()).await);
+        let held = leftovers.held();
+        let released = if held.is_empty() {
+            Vec::new()
+        } else {
+            base.requests
+                .read(move |node| answered(node, held))
+                .await
+                .unwrap_or_default()
+        };
+
+        let trimming = spawn_blocking(move || {
+            for HeldFiles { agent, at, .. } in released {
+                if let Err(error) = leftovers.release(&agent, at) {
+                    tracing::debug!(%agent, %error, "the leftover files stay held");
+                }
+            }
+            leftovers.trim()
+        });
+        let evicted = covey_os::task::propagate_panic(trimming.await);
 
         let mut events = Vec::new();
         for (name, cause) in base.host.leftovers().take_failures() {
@@ -235,14 +308,14 @@ fn id_of(node: NodeId, leftover: &Leftover) -> String {
 
 fn view(node: NodeId, leftover: Leftover) -> LeftoverView {
     let id = id_of(node, &leftover);
-    let Leftover { origin, path, at, expires, size, files, names } = leftover;
+    let Leftover { origin, path, at, expires, size, files, names, is_held } = leftover;
     let (agent, job) = match origin {
         LeftoverOrigin::Agent(name) => (Some(name), None),
         LeftoverOrigin::Job(job) => (None, Some(job)),
     };
 
     let folder = path.display().to_string();
-    LeftoverView { id, agent, job, node, folder, at, expires, size, files, names }
+    LeftoverView { id, agent, job, node, folder, at, expires, size, files, names, is_held }
 }
 
 #[cfg(test)]

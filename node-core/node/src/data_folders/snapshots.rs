@@ -51,6 +51,15 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     });
 
     base.supervise("folders of stopped agents", scan_stopped_agents);
+    base.supervise("disks", watch_disks);
+}
+
+/// Tests the disks in use, until the node stops.
+async fn watch_disks(base: Base) {
+    tokio::select! {
+        () = base.host.watch_disks() => {}
+        () = base.inputs.closed() => {}
+    }
 }
 
 /// Snapshots the changed folders of stopped agents at intervals, until the node stops.

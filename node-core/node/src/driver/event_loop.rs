@@ -612,6 +612,11 @@ impl Driver {
         let damaged = self.parts.content.damaged().iter().map(|tree| tree.content).collect();
         self.handle(Input::DamagedContent(damaged)).await;
 
+        let faults = self.parts.host.disk_faults();
+        if !faults.is_empty() || self.node.has_disk_faults() {
+            self.handle(Input::DiskFaults(faults)).await;
+        }
+
         let old_disk = self.problems.disk_state();
         let Some(problems) = self.problems.poll(&self.node, &self.parts) else {
             return;

@@ -7,6 +7,7 @@
 mod disk;
 mod https;
 mod leader;
+mod leftovers;
 mod panics;
 mod ports;
 mod reservations;
@@ -55,6 +56,7 @@ impl ShellProblems {
 
         let mut problems = disk::problems(me, parts);
         problems.extend(snapshots::problems(&parts.content.damaged()));
+        problems.extend(leftovers::problems(&parts.host.leftovers().held()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));
         for source in parts.problem_sources.lock().iter() {

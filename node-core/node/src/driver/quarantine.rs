@@ -80,7 +80,7 @@ pub async fn quarantine_later_stores(
 
 /// Entries of the data folder that belong to one node identity, and that a new node must not
 /// inherit. Everything else, such as the lock and the endpoint file, stays where it is.
-const IDENTITY_FILES: [&str; 14] = [
+const IDENTITY_FILES: [&str; 15] = [
     "covey.db",
     "covey.db-wal",
     "covey.db-shm",
@@ -95,6 +95,7 @@ const IDENTITY_FILES: [&str; 14] = [
     "content",
     "jobs",
     "data",
+    "disks.json",
 ];
 
 /// Moves the data of a lost identity to a separate folder, so that a new node can start. Nothing is

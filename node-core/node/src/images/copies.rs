@@ -83,7 +83,7 @@ impl NodeImages {
         let store = self.host.images(None).await.map_err(|error| error.to_string())?;
 
         for image in images.values() {
-            if store.has(image).await.map_err(|error| error.to_string())? {
+            if store.keep(image).await.map_err(|error| error.to_string())? {
                 continue;
             }
 

@@ -990,7 +990,7 @@ mod tests {
 
     #[test]
     fn job_without_room_for_its_output_is_not_repeated() {
-        let no_space = ContentError::NoSpace { needed: 2, quota: 1 };
+        let no_space = ContentError::NoSpace { quota: 1 };
         for error in [io::Error::from(ErrorKind::StorageFull), store_error_to_io(no_space)] {
             let end = failure_end(&ExecutionError::Io(error));
 

@@ -41,9 +41,10 @@
 
   const listing = $derived(tryCommand("backup.agents", { backup, run }));
 
-  function labelOf({ time, is_complete, writer }: StoredRun): string {
+  function labelOf({ time, is_complete, is_damaged, writer }: StoredRun): string {
     const origin = writer === runs[0]?.writer ? "" : ", from an earlier or other installation";
-    return `${formatDateMinute(time)}${is_complete ? "" : ", incomplete"}${origin}`;
+    const flaws = `${is_damaged ? ", damaged" : ""}${is_complete ? "" : ", incomplete"}`;
+    return `${formatDateMinute(time)}${flaws}${origin}`;
   }
 
   function forget(name: string) {

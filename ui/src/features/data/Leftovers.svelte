@@ -25,6 +25,11 @@
     return followLeftovers(filter, (list) => (leftovers = list));
   });
 
+  function fate({ is_held, expires }: LeftoverView): string {
+    if (is_held) return "kept until you dismiss the problem";
+    return expires === null ? "excluded from snapshots" : `kept until ${formatDateTime(expires)}`;
+  }
+
   async function remove(id: string) {
     if (await removeLeftover(id)) leftovers = leftovers.filter((leftover) => leftover.id !== id);
   }
@@ -32,21 +37,23 @@
 
 {#if leftovers.length > 0}
   <Section title={isJob ? "Files that the job wrote" : "Leftover files"} card={!isJob}>
-    {#if !isJob && leftovers.some(({ expires }) => expires !== null)}
+    {#if leftovers.some(({ is_held }) => is_held)}
+      <p class="quiet">
+        Earlier containers of {origin} wrote these files outside of their volumes. If it needs them, add
+        a volume for their folder, and copy them in.
+      </p>
+    {:else if !isJob && leftovers.some(({ expires }) => expires !== null)}
       <p class="quiet">
         {origin} wrote these files in earlier runs. Without “Keep the files that it writes”, each start
         begins with a fresh folder.
       </p>
     {/if}
-    {#each leftovers as { id, names, files, size, expires, folder } (id)}
+    {#each leftovers as leftover (leftover.id)}
+      {@const { id, names, files, size, folder } = leftover}
       <div class="leftover">
         <p title={folder}>
           {names.join(", ")}{files > names.length ? ` and ${files - names.length} more` : ""}
-          <span class="quiet">
-            {bytes(size)}, {expires === null
-              ? "excluded from snapshots"
-              : `kept until ${formatDateTime(expires)}`}
-          </span>
+          <span class="quiet">{bytes(size)}, {fate(leftover)}</span>
         </p>
         <Button small onclick={() => (downloadId = id)}>Download…</Button>
         <Confirm

@@ -10,7 +10,7 @@
   import { commandLineOf } from "$lib/format/shell";
   import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
-  import { discard, readFiles, restore } from "$lib/state/data";
+  import { discard, readFiles, restore, restoreOverUnsaved } from "$lib/state/data";
 
   import ChangeTable from "./ChangeTable.svelte";
   import FileTable from "./FileTable.svelte";
@@ -25,27 +25,33 @@
     nodeName: (id: string) => string;
     /** Reason why nothing can be restored. */
     reason: string | null;
+    /** The current files cannot be saved, so a restore discards their latest changes. */
+    snapshotsFail: boolean;
     /** Receives the path to download; empty: all files. */
     ondownload: (path: string) => void;
     onclose: () => void;
   };
-  const { name, snapshot, newest, now, nodeName, reason, ondownload, onclose }: Props = $props();
+  const { name, snapshot, newest, now, nodeName, reason, snapshotsFail, ondownload, onclose }: Props = $props();
 
   const PARTS = [
     { value: "changes", label: "Differences" },
     { value: "files", label: "Files" },
   ] as const;
-  const HISTORY_NOTE = "The current files stay in the history.";
+  const historyNote = $derived(
+    snapshotsFail
+      ? "Snapshots fail, so the changes since the last one are lost for good."
+      : "The current files stay in the history.",
+  );
 
   const id = $derived(snapshot.id);
   /** Snapshot to compare with; undefined if this one is the newest. */
   const compareTo = $derived(newest === id ? undefined : newest);
   const when = $derived(formatTime(snapshot.taken, now));
-  const line = $derived(commandLineOf("data.restore", name, shortSnapshot(id)));
+  const line = $derived(commandLineOf("data.restore", name, shortSnapshot(id)) + (snapshotsFail ? " --discard-unsaved" : ""));
   let part = $state<"changes" | "files">(untrack(() => (compareTo ? "changes" : "files")));
 
   function restoreAndClose() {
-    void restore(name, id, when);
+    void (snapshotsFail ? restoreOverUnsaved(name, id, when) : restore(name, id, when));
     onclose();
   }
 </script>
@@ -97,7 +103,7 @@
     <Button small onclick={() => ondownload("")}>Download all…</Button>
     <Confirm
       action="Restore all files"
-      sentence="Stops {name}, replaces all its files with the snapshot of {when}, and starts it again if it ran. {HISTORY_NOTE}"
+      sentence="Stops {name}, replaces all its files with the snapshot of {when}, and starts it again if it ran. {historyNote}"
       {reason}
       {line}
       onconfirm={() => restoreAndClose()}>Restore all…</Confirm

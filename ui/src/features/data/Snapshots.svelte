@@ -119,6 +119,7 @@
     {now}
     {nodeName}
     reason={changeReason}
+    snapshotsFail={history?.snapshots_fail ?? false}
     ondownload={(path) => (dialog = { kind: "download", snapshot, path })}
     {onclose}
   />

@@ -12,12 +12,19 @@
     can release a stack to Compose later.
   </p>
   <p>
+    A failover usually loses under 10 seconds of changes, and at most 60. A large, busy database can
+    raise that; the stack's page then says so.
+  </p>
+  <p>
     After a reboot, an adopted stack starts only when Covey does, so make sure that Covey starts
     with your computer. Make later changes in Covey, because <code>docker compose up</code> can take
-    the stack down. In backup scripts, use <code>covey restart</code> instead of
-    <code>docker compose start</code>, which can leave a service stopped. Also use
-    <code>covey exec</code>
-    instead of <code>docker exec</code>, which fails during a snapshot.
+    the stack down.
+  </p>
+  <p>
+    In backup scripts, replace <code>docker exec</code>, which fails during a snapshot, with
+    <code>covey exec STACK --service SERVICE -- COMMAND</code>. Replace
+    <code>docker compose stop</code> and <code>start</code>, which can leave a service off, with
+    <code>covey stop STACK</code> and <code>covey start STACK</code>.
   </p>
 </section>
 

@@ -55,7 +55,7 @@ export function hasLostData(data: OutageData): boolean {
 export function describeData(data: OutageData, now: number): string {
   switch (data.kind) {
     case "complete":
-      return "It continued with its latest files.";
+      return "None of its protected data was lost.";
     case "failover":
       return data.after === null
         ? `${data.text}.`

@@ -51,7 +51,10 @@ export function agentStanding({ taken, error, left_out }: AgentBackupView, now: 
   return { tone: left_out.length > 0 || now - taken > OLD_MS ? "warn" : "ok", label };
 }
 
-export function describeStep({ step, agent, agents_done, agents_total }: BackupProgress): string {
+export function describeStep(progress: BackupProgress): string {
+  const { step, agent, agents_done, agents_total, awaited_lock } = progress;
+  if (awaited_lock) return `Waiting for ${awaited_lock}`;
+
   switch (step) {
     case "connecting":
       return "Opening the backup";

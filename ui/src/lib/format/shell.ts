@@ -36,6 +36,7 @@ const LINES = {
   "data.get": `covey data get NAME SNAPSHOT FOLDER`,
   "data.put": `covey data put NAME FOLDER`,
   "data.restore": `covey data restore NAME SNAPSHOT`,
+  "data.set_disk": `covey data disk FOLDER`,
   "leftover.get": `covey data leftovers get ID FOLDER`,
   "leftover.remove": `covey data leftovers rm ID`,
   "data.send": `covey data send NAME`,

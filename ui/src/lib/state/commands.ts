@@ -146,6 +146,7 @@ function operationOf(action: RemedyAction): Operation | undefined {
   const isStart =
     action.command === "agent.resume" ||
     action.command === "data.accept_loss" ||
+    action.command === "data.restore" ||
     action.command === "data.send";
   return isStart ? starting(action.arguments.name) : undefined;
 }

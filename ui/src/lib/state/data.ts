@@ -39,6 +39,12 @@ export function restore(name: string, snapshot: string, timeText: string, path?:
   return runCommand(change, "data.restore", args);
 }
 
+/** Restores a whole snapshot, and gives up the changes that no snapshot has. */
+export function restoreOverUnsaved(name: string, snapshot: string, timeText: string) {
+  const change = changing(name, `Restoring ${name}`, `${name} restored as of ${timeText}`);
+  return runCommand(change, "data.restore", { name, snapshot, discard_unsaved: true });
+}
+
 export const discard = (name: string, id: string) =>
   runCommand("Snapshot discarded", "data.discard", { name, id });
 

@@ -67,6 +67,7 @@ const PLACES: readonly Place[] = [
     subjects: ["address", "domain"],
     commands: ["address.status", "domain.check"],
   },
+  { group: "Cluster", page: "settings", query: { tab: "data" }, commands: ["data.set_disk"] },
   { group: "Cluster", page: "settings", query: { tab: "about" }, subjects: ["token"] },
   {
     group: "Cluster",

@@ -119,6 +119,7 @@ pub(super) fn node(id: NodeId, name: &str) -> NodeView {
         temperature_c: None,
         disk_mib: None,
         disk_used_mib: None,
+        snapshot_free_mib: None,
         network_bytes_per_s: None,
         gpus: Vec::new(),
         person: None,

@@ -36,6 +36,7 @@ pub(super) fn stop(reason: &StopReason, node: &Node) -> String {
         StopReason::OtherSide(name) => {
             return format!("{name}, with which it shares data, continued on another computer");
         }
+        StopReason::SteppedDown => "its disk or its snapshots fail here, so it continues elsewhere",
         StopReason::CutOff => "this computer is cut off, and another one may take it over",
         StopReason::DependencyLost(name) => return format!("its dependency {name} does not run"),
         StopReason::DependencyRestarted(name) => {

@@ -7,12 +7,15 @@ use covey_database::StoreFault;
 use covey_node_logic::problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy};
 use covey_os::volume::VolumeRefusal;
 use covey_raft::RaftStoreFault;
+use covey_runner::SnapshotDisk;
 use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
 
 use crate::driver::NodeParts;
 
 /// Start of the text of a failing disk that is mounted read-only.
 const READ_ONLY: &str = "Read-only disk";
+/// Start of the text of a disk for snapshots that is not mounted.
+const MISSING: &str = "Missing disk";
 
 /// Returns the current problems of the database and the Raft store.
 pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
@@ -26,9 +29,32 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
         problems.push(raft_store_problem(me, fault));
     }
 
+    problems.extend(snapshot_disk_problem(me, &parts.host.snapshot_disk()));
+
     // Both stores are on the same disk, so a fault of that disk is reported only once.
     problems.dedup_by(|a, b| a.kind == b.kind && a.kind != ProblemKind::DataDamaged);
     problems
+}
+
+/// Returns the problem of a chosen disk that is missing, or to which the snapshots cannot move.
+fn snapshot_disk_problem(me: NodeId, disk: &SnapshotDisk) -> Option<ProblemView> {
+    let problem = if let Some(folder) = disk.missing.first() {
+        let text = format!("{MISSING}: {} has snapshots or data", folder.display());
+        ProblemView::new(ProblemKind::DiskFailing, Subject::Node(me), text).detail(
+            "Mount the disk, and Covey continues by itself. If the disk is lost, say so in the \
+             Settings of this computer.",
+        )
+    } else {
+        let (target, cause) = disk.target.as_ref().zip(disk.failure.as_ref())?;
+        let text = format!("Snapshots cannot move: {cause}");
+        ProblemView::new(ProblemKind::OperationFailed, Subject::Node(me), text).detail(format!(
+            "They stay in {}, and Covey keeps trying to move them to {}.",
+            disk.folder.display(),
+            target.display()
+        ))
+    };
+
+    Some(problem.remedy(Remedy::view_snapshot_disk()))
 }
 
 fn database_problem(me: NodeId, database: &Path, fault: StoreFault) -> ProblemView {
@@ -89,6 +115,8 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
 pub(super) fn state(problem: &ProblemView) -> DiskState {
     match (problem.kind, &problem.subject, problem.severity) {
         (ProblemKind::DiskFull, ..) => DiskState::Full,
+        // The node itself still accepts changes.
+        (ProblemKind::DiskFailing, ..) if problem.text.starts_with(MISSING) => DiskState::Healthy,
         (ProblemKind::DiskFailing, ..) if problem.text.starts_with(READ_ONLY) => {
             DiskState::ReadOnly
         }

@@ -46,7 +46,7 @@ pub struct Outage {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum OutageData {
-    /// The agent continued with its latest files.
+    /// The agent continued with the latest files of its data folder.
     Complete,
     /// The agent continued from a copy on another computer.
     Failover {
@@ -170,8 +170,12 @@ impl Narrator<'_> {
 
         match (note.kind, nearest) {
             (NoteKind::RolledBack, Some(outage)) => {
-                outage.action =
-                    "The update failed, and Covey went back to the previous version".to_owned();
+                let result = if outage.is_ongoing {
+                    "the previous version does not run yet"
+                } else {
+                    "Covey went back to the previous version"
+                };
+                outage.action = format!("The update failed, and {result}");
                 outage.data = if self.has_data { Some(OutageData::Undone) } else { None };
             }
             (NoteKind::StateLost, Some(outage))

@@ -637,6 +637,7 @@ fn node(id: NodeId, name: &str) -> NodeView {
         temperature_c: None,
         disk_mib: None,
         disk_used_mib: None,
+        snapshot_free_mib: None,
         network_bytes_per_s: None,
         gpus: Vec::new(),
         person: None,

@@ -74,7 +74,8 @@ impl UsedDisks {
             let paths = requirements
                 .into_iter()
                 .filter_map(path_of)
-                .chain(engine_folder.clone());
+                .chain(engine_folder.clone())
+                .chain([base.host.snapshot_disk().folder.display().to_string()]);
             let data_dir = data_dir.clone();
             let samples = spawn_blocking(move || measure(paths, &data_dir))
                 .await

@@ -116,7 +116,8 @@ impl MetricsCollector {
         }
 
         let load = machine.load;
-        let sensors = sensor_readings(&machine, span.and_then(|span| network_rate(&values, span)));
+        let network = span.and_then(|span| network_rate(&values, span));
+        let sensors = sensor_readings(&machine, &self.host, network);
 
         // The counters of excluded agents are kept too, because the next totals need them.
         let counters = agents
@@ -313,7 +314,7 @@ fn gpu_metrics(gpus: &[GpuReading]) -> Vec<(Metric, f32)> {
 }
 
 /// Returns the readings that this node shares with the members; `network` is in bytes per second.
-fn sensor_readings(machine: &MachineMeasure, network: Option<f32>) -> SensorReadings {
+fn sensor_readings(machine: &MachineMeasure, host: &Host, network: Option<f32>) -> SensorReadings {
     let volume = machine.volume.filter(|(_, total)| *total > 0);
     SensorReadings {
         temperature_c: machine.temperature_c,
@@ -321,6 +322,7 @@ fn sensor_readings(machine: &MachineMeasure, network: Option<f32>) -> SensorRead
         disk_used_mib: volume.map(|(free, total)| mib(total.saturating_sub(free))),
         network_bytes_per_s: network.map(truncate_to_u64),
         gpus: machine.gpus.clone(),
+        snapshot_free_mib: host.snapshot_disk().free_bytes.map(mib),
     }
 }
 

@@ -10,7 +10,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use covey_node_logic::{
     Command,
     data_folders::{DataRisk, DataStatus, DataWait, StoredSnapshot},
-    node::NodeState,
+    node::{NodeState, NodeView},
     procedures::restore::KnownData,
 };
 use covey_os::clock;
@@ -33,6 +33,8 @@ pub struct History {
     pub view: DataHistory,
     /// Snapshots by their ids.
     snapshots: BTreeMap<String, StoredSnapshot>,
+    /// Start that a person can order while the storage of the primary fails.
+    way_out: Option<DataWaitView>,
 }
 
 /// Snapshot that a person selected.
@@ -124,11 +126,14 @@ impl History {
         }
 
         let rows = snapshot_views(&local_data, &snapshots);
-        let wait = local_data.status.wait.as_ref().map(|wait| DataWaitView {
+        let wait_view = |wait: &DataWait| DataWaitView {
             primary: wait.primary,
             offer: offer_view(wait, &snapshots, views),
             needs_primary: wait.needs_primary,
-        });
+        };
+        let wait = local_data.status.wait.as_ref().map(wait_view);
+        let way_out = local_data.status.way_out.as_ref().map(wait_view);
+        let snapshots_fail = matches!(local_data.status.risk, Some(DataRisk::SnapshotsFail { .. }));
 
         // Report no risk while the agent waits, because the latest changes are then on the absent
         // primary.
@@ -139,8 +144,16 @@ impl History {
         };
 
         let KnownData { name, has_agent, .. } = local_data;
-        let view = DataHistory { name, has_agent, snapshots: rows, silent: Vec::new(), wait, risk };
-        Self { view, snapshots }
+        let view = DataHistory {
+            name,
+            has_agent,
+            snapshots: rows,
+            silent: Vec::new(),
+            wait,
+            risk,
+            snapshots_fail,
+        };
+        Self { view, snapshots, way_out }
     }
 
     /// Returns the snapshot that the selector `text` names; by default the newest.
@@ -217,7 +230,9 @@ pub async fn discard(node: &NodeHandle, name: Name, id: String) -> Result<(), Da
     }
 
     let selection = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
-    if !selection.view.standing.is_undecided() {
+    let (agent, snapshot) = (name.clone(), selection.snapshot.id());
+    let is_floor = node.read(move |node| node.is_in_floor(&agent, snapshot)).await?;
+    if !selection.view.standing.is_undecided() && !is_floor {
         return Err(SnapshotError::NotDiscardable { id }.into());
     }
 
@@ -233,7 +248,7 @@ pub(crate) async fn accept_loss(
     name: Name,
 ) -> Result<DataWaitView, DataOperationError> {
     let history = History::tips(node, &name).await?;
-    let Some(wait) = history.view.wait else {
+    let Some(wait) = history.view.wait.or(history.way_out) else {
         return Err(SnapshotError::NotWaiting { name }.into());
     };
 
@@ -255,10 +270,12 @@ fn add_copy(
     let id = snapshot.id().to_string();
     let label = snapshot.before_update;
     let client_updates = snapshot.client_updates.clone();
+    let mass_change = snapshot.mass_change;
     let stored = snapshots
         .entry(id)
         .or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
     stored.nodes.push(member);
+    stored.snapshot.mass_change = stored.snapshot.mass_change.max(mass_change);
 
     // A snapshot is labelled "before the update" only after it was taken, so its copies may have
     // different labels. Keep the label with the highest version.
@@ -324,12 +341,14 @@ fn offer_view(
     views: &Views,
 ) -> Option<SnapshotOffer> {
     let offer = wait.offer.as_ref()?;
-    let stored = snapshots.get(&offer.id().to_string())?;
-    let reachable = stored.nodes.iter().copied().find(|node| {
-        views
-            .nodes
-            .iter()
-            .any(|member| member.id == *node && may_respond(member.state))
+    let stored = snapshots.get(&offer.id().to_string());
+    let mut nodes = stored
+        .into_iter()
+        .flat_map(|stored| &stored.nodes)
+        .chain(&wait.copy_on);
+    let reachable = nodes.find(|node| {
+        let is_reachable = |member: &NodeView| member.id == **node && may_respond(member.state);
+        **node != wait.primary && views.nodes.iter().any(is_reachable)
     });
 
     let primary = views.nodes.iter().find(|member| member.id == wait.primary);
@@ -337,7 +356,7 @@ fn offer_view(
         .loss
         .forecast(primary.map_or("that computer", |member| member.name.as_str()));
     Some(SnapshotOffer {
-        node: reachable.unwrap_or(views.status.node),
+        node: reachable.copied().unwrap_or(views.status.node),
         taken: offer.taken,
         forecast,
     })
@@ -365,7 +384,9 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
             .map(|label| format!("of {}", label.client)),
     );
 
-    let cause = if !updates.is_empty() {
+    let cause = if snapshot.mass_change.is_some() {
+        "before most files were replaced".to_owned()
+    } else if !updates.is_empty() {
         format!("before the update {}", updates.join(", and "))
     } else if snapshot.precedence.edits.is_some() {
         "edited in the original folders".to_owned()

@@ -12,6 +12,20 @@ const GOSSIP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval at which to check whether that gossip has arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// Reason why the latest changes of an agent may be in no known snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RefreshFailure {
+    /// The member works, but could not take the snapshot.
+    #[error("a new snapshot failed: {0}")]
+    Failed(String),
+    /// The member may be lost.
+    #[error("its computer does not respond")]
+    Silent,
+    /// The member has taken the snapshot, and may have been lost since.
+    #[error("its computer has not reported the new snapshot")]
+    Unreported,
+}
+
 /// Asks `member` for a new snapshot of an agent's folder, and waits until this node knows of it.
 /// Returns `None` on success, and otherwise the reason for the failure.
 ///
@@ -22,13 +36,13 @@ pub async fn refresh(
     handle: &NodeHandle,
     name: &Name,
     member: NodeId,
-) -> Result<Option<String>, AskError> {
+) -> Result<Option<RefreshFailure>, AskError> {
     let version = match handle.parts.rpc.query(member, &SnapshotQuery(name.clone())).await {
         Some(Ok(Some(version))) => version,
         // The member has no version of this folder, so there is nothing to wait for.
         Some(Ok(None)) => return Ok(None),
-        Some(Err(reason)) => return Ok(Some(format!("a new snapshot failed: {reason}"))),
-        None => return Ok(Some("its computer does not respond".to_owned())),
+        Some(Err(reason)) => return Ok(Some(RefreshFailure::Failed(reason))),
+        None => return Ok(Some(RefreshFailure::Silent)),
     };
 
     // Callers read the history from gossip, which may arrive later than the response.
@@ -45,5 +59,5 @@ pub async fn refresh(
         sleep(POLL_INTERVAL).await;
     }
 
-    Ok(Some("its computer has not reported the new snapshot".to_owned()))
+    Ok(Some(RefreshFailure::Unreported))
 }

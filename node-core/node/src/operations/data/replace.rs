@@ -126,16 +126,23 @@ async fn inherit_owners(
 }
 
 /// Restores a snapshot, or only `path` from it, and returns that snapshot. Restoring a conflicting
-/// snapshot as a whole resolves the conflict in its favour.
+/// snapshot as a whole resolves the conflict in its favour. See [`Replacement::discards_unsaved`].
 pub(crate) async fn restore(
     node: &NodeHandle,
     running: &DataOperations,
     name: Name,
     snapshot: String,
     path: Option<String>,
+    discards_unsaved: bool,
 ) -> Result<SnapshotView, DataOperationError> {
     let path = snapshot_path(node, &name, path.as_deref()).await?;
-    let work = restore_snapshot(node.clone(), name.clone(), snapshot, path);
+    if discards_unsaved && path.is_some() {
+        let reason =
+            "unsaved changes can only be discarded for all files; download this one instead";
+        return Err(SnapshotError::NotReplaced { name, reason: reason.to_owned() }.into());
+    }
+
+    let work = restore_snapshot(node.clone(), name.clone(), snapshot, path, discards_unsaved);
     let (source, outcome) = running.run(node, [name.clone()], Box::pin(work)).await?;
     deliver(node, name, outcome).await?;
     Ok(source)
@@ -146,6 +153,7 @@ async fn restore_snapshot(
     name: Name,
     snapshot: String,
     path: Option<PathBuf>,
+    discards_unsaved: bool,
 ) -> Result<(SnapshotView, ReplacementResult), DataOperationError> {
     // Only an existing agent with a data folder can be restored.
     data_spec(&node, &name).await?;
@@ -158,6 +166,7 @@ async fn restore_snapshot(
     let sources = [node.id()].into_iter().chain(source.view.nodes.clone()).collect();
     let mut replacement =
         restore::replacement(random_id()?, &source.snapshot, source.view.standing, sources);
+    replacement.discards_unsaved = discards_unsaved;
     if let Some(path) = path {
         (replacement.content, replacement.paths) =
             tree_with_only_path(content, &history, &source, path.clone()).await?;
@@ -226,6 +235,7 @@ pub fn whole_tree(
         cause,
         resolves: None,
         fork: None,
+        discards_unsaved: false,
     })
 }
 

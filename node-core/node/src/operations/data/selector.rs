@@ -202,6 +202,7 @@ mod tests {
             silent: Vec::new(),
             wait: None,
             risk: None,
+            snapshots_fail: false,
         }
     }
 }

@@ -22,6 +22,10 @@ pub struct DataHistory {
     pub wait: Option<DataWaitView>,
     /// Danger to the data, as a sentence.
     pub risk: Option<String>,
+    /// `true` while the current files cannot be saved, so that a restore has to discard changes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub snapshots_fail: bool,
 }
 
 /// Snapshot of a data folder: all files as of one instant.

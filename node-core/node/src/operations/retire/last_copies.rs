@@ -96,16 +96,17 @@ pub(super) async fn stashes(
     let leftovers = handle.parts.rpc.query(member, &LeftoversQuery::default()).await?;
 
     let mut obstacles = Vec::new();
-    for LeftoverView { id, agent, expires, .. } in leftovers {
-        // Leftovers are files that a node has set aside for any reason. The stashes among them
-        // belong to an agent, and never expire.
+    for LeftoverView { id, agent, expires, is_held, .. } in leftovers {
+        // Leftovers are files that a node has set aside for any reason. The stashes and the
+        // held files among them belong to an agent, and never expire.
         let Some(agent) = agent else { continue };
         if expires.is_some() {
             continue;
         }
 
+        let kind = if is_held { "left-behind" } else { "excluded" };
         let text = format!(
-            "No other computer has the excluded files of {agent}. Download the leftover files {id} \
+            "No other computer has the {kind} files of {agent}. Download the leftover files {id} \
              if you need them, then delete them, on the agent's page or with `covey data leftovers`"
         );
         obstacles.push(RetirementObstacle::about(RetirementObstacleKind::Data, &agent, text));

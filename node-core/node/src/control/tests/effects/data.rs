@@ -63,6 +63,7 @@ pub(super) async fn data(person: &Person<'_>) {
     assert!(matches!(refusal, SnapshotError::NotDiscardable { .. }), "{refusal}");
 
     leftovers(person, scratch.path()).await;
+    disk(person, scratch.path()).await;
     empty_folder(person, scratch.path()).await;
     discard_after_removal(person).await;
 }
@@ -89,6 +90,20 @@ async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
 
     person.run("leftover.remove", json!({ "id": id })).await;
     assert_eq!(person.run("leftover.list", json!({})).await, json!([]));
+}
+
+async fn disk(person: &Person<'_>, scratch: &std::path::Path) {
+    let refusal =
+        expect_data_error(person, "data.set_disk", json!({ "folder": scratch.join("none") })).await;
+    assert!(matches!(refusal, SnapshotError::Folder { .. }), "{refusal}");
+
+    for (choice, is_default) in [(json!({ "folder": scratch }), false), (json!({}), true)] {
+        person.run("data.set_disk", choice).await;
+        person
+            .await_value(("data.disk", json!({})), "/is_default", json!(is_default))
+            .await;
+        assert_eq!(file_names(person, "notes.2").await, ["letters"]);
+    }
 }
 
 async fn empty_folder(person: &Person<'_>, scratch: &std::path::Path) {
