@@ -11,8 +11,10 @@ use covey_cluster::{
     api::{DataHistory, Role},
     await_ok, await_state, pair_as,
 };
+use tempfile::TempDir;
 
 const PASSWORD: &str = "correct horse battery staple";
+const DUMP_ROWS: &str = "restic --no-cache -r repository dump --tag db latest /data/rows";
 
 const COMPOSE_FILE: &str = "
 services:
@@ -63,6 +65,39 @@ fn damaged_chunks_come_from_another_member() {
     );
 }
 
+#[test]
+fn unreadable_file_of_a_member_is_skipped_and_named() {
+    let Some(cluster) = Cluster::without_root(2, 0) else {
+        return;
+    };
+    let (admin, host) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let scratch = back_up_rows(admin, host);
+    shell(&host.data(), "cd data/db/files; (umask 077; echo x >by-sudo); echo new >>rows");
+
+    let output = admin.cli(&["backup", "now"]);
+
+    assert!(output.stderr.contains("skipped by-sudo"), "{output:?}");
+    assert!(output.stderr.contains("may be inconsistent"), "{output:?}");
+    assert_eq!(shell(scratch.path(), DUMP_ROWS), "row\nnew\n");
+}
+
+#[test]
+fn backup_follows_a_takeover() {
+    let Some(cluster) = Cluster::without_root(2, 0) else {
+        return;
+    };
+    let (admin, host) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let scratch = back_up_rows(admin, host);
+
+    host.unplug();
+    let output = admin.cli(&["backup", "now"]);
+
+    // Without the successor, the copy would be older than the first backup, and not be stored.
+    let count = "restic --no-cache -r repository snapshots --tag db | grep -c covey:agent=db";
+    assert_eq!(shell(scratch.path(), count), "2\n", "{output:?}");
+    assert_eq!(shell(scratch.path(), DUMP_ROWS), "row\n");
+}
+
 mod variants {
     use covey_cluster::{api::NodeState, until};
     use serde_json::json;
@@ -104,6 +139,19 @@ mod variants {
     }
 
     #[test]
+    fn member_without_room_for_a_snapshot_is_backed_up() {
+        let Some(cluster) = Cluster::new(2, 0) else { return };
+        let (admin, host) = (&cluster.nodes[0], &cluster.nodes[1]);
+        let scratch = back_up_rows(admin, host);
+        host.configure(&["content.quota=1", "--here"]);
+        shell(&host.data(), "cd data/db/files; head -c 8M /dev/urandom >film; echo new >>rows");
+
+        let output = admin.cli(&["backup", "now"]);
+
+        assert_eq!(shell(scratch.path(), DUMP_ROWS), "row\nnew\n", "{output:?}");
+    }
+
+    #[test]
     fn old_copy_does_not_become_the_latest_backup() {
         let Some(cluster) = Cluster::new(2, 0) else { return };
         let (admin, host) = (&cluster.nodes[0], &cluster.nodes[1]);
@@ -129,6 +177,30 @@ mod variants {
         assert_eq!(output.code, Some(1), "{output:?}");
         assert_eq!(shell(scratch.path(), list), before);
     }
+}
+
+/// Starts the agent `db` on `host`, and makes the first backup. Returns the repository's parent.
+fn back_up_rows(admin: &Node, host: &Node) -> TempDir {
+    let scratch = tempfile::tempdir().unwrap();
+    shell(scratch.path(), "mkdir data; echo row >data/rows; chmod -R a+rwX .");
+    let (data, host_id) =
+        (scratch.path().join("data").display().to_string(), host.id().to_string());
+    let start = ["start", "db", "--on", &host_id, "--keep-data", "--takeover-after", "1s"];
+    admin.cli_ok(&[start.as_slice(), &["--data-from", &data, "--", "sleep", "900"]].concat());
+    admin.await_running_on("db", host);
+
+    set_up(admin, scratch.path(), "repository", &[]);
+    await_state(
+        "both nodes have the data",
+        || admin.cli_as::<DataHistory>(&["data", "ls", "db"]),
+        |history| {
+            history
+                .snapshots
+                .first()
+                .is_some_and(|newest| newest.nodes.len() == 2)
+        },
+    );
+    scratch
 }
 
 /// Backs up a stack with `count` small files in each mount. Its node has no root, and is no admin.

@@ -79,6 +79,8 @@ mod fencing;
 #[cfg(test)]
 mod first_hour;
 #[cfg(test)]
+mod floor;
+#[cfg(test)]
 mod frozen;
 #[cfg(test)]
 mod generated;
@@ -185,6 +187,8 @@ mod sessions;
 mod settings;
 #[cfg(test)]
 mod slow;
+#[cfg(test)]
+mod snapshot_disk;
 #[cfg(test)]
 mod soak;
 #[cfg(test)]

@@ -15,9 +15,11 @@ macro_rules! on_each_engine {
 mod adopt;
 mod away;
 mod clients;
+mod container_files;
 mod editor;
 mod images;
 mod in_place;
 mod lifecycle;
 mod mounts;
 mod network;
+mod scripts;

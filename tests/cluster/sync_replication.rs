@@ -6,7 +6,9 @@
 mod application;
 mod trial;
 
-use self::trial::Loss;
+use covey_cluster::Volume;
+
+use self::trial::{AGENT, Loss};
 
 #[test]
 fn sqlite_keeps_every_acknowledged_write() {
@@ -29,6 +31,127 @@ fn postgres_keeps_every_acknowledged_write_and_its_port() {
 
     trial.set_synchronous(false);
     trial.assert_nothing_is_lost();
+}
+
+#[test]
+fn standby_continues_when_the_disk_answers_with_errors() {
+    let Some(trial) = application::program("sqlite") else {
+        return;
+    };
+    trial.set_synchronous(true);
+
+    trial.survive_disk_failure(0, Volume::cut_power);
+}
+
+#[test]
+fn failed_update_takes_no_acknowledged_write_back() {
+    let Some(trial) = application::program("sqlite") else {
+        return;
+    };
+    trial.set_synchronous(true);
+    let [primary, _] = trial.nodes_in_sync();
+
+    // The new version answers, and ends before its trial does.
+    let command = r#"runtime.command=["timeout","4","python3","rows.py","sqlite"]"#;
+    let output = primary.cli(&["agent", "set", AGENT, command]);
+
+    assert!(output.stderr.contains("previous version"), "{output:?}");
+    trial.assert_nothing_is_lost();
+}
+
+/// Other ways in which disks fail, and a slow link.
+mod hardware {
+    use std::{fs, time::Duration};
+
+    use covey_cluster::{Node, Volume};
+
+    use super::{AGENT, application};
+
+    /// Index of the disk with the folders of the stack. The first has the node's folder.
+    const DATA_DISK: usize = 1;
+
+    #[test]
+    fn program_leaves_a_read_only_disk() {
+        program_survives(Volume::trigger_error);
+    }
+
+    #[test]
+    fn program_leaves_a_disk_that_vanishes() {
+        program_survives(Volume::unplug);
+    }
+
+    #[test]
+    fn postgres_leaves_a_system_disk_with_errors() {
+        postgres_survives(0, Volume::cut_power);
+    }
+
+    #[test]
+    fn postgres_leaves_a_data_disk_with_errors() {
+        postgres_survives(DATA_DISK, Volume::cut_power);
+    }
+
+    #[test]
+    fn postgres_leaves_a_read_only_data_disk() {
+        postgres_survives(DATA_DISK, Volume::trigger_error);
+    }
+
+    #[test]
+    fn postgres_leaves_a_data_disk_that_vanishes() {
+        postgres_survives(DATA_DISK, Volume::unplug);
+    }
+
+    #[test]
+    fn stalled_disk_moves_nothing() {
+        let Some(trial) = application::program("sqlite") else {
+            return;
+        };
+        trial.set_synchronous(true);
+
+        trial.survive_stall(Duration::from_secs(20));
+    }
+
+    #[test]
+    fn upload_crosses_a_slow_link_once() {
+        let Some(trial) = application::program("sqlite") else {
+            return;
+        };
+        trial.set_synchronous(true);
+        let [primary, standby] = trial.nodes_in_sync();
+        standby.lan().limit_inbound(standby.host(), Some(40));
+        let before = received_mib(standby);
+
+        let script = "head -c 40M /dev/urandom >$COVEY_DATA/video";
+        primary.cli_ok(&["exec", AGENT, "--", "sh", "-c", script]);
+        trial.assert_nothing_is_lost();
+
+        let received = received_mib(standby) - before;
+        assert!((40..60).contains(&received), "{received} MiB");
+    }
+
+    fn program_survives(fail: fn(&Volume)) {
+        let Some(trial) = application::program("sqlite") else {
+            return;
+        };
+        trial.set_synchronous(true);
+        trial.survive_disk_failure(0, fail);
+    }
+
+    fn postgres_survives(disk: usize, fail: fn(&Volume)) {
+        let Some((_home, trial)) = application::postgres() else {
+            return;
+        };
+        trial.set_synchronous(true);
+        trial.survive_disk_failure(disk, fail);
+    }
+
+    fn received_mib(node: &Node) -> u64 {
+        let table = node
+            .lan()
+            .inside(node.host(), || fs::read_to_string("/proc/thread-self/net/dev"));
+        let table = table.unwrap();
+        let (_, counters) = table.split_once("eth0:").unwrap();
+        counters.split_whitespace().next().unwrap().parse::<u64>().unwrap() >> 20
+    }
 }
 
 /// Fifty losses, as five tests of ten rounds that can run side by side.

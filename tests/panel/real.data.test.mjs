@@ -1,5 +1,5 @@
-// Tests data on real nodes through the panel: a folder is imported, a deleted file is restored the
-// next day, and a downloaded snapshot replaces the files.
+// Tests data on real nodes through the panel: a folder is imported, the snapshots move to another
+// disk, a deleted file is restored the next day, and a downloaded snapshot replaces the files.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -67,6 +67,12 @@ test("deleted file comes back the next day", async (t) => {
 
     rmSync(resolvePath("live/todo.txt"));
     writeFileSync(resolvePath("live/diary.txt"), "Monday, Tuesday");
+    mkdirSync(resolvePath("disk"));
+    await go(page, "#/settings?tab=data");
+    await page.getByRole("button", { name: "Choose another disk…" }).click();
+    await submit(page, "Move the snapshots", "disk");
+    await page.getByText(/keeps its snapshots in .*disk\/covey-/).waitFor();
+
     await go(page, "#/agents/notes");
     await page.getByRole("button", { name: "Get back a file…" }).click();
     await page.getByText("open a snapshot from before that happened").waitFor();

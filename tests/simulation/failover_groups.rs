@@ -2,7 +2,7 @@
 
 mod drills;
 mod generated;
-mod household;
+pub(crate) mod household;
 mod partitions;
 mod returns;
 

@@ -23,6 +23,11 @@ fn stacks_lose_nothing_for_every_seed() {
     check_seeds("histories::stacks", 0..1_000, History::generate_with_stack);
 }
 
+#[test]
+fn bad_disks_lose_nothing_for_every_seed() {
+    check_seeds("histories::bad_disks", 0..1_000, History::generate_with_bad_disks);
+}
+
 /// Runs all seeds, and then reports each kind of failure by one shrunk history.
 fn check_seeds(topic: &str, seeds: Range<u64>, generate: fn(u64) -> History) {
     let seeds_by_kind: Mutex<BTreeMap<String, Vec<u64>>> = Mutex::default();

@@ -25,6 +25,8 @@ mod exclusive;
 #[cfg(test)]
 mod failback;
 #[cfg(test)]
+mod failing_disks;
+#[cfg(test)]
 mod failover_groups;
 #[cfg(test)]
 mod faults;

@@ -3,7 +3,7 @@
 
 mod commands;
 mod generated;
-mod service;
+pub(crate) mod service;
 
 use std::time::Duration;
 

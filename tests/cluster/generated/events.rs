@@ -39,6 +39,9 @@ impl RealHome {
             }
             Event::Destroy => machine.departure = Some(Departure::Destroyed),
             Event::EditOriginal | Event::Unmount | Event::Mount => panic!("notes is no stack"),
+            Event::FailDisk | Event::ProtectDisk | Event::RepairDisk | Event::RewriteFiles => {
+                panic!("only simulated histories have this event")
+            }
             Event::Join => self.rejoin(computer),
         }
     }

@@ -99,6 +99,9 @@ fn compose_up_and_down_by_habit_lose_nothing(engine: EngineKind) {
     wiki.move_to(attic);
     let second = attic.site(8080).add_row();
     let instance = attic.node.agent("wiki");
+    until("its containers are gone", || {
+        desk.engine.run(&["ps", "-aq", "-f", "label=covey.agent"]).is_empty()
+    });
 
     // The gateway has the published port, so only services without that port would start.
     let file = home.write("wiki/compose.yaml", &FILE.replace("8080", "8081"));

@@ -30,6 +30,7 @@ on_each_engine! {
     private_image_is_pulled_and_updated_after_a_move,
     only_pulled_images_without_a_version_are_removed,
     image_of_another_platform_is_no_update,
+    earlier_build_stays_for_a_rollback,
 }
 
 fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
@@ -110,6 +111,25 @@ fn standby_takes_over_with_the_registry_off(engine: EngineKind) {
     attic.node.await_running_on("wiki", &attic.node);
     writes.assert_kept(&attic.site(8080));
     attic.site(8081).await_page("/", "second");
+}
+
+fn earlier_build_stays_for_a_rollback(engine: EngineKind) {
+    let Some((home, desk)) = household(engine) else { return };
+    desk.engine
+        .run(&["create", "--name", "base", &format!("{}/side", home.registry.address())]);
+    desk.engine.commit("base", "localhost/built", "VERSION=first");
+    apply(&home, &desk, &COMPOSE_FILE.replace("REGISTRY/side:latest", "localhost/built:1"));
+    desk.engine.commit("base", "localhost/built", "VERSION=second");
+    desk.node.cli_ok(&["pull", "wiki", "--service", "side"]);
+
+    // The containerd store does at once what this does to an image without a tag.
+    until("the first container is gone", || {
+        !desk.engine.run(&["ps", "--all"]).contains("covey-ended")
+    });
+    desk.engine.run(&["image", "prune", "--force"]);
+
+    desk.node.cli_ok(&["rollback", "wiki", "--keep-data"]);
+    desk.site(8081).await_page("/", "first");
 }
 
 fn private_image_is_pulled_and_updated_after_a_move(engine: EngineKind) {

@@ -11,8 +11,8 @@ use std::{
 };
 
 use covey_cluster::{
-    AgentViewExt as _, Computer, Household, Node, Site, Writer,
-    api::{AgentView, Witness},
+    AgentViewExt as _, Computer, Household, Node, Site, Volume, Writer,
+    api::{AgentView, ProblemKind, Witness},
     await_ok, hold,
 };
 use covey_simulator::rng::SimRng;
@@ -145,6 +145,47 @@ impl<M: Machine> Trial<M> {
 
         self.await_primary(AgentView::is_in_sync);
         self.assert_nothing_is_lost();
+    }
+
+    /// Applies `fail` to a disk of the primary. Checks that the service continues on the other
+    /// computer with all rows, and that one incident names the disk.
+    pub(super) fn survive_disk_failure(&self, disk: usize, fail: fn(&Volume)) {
+        let primary = self.await_primary(AgentView::is_in_sync);
+        let [failing, standby] = [primary, 1 - primary].map(|index| self.machines[index].node());
+        self.await_writes();
+
+        let start = Instant::now();
+        fail(&failing.disks()[disk]);
+        standby.await_running_on(AGENT, standby);
+        self.assert_nothing_is_lost();
+        println!("clients are served again after {:.1?}", start.elapsed());
+
+        await_ok("one incident names the disk", || {
+            let mut problems = standby.status().problems;
+            problems.retain(|it| !it.is_notice() && it.kind != ProblemKind::Threshold);
+            match &problems[..] {
+                [incident] if incident.text.starts_with("The disk at /") => Ok(()),
+                _ => Err(problems),
+            }
+        });
+    }
+
+    /// Checks that the service stays where it is while its disk stalls.
+    pub(super) fn survive_stall(&self, span: Duration) {
+        let primary = self.await_primary(AgentView::is_in_sync);
+
+        self.machines[primary].node().disks()[0].stall(|| hold(span));
+
+        self.assert_nothing_is_lost();
+        assert_eq!(self.await_primary(AgentView::is_in_sync), primary);
+        let problems = self.machines[primary].node().status().problems;
+        assert!(problems.iter().all(|it| it.kind != ProblemKind::DiskFailing), "{problems:?}");
+    }
+
+    /// Returns the primary and the standby.
+    pub(super) fn nodes_in_sync(&self) -> [&Node; 2] {
+        let primary = self.await_primary(AgentView::is_in_sync);
+        [primary, 1 - primary].map(|index| self.machines[index].node())
     }
 
     /// Checks that `loss` costs acknowledged rows, as it does without synchronous replication.

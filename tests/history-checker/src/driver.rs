@@ -92,6 +92,11 @@ pub trait Driver {
     /// Returns the writes in the folder of an instance of [`Agent::Notes`], the oldest first.
     fn folder(&mut self, instance: &Instance) -> Vec<WriteId>;
 
+    /// Returns the ids of the snapshots from before mass changes, as a computer knows them.
+    fn floor(&mut self, _from: Computer) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Returns the writes in the original folder of a stack, the oldest first; none without a stack.
     fn original_folder(&mut self) -> Vec<WriteId> {
         Vec::new()

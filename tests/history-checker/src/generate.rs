@@ -47,6 +47,28 @@ impl History {
         }
         Self { home, steps: generator.steps }
     }
+
+    /// Returns the history of a seed with I/O errors, read-only disks and mass rewrites, beside the
+    /// other faults. Every second home has a stack.
+    #[must_use]
+    pub fn generate_with_bad_disks(seed: u64) -> Self {
+        let mut generator = Generator { state: seed, computers: 1, version: 0, steps: Vec::new() };
+        let mut home = generator.home();
+        if seed % 2 == 1 {
+            home = Home { has_stack: true, preferred: Some(0), ..home };
+        }
+
+        for _ in 0..generator.pick([2, 3, 4]) {
+            match generator.below(10) {
+                0..=2 => generator.bad_disk(Event::FailDisk),
+                3 | 4 => generator.bad_disk(Event::ProtectDisk),
+                5 | 6 => generator.rewrite(),
+                7 => generator.steps.push(Step::Recover),
+                _ => generator.episode(),
+            }
+        }
+        Self { home, steps: generator.steps }
+    }
 }
 
 struct Generator {
@@ -121,6 +143,22 @@ impl Generator {
             14 => self.old_disk(),
             _ => self.lost_disk(),
         }
+    }
+
+    fn bad_disk(&mut self, failure: Event) {
+        let computer = self.computer();
+        self.steps.push(Step::Event(computer, failure));
+        self.pass_time();
+        if self.chance(50) {
+            self.steps
+                .extend([Event::RepairDisk, Event::PowerOn].map(|it| Step::Event(computer, it)));
+            self.pass_time();
+        }
+    }
+
+    fn rewrite(&mut self) {
+        self.steps.push(Step::Event(Target::Primary, Event::RewriteFiles));
+        self.pass_time();
     }
 
     fn fault(&mut self, begin: Event, end: Event) {

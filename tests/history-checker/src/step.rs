@@ -159,6 +159,14 @@ pub enum Event {
     FillDisk,
     /// The disk has room again.
     FreeDisk,
+    /// The disk answers with I/O errors, and the computer stays on.
+    FailDisk,
+    /// The disk with the data of the agents turns read-only.
+    ProtectDisk,
+    /// The computer is switched off, and its disk is repaired.
+    RepairDisk,
+    /// The instance of [`Agent::Notes`] on the computer replaces all its files, as ransomware does.
+    RewriteFiles,
     /// Each copy of a snapshot to the computer takes most of a minute.
     SlowLink,
     /// Copies are fast again.

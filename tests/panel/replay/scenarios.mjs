@@ -51,6 +51,7 @@ const READS = [
   ...["setting.history", "setting.list", "task.list", "trace.list"],
   ["agent.availability", { span_s: 604_800 }],
   "workflow.list",
+  "data.disk",
   "metrics.load",
   ["schedule.preview", { cron: "0 2 * * *" }],
 ];

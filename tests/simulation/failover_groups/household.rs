@@ -17,26 +17,26 @@ use serde_json::{Value, json};
 use crate::harness::{all_run, name, setup};
 
 /// Time within which a move ends, and its snapshots are copied.
-pub(super) const SOON: Duration = Duration::from_secs(30);
+pub(crate) const SOON: Duration = Duration::from_secs(30);
 /// Time within which a stack is taken over, or has returned.
-pub(super) const LATER: Duration = Duration::from_secs(170);
+pub(crate) const LATER: Duration = Duration::from_secs(170);
 
 /// Stacks that the networks `proxy` and `db` connect.
-pub(super) const TIED_TO_PROXY: [&str; 4] = ["edge", "wiki", "blog", "db"];
-pub(super) const MOVABLE: [&str; 9] =
+pub(crate) const TIED_TO_PROXY: [&str; 4] = ["edge", "wiki", "blog", "db"];
+pub(crate) const MOVABLE: [&str; 9] =
     ["edge", "wiki", "blog", "db", "scanner", "archive", "vpn", "torrent", "clock"];
 /// A stack with a device, one that joins its container, and a file manager.
 const STAYING: [&str; 3] = ["zigbee", "dongle", "files"];
 
-pub(super) struct Household {
-    pub(super) world: World,
+pub(crate) struct Household {
+    pub(crate) world: World,
     /// Number of starts that have been checked against S20.
     checked_starts: usize,
 }
 
 impl Household {
     /// Sets the stacks up on machine 0. An even seed has two computers, and an odd one three.
-    pub(super) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         let machines = if seed.is_multiple_of(2) { 2 } else { 3 };
         let mut world = World::new(setup(seed, machines));
         world.rest();
@@ -63,7 +63,7 @@ impl Household {
     }
 
     /// Like [`Self::new`], without the stacks that stay at home.
-    pub(super) fn movable(seed: u64) -> Self {
+    pub(crate) fn movable(seed: u64) -> Self {
         let mut home = Self::new(seed);
         for stack in STAYING {
             home.execute(Command::RemoveAgent { name: name(stack) });
@@ -73,7 +73,7 @@ impl Household {
     }
 
     /// Starts a stack whose home is `machine`, and has all nodes find its images.
-    pub(super) fn adopt(&mut self, spec: AgentSpec, machine: usize) {
+    pub(crate) fn adopt(&mut self, spec: AgentSpec, machine: usize) {
         let (stack, images) = (spec.name.clone(), spec.runtime.images());
         if spec.data.is_some() {
             self.world.grant_folder(machine, &stack);
@@ -92,7 +92,7 @@ impl Household {
     }
 
     /// Has every running node find the images of all stacks.
-    pub(super) fn report_images(&mut self) {
+    pub(crate) fn report_images(&mut self) {
         let machines: Vec<usize> = self.world.live().map(|(machine, _)| machine).collect();
         for machine in machines {
             for stack in MOVABLE {
@@ -104,12 +104,12 @@ impl Household {
         }
     }
 
-    pub(super) fn execute(&mut self, command: Command) {
+    pub(crate) fn execute(&mut self, command: Command) {
         assert_eq!(self.world.ask(1, command), Some(Ok(CommandOutcome::Done)));
     }
 
     /// Runs the cluster, and checks each start of a stack that needs another one.
-    pub(super) fn run_for(&mut self, span: Duration) -> Result<(), Violation> {
+    pub(crate) fn run_for(&mut self, span: Duration) -> Result<(), Violation> {
         let mut violation = None;
         let checked = &mut self.checked_starts;
         self.world.run_until(span, |world| {
@@ -125,7 +125,7 @@ impl Household {
     }
 
     /// Returns why a stack would not continue after the loss of machine 0.
-    pub(super) fn reason(&self, stack: &str) -> String {
+    pub(crate) fn reason(&self, stack: &str) -> String {
         let targets = self
             .world
             .node(1)
@@ -141,14 +141,14 @@ impl Household {
     }
 
     /// Returns the machine that runs a stack, which must not run twice.
-    pub(super) fn machine_of(&self, stack: &str) -> Option<usize> {
+    pub(crate) fn machine_of(&self, stack: &str) -> Option<usize> {
         let instances = self.world.instances(&name(stack));
         assert!(instances.len() <= 1, "{stack} runs twice");
         instances.first().map(|(machine, _)| *machine)
     }
 
     #[track_caller]
-    pub(super) fn assert_on(&self, stacks: &[&str], machine: Option<usize>) {
+    pub(crate) fn assert_on(&self, stacks: &[&str], machine: Option<usize>) {
         for stack in stacks {
             let waiting = self.world.agent(1, &name(stack)).map(|agent| agent.waiting);
             assert_eq!(self.machine_of(stack), machine, "{stack}: {waiting:?}");
@@ -156,7 +156,7 @@ impl Household {
     }
 
     #[track_caller]
-    pub(super) fn assert_all_at_home(&self) {
+    pub(crate) fn assert_all_at_home(&self) {
         self.assert_on(&MOVABLE, Some(0));
         self.assert_on(&STAYING, Some(0));
     }
@@ -183,7 +183,7 @@ fn check_start(world: &World, stack: &str, machine: usize) -> Option<Violation> 
     (!is_beside && !is_current_at_home()).then(|| Violation::new("S20", text))
 }
 
-pub(super) fn spec_of(stack: &str, home: NodeId) -> AgentSpec {
+pub(crate) fn spec_of(stack: &str, home: NodeId) -> AgentSpec {
     let own_folder = format!("/srv/{stack}");
     let data = format!("{own_folder}:/data");
     let inbox = json!({

@@ -16,6 +16,7 @@ use covey_node_logic::{
     problems::{ProblemView, RemedyAction},
     procedures::restore::{KnownData, SnapshotStanding},
 };
+use covey_simulator::world::DiskFailure;
 use covey_simulator::{World, trace::Trace, world::DiskImage};
 use covey_types::{
     ClusterId,
@@ -280,6 +281,12 @@ impl Driver for SimulatedHome {
             Event::Plug => world.plug(computer),
             Event::FillDisk => drop(world.full_disks.insert(computer)),
             Event::FreeDisk => drop(world.full_disks.remove(&computer)),
+            Event::FailDisk => world.fail_disk(computer, DiskFailure::Errors),
+            Event::ProtectDisk => world.fail_disk(computer, DiskFailure::ReadOnlyData),
+            Event::RepairDisk => world.repair_disk(computer),
+            Event::RewriteFiles => {
+                return world.rewrite_files(computer, &name(Agent::Notes.name()));
+            }
             Event::SlowLink => drop(world.slow_links.insert(computer, SLOW_COPY)),
             Event::FastLink => drop(world.slow_links.remove(&computer)),
             Event::EditOriginal => return self.edit_original(),
@@ -303,6 +310,21 @@ impl Driver for SimulatedHome {
         }
         self.compose.notice_exit(&self.world);
         true
+    }
+
+    fn floor(&mut self, from: Computer) -> Vec<String> {
+        let notes = name(Agent::Notes.name());
+        let mut ids = Vec::new();
+        for computer in 0..self.home.computers {
+            for snapshot in &self.world.catalog(computer, &notes).snapshots {
+                if snapshot.mass_change.is_some()
+                    && self.node(from).is_in_floor(&notes, snapshot.id())
+                {
+                    ids.push(snapshot.id().to_string());
+                }
+            }
+        }
+        ids
     }
 
     fn instances(&mut self, agent: Agent) -> Vec<Instance> {
@@ -381,6 +403,7 @@ impl Driver for SimulatedHome {
                 Some(RemedyAction::MoveAgent { name, to, group: false }) => {
                     Command::MoveAgent { name, to: Some(to) }
                 }
+                Some(RemedyAction::CordonNode { node, on }) => Command::Cordon { node, on },
                 Some(_) | None => continue,
             };
             drop(self.world.ask(from, command));

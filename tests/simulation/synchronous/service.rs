@@ -17,14 +17,14 @@ use crate::harness::{machine_of, name, setup, start_agent};
 /// Time between two writes of a client.
 const WRITE_INTERVAL: Duration = Duration::from_millis(200);
 
-pub(super) struct Service {
-    pub(super) world: World,
-    pub(super) name: Name,
+pub(crate) struct Service {
+    pub(crate) world: World,
+    pub(crate) name: Name,
 }
 
 impl Service {
     /// Starts the service. An even seed has two computers, and an odd one three.
-    pub(super) fn start(seed: u64, synchronous: bool) -> Self {
+    pub(crate) fn start(seed: u64, synchronous: bool) -> Self {
         let mut world = World::cluster(setup(seed, if seed.is_multiple_of(2) { 2 } else { 3 }));
         world.found_group();
         let spec = spec(seed, synchronous);
@@ -37,7 +37,7 @@ impl Service {
     }
 
     /// Starts a service that runs only on the first of three computers. The third is off.
-    pub(super) fn pinned(seed: u64) -> Self {
+    pub(crate) fn pinned(seed: u64) -> Self {
         let mut world = World::cluster(setup(seed, 3));
         world.found_group();
         let mut spec = Box::new(spec(seed, true));
@@ -53,7 +53,7 @@ impl Service {
     }
 
     /// Returns a replicated service, its primary and its standby.
-    pub(super) fn in_sync(seed: u64) -> (Self, usize, usize) {
+    pub(crate) fn in_sync(seed: u64) -> (Self, usize, usize) {
         let service = Self::start(seed, true);
         let Some(ReplicationStatus::InSync { standby }) = service.status() else {
             panic!("not in sync: {:?}", service.status());
@@ -64,33 +64,33 @@ impl Service {
         (service, primary, standby)
     }
 
-    pub(super) fn status(&self) -> Option<ReplicationStatus> {
+    pub(crate) fn status(&self) -> Option<ReplicationStatus> {
         self.world.node(0)?.data_status(&self.name)?.replication
     }
 
-    pub(super) fn has_problem(&self, machine: usize, kind: ProblemKind) -> bool {
+    pub(crate) fn has_problem(&self, machine: usize, kind: ProblemKind) -> bool {
         let problems = self.world.node(machine).unwrap().problems();
         problems.iter().any(|problem| problem.kind == kind)
     }
 
-    pub(super) fn execute(&mut self, machine: usize, command: Command) {
+    pub(crate) fn execute(&mut self, machine: usize, command: Command) {
         self.world.ask(machine, command).unwrap().unwrap();
     }
 
     /// Turns synchronous replication on or off, and lets the update pass.
-    pub(super) fn switch(&mut self, synchronous: bool) {
+    pub(crate) fn switch(&mut self, synchronous: bool) {
         self.update(0, DataFolder { synchronous, ..DataFolder::default() });
         self.write_for(30);
     }
 
     /// Lets a person at `machine` change the settings of the data.
-    pub(super) fn update(&mut self, machine: usize, folder: DataFolder) {
+    pub(crate) fn update(&mut self, machine: usize, folder: DataFolder) {
         let spec = AgentSpec { data: Some(folder), ..spec(self.world.seed(), false) };
         self.execute(machine, Command::UpdateAgent { spec: Box::new(spec) });
     }
 
     /// Lets a person at `machine` stop the service, and start it a little later.
-    pub(super) fn stop_and_start(&mut self, machine: usize) {
+    pub(crate) fn stop_and_start(&mut self, machine: usize) {
         let name = self.name.clone();
         self.world.command(machine, Command::StopAgent { name: name.clone() });
         self.write_for(10);
@@ -100,14 +100,14 @@ impl Service {
     }
 
     /// Announces the sleep of a computer, and suspends it.
-    pub(super) fn close_lid(&mut self, machine: usize) {
+    pub(crate) fn close_lid(&mut self, machine: usize) {
         self.world.send_input(machine, Input::Suspending);
         self.world.run_for(WRITE_INTERVAL);
         self.world.sleep(machine, false);
     }
 
     /// Lets a node leave, and switches its computer off.
-    pub(super) fn shut_down(&mut self, machine: usize) {
+    pub(crate) fn shut_down(&mut self, machine: usize) {
         let ticket = self.world.command(machine, Command::Leave);
         for _ in 0..100 {
             let has_left = self.world.reply(ticket).is_some();
@@ -120,17 +120,17 @@ impl Service {
     }
 
     /// Boots or wakes a computer.
-    pub(super) fn bring_back(&mut self, machine: usize) {
+    pub(crate) fn bring_back(&mut self, machine: usize) {
         self.world.wake_up(machine, true);
         self.world.boot(machine);
     }
 
-    pub(super) fn write_for(&mut self, seconds: u64) {
+    pub(crate) fn write_for(&mut self, seconds: u64) {
         self.write_until(Duration::from_secs(seconds), |_| false);
     }
 
     /// Returns `true` if a client gets a success in that time.
-    pub(super) fn answers_within(&mut self, seconds: u64) -> bool {
+    pub(crate) fn answers_within(&mut self, seconds: u64) -> bool {
         let before = self.world.answered_writes().len();
         self.write_until(Duration::from_secs(seconds), |service| {
             service.world.answered_writes().len() > before
@@ -138,7 +138,7 @@ impl Service {
     }
 
     /// Writes to every instance until `is_done`; returns `false` after `limit`.
-    pub(super) fn write_until(&mut self, limit: Duration, is_done: impl Fn(&Self) -> bool) -> bool {
+    pub(crate) fn write_until(&mut self, limit: Duration, is_done: impl Fn(&Self) -> bool) -> bool {
         let end = self.world.now() + limit;
         while self.world.now() + Duration::from_millis(1) < end && !is_done(self) {
             for (machine, _) in self.world.instances(&self.name) {
@@ -153,7 +153,7 @@ impl Service {
 
     /// Ends all faults, and checks that the service returns by itself, is replicated again, and
     /// has every acknowledged write.
-    pub(super) fn recover(&mut self) -> Result<(), Violation> {
+    pub(crate) fn recover(&mut self) -> Result<(), Violation> {
         self.world.full_disks.clear();
         (0..self.world.machines().len()).for_each(|machine| self.bring_back(machine));
         self.write_for(15);
@@ -175,7 +175,7 @@ impl Service {
     }
 
     /// Returns the acknowledged writes that the running instance lacks.
-    pub(super) fn missing_writes(&self) -> Vec<usize> {
+    pub(crate) fn missing_writes(&self) -> Vec<usize> {
         let Self { world, name } = self;
         let kept: BTreeSet<usize> =
             world.folder(machine_of(world, name), name).into_iter().collect();
@@ -185,7 +185,7 @@ impl Service {
 }
 
 /// Returns a program for the first two of every four seeds, and a stack for the others.
-pub(super) fn spec(seed: u64, synchronous: bool) -> AgentSpec {
+pub(crate) fn spec(seed: u64, synchronous: bool) -> AgentSpec {
     let data = Some(DataFolder { synchronous, ..DataFolder::default() });
     if seed % 4 < 2 {
         let program = crate::data::spec(&name("notes"), PartitionClass::default());

@@ -37,7 +37,7 @@ use covey_types::{Epoch, Name, NodeId, Ticket};
 
 pub(crate) use self::injection::Recovery;
 pub use self::{
-    data::Write,
+    data::{DiskFailure, Write},
     disks::DiskImage,
     router::Gateway,
     shell::{Merge, Start},

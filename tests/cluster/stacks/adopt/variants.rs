@@ -145,9 +145,6 @@ fn compose_by_habit_loses_nothing_and_is_reported(engine: EngineKind) {
     assert_private_files(&desk, "second");
 
     desk.node.cli_ok(&["stop", "notes"]);
-    covey_cluster::until("its container is gone", || {
-        desk.engine.run(&["ps", "-aq", "-f", "label=covey.agent"]).is_empty()
-    });
     desk.engine.compose(&file, &["up", "-d"]);
     desk.node.await_problem(ProblemKind::ForeignContainer);
 }

@@ -18,6 +18,8 @@ pub(super) enum Condition {
     Asleep,
     Unplugged,
     Full,
+    /// Its disk answers with errors, or is read-only.
+    Broken,
     Slow,
     /// The disk with the original folder of the stack is missing.
     Unmounted,
@@ -35,7 +37,7 @@ impl Run<'_> {
 
     /// Returns `true` if a person can use the cluster at this computer.
     pub(super) fn is_usable(&self, computer: Computer) -> bool {
-        let obstacles = [Condition::Off, Condition::Asleep, Condition::Outside];
+        let obstacles = [Condition::Off, Condition::Asleep, Condition::Outside, Condition::Broken];
         !obstacles.into_iter().any(|condition| self.is(computer, condition))
     }
 
@@ -52,7 +54,7 @@ impl Run<'_> {
         if !self.fits(computer, event) {
             return;
         }
-        let is_crash_of_primary = event == Event::PowerOff
+        let is_crash_of_primary = matches!(event, Event::PowerOff | Event::FailDisk)
             && self
                 .driver
                 .instances(Agent::Notes)
@@ -85,7 +87,11 @@ impl Run<'_> {
         match event {
             Event::Join => is(Condition::Destroyed) || is(Condition::Outside),
             Event::PowerOff => !is(Condition::Off),
-            Event::PowerOn => is(Condition::Off) && !is(Condition::Destroyed),
+            Event::PowerOn => {
+                is(Condition::Off) && !is(Condition::Destroyed) && !is(Condition::Broken)
+            }
+            Event::FailDisk | Event::ProtectDisk | Event::RewriteFiles => self.is_usable(computer),
+            Event::RepairDisk => is(Condition::Broken),
             Event::Sleep => self.is_usable(computer),
             Event::Wake => is(Condition::Asleep),
             Event::Unplug => !is(Condition::Unplugged),
@@ -159,7 +165,9 @@ impl Run<'_> {
 
 /// Returns the condition that an event begins, and those that it ends.
 fn effect_of(event: Event) -> (Option<Condition>, &'static [Condition]) {
-    use Condition::{Asleep, Destroyed, Full, Imaged, Off, Outside, Slow, Unmounted, Unplugged};
+    use Condition::{
+        Asleep, Broken, Destroyed, Full, Imaged, Off, Outside, Slow, Unmounted, Unplugged,
+    };
     match event {
         Event::PowerOff => (Some(Off), &[Asleep]),
         Event::PowerOn => (None, &[Off]),
@@ -171,7 +179,9 @@ fn effect_of(event: Event) -> (Option<Condition>, &'static [Condition]) {
         Event::FreeDisk => (None, &[Full]),
         Event::SlowLink => (Some(Slow), &[]),
         Event::FastLink => (None, &[Slow]),
-        Event::EditOriginal => (None, &[]),
+        Event::FailDisk | Event::ProtectDisk => (Some(Broken), &[]),
+        Event::RepairDisk => (Some(Off), &[Broken, Asleep]),
+        Event::EditOriginal | Event::RewriteFiles => (None, &[]),
         Event::Unmount => (Some(Unmounted), &[]),
         Event::Mount => (None, &[Unmounted]),
         Event::SaveImage => (Some(Imaged), &[]),

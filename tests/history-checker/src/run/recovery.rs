@@ -25,7 +25,11 @@ impl Run<'_> {
         self.note("the faults end");
         self.load = Load::Idle;
         let ends = [Event::FreeDisk, Event::FastLink, Event::Plug, Event::Wake, Event::PowerOn];
-        for event in [Event::Mount].into_iter().chain(ends).chain([Event::Join]) {
+        for event in [Event::RepairDisk, Event::Mount]
+            .into_iter()
+            .chain(ends)
+            .chain([Event::Join])
+        {
             (0..self.home.computers).for_each(|computer| self.inject(computer, event));
         }
         self.conditions.clear();
@@ -40,6 +44,7 @@ impl Run<'_> {
             self.model.restore(&snapshot);
         }
         self.check_data()?;
+        self.check_floor()?;
 
         for snapshot in self.driver.snapshots(0) {
             if snapshot.kind == SnapshotKind::Conflict {
@@ -135,6 +140,28 @@ impl Run<'_> {
         self.note(&status);
         let seen = self.observe();
         self.model.check(&seen)
+    }
+
+    /// Checks that the snapshot before a mass change is on as many computers as the newest one
+    /// must be.
+    fn check_floor(&mut self) -> Result<(), Violation> {
+        for _ in 0..MAX_RECHECKS {
+            let floor = self.driver.floor(0);
+            let snapshots = self.driver.snapshots(0);
+            let newest = snapshots
+                .iter()
+                .find(|snapshot| snapshot.kind == SnapshotKind::Newest);
+            let copies = newest.map_or(0, |newest| newest.computers.len().min(2));
+
+            let mut of_floor = snapshots.iter().filter(|snapshot| floor.contains(&snapshot.id));
+            if of_floor.all(|snapshot| snapshot.computers.len() >= copies) {
+                return Ok(());
+            }
+            self.wait(SCAN_TIME);
+        }
+
+        let evidence = "the files from before a mass change are on one computer only";
+        Err(Violation::new(Rule::SafeDataSurvives, evidence.to_owned()))
     }
 
     fn observe(&mut self) -> Observation {

@@ -3,6 +3,7 @@
 //! A program only appends, so the last write of a folder identifies all of its content.
 
 mod commits;
+mod failures;
 mod originals;
 mod replacement;
 
@@ -17,8 +18,10 @@ use covey_types::{
     },
 };
 
+pub use self::failures::DiskFailure;
 use self::{
     commits::{CommitLoop, CommitStep},
+    failures::DISK_ERROR,
     originals::{MISSING_DISK_ERROR, OriginalFolder},
 };
 use crate::{
@@ -53,6 +56,9 @@ pub(super) struct DataDisks {
     /// Files of each replacement, by its id.
     replacements: BTreeMap<u64, SnapshotFiles>,
     pub(super) agents: BTreeMap<(usize, Name), StoredAgent>,
+    failed_disks: BTreeMap<usize, DiskFailure>,
+    /// Indices of the writes that replace all files.
+    rewrites: Vec<usize>,
 }
 
 /// Data of one agent on one disk.
@@ -88,6 +94,7 @@ pub(crate) enum DataStep {
     Open(Epoch, Box<DataStart>),
     Operate(DataOperation),
     Commit(CommitStep),
+    TestDisk,
 }
 
 /// Reason of every failure on a machine in [`World::full_disks`].
@@ -195,6 +202,7 @@ impl World {
         match step {
             DataStep::Open(epoch, start) => self.open_folder(machine, name, epoch, *start),
             DataStep::Commit(step) => self.commit_step(machine, name, step),
+            DataStep::TestDisk => self.test_disk(machine),
             DataStep::Operate(operation) => {
                 let outcome = self.operate(machine, &name, operation);
                 self.report(machine, name, outcome);
@@ -207,7 +215,8 @@ impl World {
             return;
         }
         let boot_count = self.machine(machine).boot_count;
-        if start.undoes_trial && start.trial_to_undo().is_none() {
+        let has_failed_disk = self.data.failed_disks.contains_key(&machine);
+        if has_failed_disk || (start.undoes_trial && start.trial_to_undo().is_none()) {
             let reason = ExitReason::CannotRun { error: FULL_STORE_ERROR.to_owned() };
             self.after(0, SimEvent::Ended { machine, boot_count, name, epoch, reason });
             return;
@@ -239,6 +248,7 @@ impl World {
                 | DataOutcome::CaughtUp { .. }
                 | DataOutcome::InSync { .. }
                 | DataOutcome::CommitStalled { .. }
+                | DataOutcome::CommitDelayed(_)
                 | DataOutcome::Done => None,
             };
             if let Some(reason) = failure {
@@ -362,8 +372,13 @@ impl World {
         snapshot: DataSnapshot,
         sources: &[NodeId],
     ) -> DataOutcome {
-        let has_snapshot =
-            |index: usize| self.catalog(index, name).snapshot(&snapshot.version).is_some();
+        if self.has_dead_disk(machine) {
+            return DataOutcome::Refused(DISK_ERROR.to_owned());
+        }
+        let has_snapshot = |index: usize| {
+            !self.has_dead_disk(index)
+                && self.catalog(index, name).snapshot(&snapshot.version).is_some()
+        };
         let can_deliver = |index: usize| {
             let is_running = self
                 .machine(index)
@@ -390,7 +405,7 @@ impl World {
 
     /// Appends an acknowledged write, if the instance has a data folder.
     pub(super) fn write_data(&mut self, machine: usize, name: &Name, epoch: Epoch) {
-        if self.has_data(machine, name, epoch) {
+        if self.has_data(machine, name, epoch) && !self.data.failed_disks.contains_key(&machine) {
             self.stored_agent_mut(machine, name)
                 .instance
                 .iter_mut()
@@ -402,7 +417,9 @@ impl World {
 
     /// Appends an acknowledged write that a running program makes without a client.
     pub fn write_unasked(&mut self, machine: usize, name: &Name) {
-        self.append_write(machine, name, true);
+        if !self.data.failed_disks.contains_key(&machine) {
+            self.append_write(machine, name, true);
+        }
     }
 
     /// Copies a snapshot to a machine at once; returns `false` if that fails.
@@ -485,6 +502,9 @@ impl World {
     }
 
     fn snapshot(&mut self, machine: usize, name: &Name, cause: SnapshotCause) -> DataOutcome {
+        if self.has_dead_disk(machine) {
+            return DataOutcome::SnapshotFailed(DISK_ERROR.to_owned());
+        }
         if self
             .stored_agent_mut(machine, name)
             .original
@@ -522,6 +542,7 @@ impl World {
             writer,
             os,
         };
+        self.assess_losses(machine, name, &capture);
         self.record_snapshot(machine, name, &capture)
     }
 
@@ -539,6 +560,9 @@ impl World {
     }
 
     fn update_catalog(&mut self, machine: usize, name: &Name, change: impl FnOnce(&mut Catalog)) {
+        if self.has_dead_disk(machine) {
+            return;
+        }
         let data = self.stored_agent_mut(machine, name);
         let mut catalog = Catalog::clone(&data.catalog);
         change(&mut catalog);

@@ -133,7 +133,7 @@ impl World {
         else {
             return None;
         };
-        if commits.has_reported && commits.held.is_empty() {
+        if self.has_dead_disk(machine) || (commits.has_reported && commits.held.is_empty()) {
             return None;
         }
 
@@ -166,6 +166,7 @@ impl World {
         process.is_some_and(|process| !process.frozen())
             && self.passes(machine, round.standby)
             && !self.full_disks.contains(&round.standby)
+            && !self.has_dead_disk(round.standby)
             && self.catalog(round.standby, name).accepts_commits_of(&round.primary)
     }
 

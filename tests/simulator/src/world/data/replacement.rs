@@ -52,7 +52,7 @@ impl World {
         replacement: &Replacement,
         step: ReplacementStep,
     ) -> Result<(), &'static str> {
-        if self.full_disks.contains(&machine) {
+        if self.full_disks.contains(&machine) || self.has_dead_disk(machine) {
             return Err(FULL_STORE_ERROR);
         }
         let ReplacementStep::Apply(base) = step else {
