@@ -95,6 +95,7 @@ pub use runtime::container::{
     project::network::preparation::bridge_networks,
     writers::{WriterScope, other_writer},
 };
+pub use runtime::data::STARTING_OR_ENDING;
 pub use runtime::folders::{GrantNeed, PlaceGrant, SnapshotDisk};
 pub use sandbox::can_confine;
 pub use span::agent_span;

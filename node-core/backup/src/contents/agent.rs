@@ -7,11 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use covey_node::{
-    NodeHandle,
-    base::requests::AskError,
-    operations::{data::refresh::RefreshFailure, stack_text},
-};
+use covey_node::{NodeHandle, base::requests::AskError, operations::stack_text};
 use covey_node_logic::Node;
 use covey_os::clock;
 use covey_restic::{Labels, RepositoryError, Snapshot, SourceEntry, SourceKind, Writer};
@@ -86,7 +82,7 @@ async fn attempt(
 ) -> Result<SavedSnapshot, ContentsError> {
     let failure = primary::take_snapshot(node, name).await?;
     let mut folder = None;
-    if matches!(failure, Some(RefreshFailure::Failed(_))) {
+    if primary::needs_live_read(node, name, failure.as_ref()).await? {
         match Box::pin(LiveMount::open_data(node, writer, name)).await {
             Ok(opened) => folder = Some(opened),
             Err(error) => tracing::info!(agent = %name, %error, "data folder is unreadable"),

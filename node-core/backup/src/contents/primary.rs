@@ -17,6 +17,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const VERDICT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for the start of an agent after a takeover. A starting agent takes no snapshot.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
+/// Timeout for the repetitions of a postponed snapshot.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
+/// Interval between those repetitions, each of which scans the whole folder.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Returns the primary of an agent, if it is present.
 pub(super) async fn present(node: &NodeHandle, name: &Name) -> Result<Option<NodeId>, AskError> {
@@ -32,7 +36,7 @@ pub(super) async fn take_snapshot(
     let Some(primary) = await_takeover(node, name).await? else {
         return Ok(None);
     };
-    let failure = refresh(node, name, primary).await?;
+    let failure = refresh_with_retries(node, name, primary).await?;
 
     let is_silent = matches!(failure, Some(RefreshFailure::Silent | RefreshFailure::Unreported));
     if !is_silent || !await_loss(node, name, primary).await? {
@@ -40,8 +44,42 @@ pub(super) async fn take_snapshot(
     }
 
     match await_takeover(node, name).await? {
-        Some(successor) => refresh(node, name, successor).await,
+        Some(successor) => refresh_with_retries(node, name, successor).await,
         None => Ok(None),
+    }
+}
+
+/// Returns `true` if the folder has to be read live after `failure`. A live copy may be torn, so a
+/// starting agent is backed up from its last snapshot, if it has one.
+pub(super) async fn needs_live_read(
+    node: &NodeHandle,
+    name: &Name,
+    failure: Option<&RefreshFailure>,
+) -> Result<bool, AskError> {
+    match failure {
+        Some(RefreshFailure::Failed(_)) => Ok(true),
+        Some(RefreshFailure::Postponed) => {
+            let name = name.clone();
+            node.read(move |node| node.data_status(&name).unwrap_or_default().newest.is_none())
+                .await
+        }
+        Some(RefreshFailure::Silent | RefreshFailure::Unreported) | None => Ok(false),
+    }
+}
+
+/// Has `member` take a snapshot, and repeats a postponed one until [`RETRY_TIMEOUT`].
+async fn refresh_with_retries(
+    node: &NodeHandle,
+    name: &Name,
+    member: NodeId,
+) -> Result<Option<RefreshFailure>, AskError> {
+    let deadline = Instant::now() + RETRY_TIMEOUT;
+    loop {
+        let failure = refresh(node, name, member).await?;
+        if failure != Some(RefreshFailure::Postponed) || Instant::now() >= deadline {
+            return Ok(failure);
+        }
+        sleep(RETRY_INTERVAL).await;
     }
 }
 

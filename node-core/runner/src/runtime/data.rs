@@ -49,6 +49,10 @@ use super::{
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 
+/// Error text of a snapshot that has to wait for the program. Peers recognize the condition by this
+/// text, so it must not change.
+pub const STARTING_OR_ENDING: &str = "the program is starting or ending";
+
 /// Data folder of an instance.
 #[derive(Debug)]
 pub(crate) struct InstanceFolder {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use covey_runner::STARTING_OR_ENDING;
 use covey_types::{Name, NodeId};
 use tokio::time::{Instant, sleep};
 
@@ -18,6 +19,9 @@ pub enum RefreshFailure {
     /// The member works, but could not take the snapshot.
     #[error("a new snapshot failed: {0}")]
     Failed(String),
+    /// The store works, but the snapshot has to wait for the program.
+    #[error("the program is starting or ending")]
+    Postponed,
     /// The member may be lost.
     #[error("its computer does not respond")]
     Silent,
@@ -41,6 +45,9 @@ pub async fn refresh(
         Some(Ok(Some(version))) => version,
         // The member has no version of this folder, so there is nothing to wait for.
         Some(Ok(None)) => return Ok(None),
+        Some(Err(reason)) if reason == STARTING_OR_ENDING => {
+            return Ok(Some(RefreshFailure::Postponed));
+        }
         Some(Err(reason)) => return Ok(Some(RefreshFailure::Failed(reason))),
         None => return Ok(Some(RefreshFailure::Silent)),
     };

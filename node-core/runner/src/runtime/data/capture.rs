@@ -256,5 +256,5 @@ impl InstanceFolder {
 
 /// Returns the error for [`Attempt::NoProgram`].
 pub(super) fn no_program() -> io::Error {
-    io::Error::other("the program is starting or ending")
+    io::Error::other(super::STARTING_OR_ENDING)
 }
