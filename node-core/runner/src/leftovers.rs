@@ -5,7 +5,7 @@
 //! full.
 //!
 //! Sizeable files of containers are probably data that belongs in a volume. They are *held*: a
-//! problem tells of them, and neither their age nor a full disk deletes them before it is answered.
+//! problem tells of them, and no limit of age, number or space applies before it is answered.
 //!
 //! A working folder is set aside by renaming it, which is instant and works on a full disk. The new
 //! name records where the folder came from, so no separate index is needed.
@@ -428,23 +428,20 @@ pub(crate) fn start_record_of(folder: &Path) -> PathBuf {
     folder.with_extension("start")
 }
 
-/// Returns the folders to delete. `room` has the free bytes and the capacity of the volume.
+/// Returns the folders to delete, which are never held ones. `room` has the free bytes and the
+/// capacity of the volume.
 fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Surplus {
     let mut outdated = Vec::new();
     let mut kept = Vec::new();
-    // Held leftovers are counted apart, so that small ones cannot push them out.
-    let mut runs_by_agent = BTreeMap::<(&Name, bool), Vec<&LeftoverEntry>>::new();
+    let mut runs_by_agent = BTreeMap::<&Name, Vec<&LeftoverEntry>>::new();
 
     // The newest come first. In this loop, `kept` holds only the leftovers of jobs.
-    for entry in entries.iter().rev() {
+    for entry in entries.iter().rev().filter(|entry| !entry.leftover.is_held) {
         let has_expired = entry.leftover.expires.is_some_and(|at| at <= now)
             && entry.spared_until <= Instant::now();
         match &entry.leftover.origin {
             LeftoverOrigin::Agent(name) if !has_expired => {
-                runs_by_agent
-                    .entry((name, entry.leftover.is_held))
-                    .or_default()
-                    .push(entry);
+                runs_by_agent.entry(name).or_default().push(entry);
             }
             LeftoverOrigin::Job(_) if !has_expired && kept.len() < MAX_JOBS => kept.push(entry),
             LeftoverOrigin::Agent(_) | LeftoverOrigin::Job(_) => outdated.push(entry),
@@ -459,7 +456,6 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Su
         outdated.append(&mut runs);
     }
 
-    kept.retain(|entry| !entry.leftover.is_held);
     let mut excess = match room {
         Some((free, capacity)) => {
             let free_after_deletion = free.saturating_add(total_size(&outdated));

@@ -68,6 +68,14 @@ fn held_leftover_outlasts_its_week_and_a_full_disk() {
     assert!(outdated.is_empty() && evicted.is_empty());
 }
 
+#[test]
+fn held_leftovers_have_no_limit_of_number() {
+    let held = |at| LeftoverEntry::read(format!("{at}-1-0-held-wiki").into(), Duration::ZERO);
+    let entries: Vec<_> = (0..3 * MAX_RUNS).map(|at| held(at).unwrap()).collect();
+
+    assert!(surplus(&entries, Wall(20), None).outdated.is_empty());
+}
+
 fn entry(at: u64, ran_s: u64, size: u64) -> LeftoverEntry {
     let path = PathBuf::from(format!("{at}-{ran_s}-0-agent-my-notes"));
     let mut entry = LeftoverEntry::read(path, Duration::ZERO).unwrap();

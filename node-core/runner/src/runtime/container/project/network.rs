@@ -1,7 +1,7 @@
 //! Networks of a project in the engine.
 //!
 //! A network that exists is used as it is, so that containers keep their subnet and their
-//! neighbours. The node removes only networks that it has created, and that no container refers to.
+//! neighbours. The node removes only networks that it has created, and that no container needs.
 
 mod attachment;
 mod definition;
@@ -74,6 +74,10 @@ pub(super) async fn ensure(
         let mut reservations = RESERVATIONS.lock().await;
         reservations.retain(|reservation| reservation.strong_count() > 0);
         reservations.push(Arc::downgrade(&name));
+        let wanted = preparation::required_definition(project, key, &name, &network);
+        engine
+            .free_subnets(programs.node, &name, wanted, &reservations)
+            .await?;
         preparation::create_external(engine, project, key, &name).await?;
         let description = engine.ensure_network(&name, &network).await?;
         drop(reservations);
@@ -143,6 +147,37 @@ impl Engine {
 
         self.create_network(name, network).await?;
         self.get(&format!("/networks/{name}")).await
+    }
+
+    /// Removes the other networks of `node` that overlap with the network `name`, and have only
+    /// discarded members, such as the retained containers of a stopped stack. The caller holds the
+    /// lock of `RESERVATIONS`, whose content is `reservations`.
+    async fn free_subnets(
+        &self,
+        node: NodeId,
+        name: &str,
+        network: &ProjectNetwork,
+        reservations: &[Weak<str>],
+    ) -> Result<(), EngineError> {
+        if network.subnets.is_empty() {
+            return Ok(());
+        }
+
+        let managed: Vec<Value> =
+            self.get(&format!("/networks?filters={}", node_filter(node))).await?;
+        for existing in &managed {
+            let other = network_name(existing);
+            let is_reserved = reservations.iter().filter_map(Weak::upgrade).any(|it| *it == *other);
+            if other == name || is_reserved || definition::overlap(network, existing).is_none() {
+                continue;
+            }
+
+            // If the network stays, the engine reports the overlap at the creation.
+            if let Err(error) = self.remove_outdated_network(other, "subnet").await {
+                tracing::info!(network = other, %error, "cannot remove an overlapping network");
+            }
+        }
+        Ok(())
     }
 
     /// Returns the description of the network `name`, if it exists.

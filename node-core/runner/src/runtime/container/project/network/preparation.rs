@@ -54,7 +54,7 @@ pub(crate) async fn prepare(project: &Project, node: NodeId) -> io::Result<()> {
     };
     for (key, network) in networks {
         let network = definition::with_labels(network, key, project, node);
-        create_in_advance(&engine, project, key, network)
+        create_in_advance(&engine, node, project, key, network)
             .await
             .map_err(io::Error::other)?;
     }
@@ -64,13 +64,16 @@ pub(crate) async fn prepare(project: &Project, node: NodeId) -> io::Result<()> {
 
 async fn create_in_advance(
     engine: &Engine,
+    node: NodeId,
     project: &Project,
     key: &str,
     mut network: ProjectNetwork,
 ) -> Result<(), EngineError> {
     let no_prefix = "";
     let name = project.network_name(no_prefix, key);
-    let _only_creator = RESERVATIONS.lock().await;
+    let reservations = RESERVATIONS.lock().await;
+    let wanted = required_definition(project, key, &name, &network);
+    engine.free_subnets(node, &name, wanted, &reservations).await?;
 
     if network.external {
         return create_external(engine, project, key, &name).await;
@@ -82,6 +85,20 @@ async fn create_in_advance(
     // With the node's label, the network would be cleared as unused.
     network.labels.remove(NODE_LABEL);
     engine.create_network(&name, &network).await
+}
+
+/// Returns the definition with the subnets that the network `name` must have: its record if it is
+/// external and a service has a fixed address in it, and otherwise `network`.
+pub(super) fn required_definition<'a>(
+    project: &'a Project,
+    key: &str,
+    name: &str,
+    network: &'a ProjectNetwork,
+) -> &'a ProjectNetwork {
+    match project.external_networks.get(name) {
+        Some(recorded) if project.has_fixed_address_in(key) => recorded,
+        _ => network,
+    }
 }
 
 /// Creates the external network `name` from its record, if it has one and is missing. The caller
