@@ -199,7 +199,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::Accept { node, .. } | Command::SetRole { node, .. } => {
             vec![SharedKey::Member(*node)]
         }
-        Command::Cordon { node, .. } | Command::Drain { node, .. } => {
+        Command::Cordon { node, on: true } | Command::Drain { node, .. } => {
             vec![SharedKey::Scheduling(*node)]
         }
         Command::StartDrill { node } => vec![SharedKey::Drill(*node)],
@@ -241,6 +241,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         Command::DiscardSnapshot { name, .. } => vec![SharedKey::Discarded(name.clone())],
         Command::ReplaceData { name, .. } => vec![SharedKey::Replacement(name.clone())],
         Command::AcceptDataLoss { .. }
+        | Command::Cordon { on: false, .. }
         | Command::ReportDataFailure { .. }
         | Command::DismissDataFailure { .. }
         | Command::DecideUpdate { .. }

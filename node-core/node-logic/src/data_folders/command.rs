@@ -17,7 +17,9 @@ use crate::{
     data_folders::{DataError, DataService, DataWait, takeover::with_state},
     outbox::Outbox,
     records::{Discarded, SharedKey, SharedValue, StepDown},
-    supervision::{Lineage, LocalView, desired_state, discarded, disk_faults, step_down, unmet_of},
+    supervision::{
+        Lineage, LocalView, desired_state, discarded, disk_faults, exclusions_of, step_down,
+    },
 };
 
 impl DataService {
@@ -153,15 +155,12 @@ pub(super) fn way_out(name: &Name, lineage: &Lineage<'_>, view: LocalView<'_>) -
     }
 
     let desired = desired_state(view.gossip, name)?;
-    let (node, copy) = lineage.copy_beside(primary)?;
-    let lacks_something = unmet_of(view.gossip, node).is_some_and(|unmet| {
-        desired
-            .spec
-            .requirements()
-            .iter()
-            .any(|requirement| unmet.contains_key(requirement))
-    });
-    if desired.spec.is_pinned() || lacks_something || !view.membership.is_present(primary) {
+    let can_run = |node| {
+        let candidate = view.roster.role(node).map(|role| view.idle_candidate(node, role));
+        candidate.is_some_and(|candidate| exclusions_of(view, &desired, &candidate).is_empty())
+    };
+    let (node, copy) = lineage.copy_among(|node| node != primary && can_run(node))?;
+    if desired.spec.is_pinned() || !view.membership.is_present(primary) {
         return None;
     }
 

@@ -284,8 +284,16 @@ impl<'a> Lineage<'a> {
     /// Returns the newest snapshot with files on a present member other than `node`, and that
     /// member.
     pub(crate) fn copy_beside(&self, node: NodeId) -> Option<(NodeId, &'a DataSnapshot)> {
+        self.copy_among(|member| member != node)
+    }
+
+    /// Like [`Self::copy_beside`], for the members that `is_eligible` accepts.
+    pub(crate) fn copy_among(
+        &self,
+        is_eligible: impl Fn(NodeId) -> bool,
+    ) -> Option<(NodeId, &'a DataSnapshot)> {
         self.present()
-            .filter(|(member, _)| *member != node)
+            .filter(|(member, _)| is_eligible(*member))
             .flat_map(|(member, record)| record.intact_tips().map(move |tip| (member, tip)))
             .filter(|(_, tip)| {
                 !tip.version.is_empty() && self.head.is_some_and(|head| head.includes(tip))

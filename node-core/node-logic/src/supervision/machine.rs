@@ -24,6 +24,7 @@ use std::{
 use covey_cluster_logic::cluster_state::Voters;
 use covey_types::{
     agent::AgentStatus,
+    certificate::Role,
     event::PlacementReason,
     ids::{Epoch, Name, NodeId},
     lease::LockKey,
@@ -69,6 +70,22 @@ impl<'a> LocalView<'a> {
     #[must_use]
     pub fn secret_rights(self) -> SecretRights<'a> {
         SecretRights { shared: self.gossip.shared(), roster: self.roster }
+    }
+
+    /// Returns a member as a candidate for agents, as if it ran none.
+    pub(crate) fn idle_candidate(self, node: NodeId, role: Role) -> PlacementCandidate<'a> {
+        PlacementCandidate {
+            node,
+            role,
+            reachability: reachability(self, node),
+            cordoned: is_cordoned(self.gossip, node) || is_leaving(self, node),
+            agents: 0,
+            summary: summary_of(self.gossip, node),
+            name: name_of(self.gossip, node),
+            secrets: self.secret_rights(),
+            unmet: unmet_of(self.gossip, node),
+            is_retried: false,
+        }
     }
 
     /// Returns `true` if a member, online or not, is a portable computer.
@@ -227,18 +244,7 @@ impl Supervision {
                 self.reporters.count(node)
             };
 
-            candidates.push(PlacementCandidate {
-                node,
-                role,
-                reachability: reachability(view, node),
-                cordoned: is_cordoned(view.gossip, node) || is_leaving(view, node),
-                agents,
-                summary: summary_of(view.gossip, node),
-                name: name_of(view.gossip, node),
-                secrets: view.secret_rights(),
-                unmet: unmet_of(view.gossip, node),
-                is_retried: false,
-            });
+            candidates.push(PlacementCandidate { agents, ..view.idle_candidate(node, role) });
         }
 
         candidates

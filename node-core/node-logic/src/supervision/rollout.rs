@@ -316,9 +316,9 @@ impl DecisionInputs<'_> {
     }
 }
 
-/// Returns `true` if a trial with synchronous replication would now wait for a person. Writes are
-/// not confirmed during a trial, so it passes instead. The person can still roll the update back.
+/// Returns `true` if a trial with synchronous replication would now ask a person about a probe
+/// that the previous version did not pass either. Writes are not confirmed during a trial, so it
+/// passes instead. The person can still roll the update back.
 fn holds_writes_in_vain(wait: &AgentWait, spec: &AgentSpec) -> bool {
-    let asks = matches!(wait.plan, WaitPlan::AskAboutData | WaitPlan::AskAboutProbe);
-    spec.is_synchronous() && asks && wait.until.is_none()
+    spec.is_synchronous() && wait.plan == WaitPlan::AskAboutProbe && wait.until.is_none()
 }

@@ -273,10 +273,13 @@ impl DecisionInputs<'_> {
             return TrialWrites::Settled;
         };
         let lineage = Lineage::of(&hosted.spec.name, self.view);
-        let is_closed = hosted
-            .trial
-            .as_ref()
-            .is_some_and(|trial| trial.access == Some(ClientAccess::Closed));
+
+        // With synchronous replication, no client is told of a write before the trial has passed.
+        let is_closed = update.spec.is_synchronous()
+            || hosted
+                .trial
+                .as_ref()
+                .is_some_and(|trial| trial.access == Some(ClientAccess::Closed));
 
         // While snapshots fail, the last one says nothing about what clients have saved.
         if !is_closed && lineage.record(self.me).is_some_and(|record| record.failure.is_some()) {

@@ -26,7 +26,11 @@ impl Node {
 
             let is_failing = incident.severity == ProblemSeverity::Critical;
             if is_failing {
-                problems.retain(|it| it.key() != incident.key());
+                problems.retain(|it| {
+                    let is_damage =
+                        it.kind == ProblemKind::DataDamaged && it.subject == incident.subject;
+                    !is_damage && it.key() != incident.key()
+                });
             }
             if problems.iter().all(|it| it.key() != incident.key()) {
                 problems.push(incident);
