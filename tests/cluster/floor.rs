@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
 
-use covey_cluster::{Cluster, Node, api::ProblemKind, await_ok};
+use covey_cluster::{AgentViewExt as _, Cluster, Node, api::ProblemKind, await_ok};
 
 const PHOTOS: usize = 20;
 /// Quota in MiB, in which the photos fit once and a half.

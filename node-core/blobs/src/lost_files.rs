@@ -80,7 +80,7 @@ impl ContentStore {
     }
 
     /// Estimates [`lost_files`](Self::lost_files) for a folder that cannot be stored. A file counts
-    /// as lost if none with its size and time is left.
+    /// as lost if none with its size and time is left, and the one at its path begins differently.
     ///
     /// # Errors
     ///
@@ -92,22 +92,35 @@ impl ContentStore {
         since: Option<Wall>,
     ) -> Result<LostFiles, ContentError> {
         let _guard = self.guard();
-        let on_disk = Scan::list_all(self, source)?;
-        let states: BTreeSet<_> = on_disk
+        let scan = Scan::list_all(self, source)?;
+        let states: BTreeSet<_> = scan
+            .entries()
             .iter()
             .map(|file| (file.stat.size, Some(file.stat.modified)))
             .collect();
-        let paths: BTreeSet<_> = on_disk.iter().map(|file| &file.path).collect();
+        let on_disk: BTreeMap<_, _> = scan.entries().iter().map(|it| (&it.path, it)).collect();
 
-        let mut lost = Vec::new();
+        let mut changed = Vec::new();
         self.visit(before, &TreePath::default(), OnDamage::Fail, |old| {
             if counts(&old, since) && !states.contains(&(old.size(), old.attributes.modified)) {
-                lost.push(old);
+                changed.push(old);
             }
             Ok(())
         })?;
 
-        total_outside_databases(&lost, |mark, _| Ok(paths.contains(mark)))
+        let mut lost = Vec::new();
+        for old in &changed {
+            if let Some((content, file)) = old.content().zip(on_disk.get(&old.path)) {
+                let old_header = self.beginning(content, HEADER_LEN)?;
+                let new_header = scan.beginning(file, HEADER_LEN)?;
+                if new_header.starts_with(&old_header) || are_databases(&old_header, &new_header) {
+                    continue;
+                }
+            }
+            lost.push(old);
+        }
+
+        total_outside_databases(lost, |mark, _| Ok(on_disk.contains_key(mark)))
     }
 
     /// Returns `true` if `new` is the result of appending to `old`, or of editing it in place.
@@ -122,9 +135,7 @@ impl ContentStore {
 
         let length = Self::MAX_OBJECT_LEN;
         let (old_start, new_start) = (self.beginning(old, length)?, self.beginning(new, length)?);
-        let is_database =
-            old_start.starts_with(SQLITE_HEADER) && new_start.starts_with(SQLITE_HEADER);
-        if is_database || new_start.starts_with(&old_start) {
+        if are_databases(&old_start, &new_start) || new_start.starts_with(&old_start) {
             return Ok(true);
         }
 
@@ -170,6 +181,11 @@ fn counts(entry: &Entry, since: Option<Wall>) -> bool {
     let modified_ms = entry.attributes.modified.unwrap_or(0) / 1_000_000;
     let is_churn = since.is_some_and(|since| i128::from(modified_ms) > i128::from(since.0));
     entry.size() > 0 && entry.path.database().is_none() && !is_churn
+}
+
+/// Returns `true` if two files begin like SQLite databases, whose headers change with each write.
+fn are_databases(old_start: &[u8], new_start: &[u8]) -> bool {
+    old_start.starts_with(SQLITE_HEADER) && new_start.starts_with(SQLITE_HEADER)
 }
 
 /// Returns a hash of the contents of an entry, whatever its path.

@@ -1,6 +1,6 @@
 //! Files of a folder that cannot be stored for lack of room.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, io::Read as _};
 
 use covey_types::ContentId;
 
@@ -9,6 +9,7 @@ use crate::{
     ContentError, ContentStore, OutsideFiles, ScanSource,
     disk::{FolderHandle, StatKind},
     file_proxy::outside::{EntryChange, PlaceOperation, SavedState},
+    open_entry::{OpenEntry, Source},
     path::TreePath,
     tree::OnDamage,
     walk::DiskEntry,
@@ -19,10 +20,28 @@ impl Scan {
     pub(crate) fn list_all(
         store: &ContentStore,
         source: ScanSource<'_>,
-    ) -> Result<Vec<DiskEntry>, ContentError> {
+    ) -> Result<Self, ContentError> {
         let source = ScanSource { watch: None, fingerprint_file: None, ..source };
         let (agent, last) = (None, None);
-        Ok(Self::list_source(store, source, agent, last)?.disk_entries)
+        Self::list_source(store, source, agent, last)
+    }
+
+    /// Returns the listed entries.
+    pub(crate) fn entries(&self) -> &[DiskEntry] {
+        &self.disk_entries
+    }
+
+    /// Reads up to `length` first bytes of a listed file; none if it has vanished.
+    pub(crate) fn beginning(
+        &self,
+        file: &DiskEntry,
+        length: usize,
+    ) -> Result<Vec<u8>, ContentError> {
+        let mut bytes = Vec::new();
+        if let Some(OpenEntry { source: Source::File(handle), .. }) = self.open(file)? {
+            handle.take(length as u64).read_to_end(&mut bytes)?;
+        }
+        Ok(bytes)
     }
 }
 
@@ -51,7 +70,7 @@ impl ContentStore {
         let files = OutsideFiles::new(source.proxy)?;
         let folder = FolderHandle::open(source.folder)?;
         let mut count = 0;
-        for DiskEntry { path, stat, .. } in Scan::list_all(self, source)? {
+        for DiskEntry { path, stat, .. } in Scan::list_all(self, source)?.disk_entries {
             let (size, modified) = (stat.size, Some(stat.modified));
             if stat.kind != StatKind::File || unchanged.contains(&(size, modified, path.clone())) {
                 continue;

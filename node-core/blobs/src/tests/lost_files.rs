@@ -38,7 +38,7 @@ fn renamed_files_are_not_lost() {
 
 #[test]
 fn logs_and_tables_that_are_written_to_are_not_lost() {
-    let [lost, _] = lost_by(&[], |folder, index| {
+    let lost = lost_by(&[], |folder, index| {
         let mut content = bytes(index, size(index));
         if content.len() < 10_000 {
             content.extend(b"one more line");
@@ -48,7 +48,7 @@ fn logs_and_tables_that_are_written_to_are_not_lost() {
         write(folder, &format!("data/{index}"), content);
     });
 
-    assert_eq!(lost, 0);
+    assert_eq!(lost, [0; 2]);
 }
 
 #[test]

@@ -312,6 +312,7 @@ mod tests {
                 silent: Vec::new(),
                 wait: Some(DataWaitView { primary: NodeId([1; 32]), offer: None, needs_primary }),
                 risk: None,
+                snapshots_fail: false,
             };
 
             let text = remarks(&data, &NodeNameTable::default()).concat();

@@ -646,15 +646,19 @@ impl Catalog {
         }
     }
 
-    /// Returns the oldest snapshot that may be deleted to make room. Tips, the snapshot of the
+    /// Returns the next snapshot to delete for room, as a rule the oldest. Tips, the snapshot of the
     /// folder, snapshots from before recent updates and the [floor](Self::floor) are never returned.
     #[must_use]
     pub fn expendable(&self, now: Wall) -> Option<&DataSnapshot> {
         let mut required_ids = self.required_snapshot_ids();
         required_ids.extend(self.floor(now).into_iter().map(DataSnapshot::id));
+
+        // If the oldest always went first, none would ever become yesterday's.
+        let heir = self.heir_of_yesterday().map(DataSnapshot::id);
         self.snapshots
             .iter()
-            .find(|snapshot| !required_ids.contains(&snapshot.id()))
+            .filter(|snapshot| !required_ids.contains(&snapshot.id()))
+            .min_by_key(|snapshot| Some(snapshot.id()) == heir)
     }
 
     /// Makes `me` the primary after `start.predecessor`, and returns the new primary record.

@@ -19,7 +19,7 @@
 //! - `plug_outage`: time from the power loss until all apps answer that `covey node what-if` has
 //!   promised to continue.
 //! - `plug_wait`: `plug_outage` less the median of `compose_start`, which leaves Covey's share.
-//! - `mariadb_loss`: time from the last confirmed upload that MariaDB still has on the standby until
+//! - `mariadb_loss`: time from the last confirmed upload that `MariaDB` still has on the standby until
 //!   the last confirmed one, in the worst run.
 
 mod home;

@@ -135,7 +135,7 @@ impl DataFolders {
             && catalog.folder.as_ref().is_some_and(|state| state.is_open());
         if self.has_grants(name) && folder_set == Some(base.set) {
             if discards_unsaved {
-                self.delete_unsaved(name, replacement)?;
+                return self.replace_unsaved(name, &mut folder, base, replacement);
             }
             return self.replace_in_place(name, &mut folder, base.clone(), replacement);
         }
@@ -178,9 +178,14 @@ impl DataFolders {
         self.update(name, |catalog| catalog.folder = None).map(drop)
     }
 
-    /// Deletes the files of a folder with places that are in no snapshot. A write to places begins
-    /// with a snapshot, and that of the remaining files needs hardly any room.
-    fn delete_unsaved(&self, name: &Name, replacement: &Replacement) -> io::Result<()> {
+    /// Writes a replacement to a folder with places, and gives up changes that are in no snapshot.
+    fn replace_unsaved(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        base: &DataStart,
+        replacement: &Replacement,
+    ) -> io::Result<()> {
         self.repair_places(name)?;
         self.check_writable(name, replacement)?;
 
@@ -189,7 +194,28 @@ impl DataFolders {
         if self.content.room().map_err(io::Error::other)? < MIN_ROOM {
             return Err(io::Error::other("there is no room even for a list of its files"));
         }
+        let capture = self.capture_result(name, base, replacement)?;
 
+        let written = self
+            .delete_unsaved(name)
+            .and_then(|()| self.replace_in_place(name, folder, base.clone(), replacement));
+        let Err(error) = written else { return Ok(()) };
+
+        // The folder now lacks whole files, so nothing may start on it. With the result as the
+        // newest snapshot, each start has to write that first.
+        self.update(name, |catalog| {
+            let mut base = base.clone();
+            if catalog.has_folder_for(&base) {
+                base.snapshot = catalog.folder_snapshot().cloned();
+            }
+            catalog.replace(self.node, &base, replacement, &capture);
+        })?;
+        Err(io::Error::other(format!("{error}. {name} starts once its files can be written")))
+    }
+
+    /// Deletes the files of a folder with places that are in no snapshot. A write to places begins
+    /// with a snapshot, and that of the remaining files needs hardly any room.
+    fn delete_unsaved(&self, name: &Name) -> io::Result<()> {
         let catalog = self.catalog(name);
         let saved = catalog
             .folder_snapshot()

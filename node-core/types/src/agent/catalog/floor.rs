@@ -210,6 +210,16 @@ impl Catalog {
             })
     }
 
+    /// Returns the snapshot that is to become yesterday's in a store that has room for few.
+    pub(super) fn heir_of_yesterday(&self) -> Option<&DataSnapshot> {
+        let set = self.snapshots.last()?.version.set;
+        let yesterday = self.yesterday();
+        self.snapshots.iter().find(|snapshot| {
+            snapshot.version.set == set
+                && yesterday.is_none_or(|it| snapshot.taken.since(it.taken) >= DAY / 2)
+        })
+    }
+
     fn yesterday(&self) -> Option<&DataSnapshot> {
         let latest = self.snapshots.last()?;
         self.snapshots.iter().rfind(|snapshot| {

@@ -60,6 +60,22 @@ fn snapshot_of_yesterday_is_not_expendable() {
 }
 
 #[test]
+fn store_for_five_snapshots_keeps_a_recent_one_of_yesterday() {
+    let mut library = Library::new();
+
+    for hour in 0..100 {
+        library.lose(0, hour * HOUR);
+        let (catalog, now) = (&mut library.disk.catalog, Wall(hour * HOUR));
+        while catalog.snapshots.len() > 5 {
+            catalog.forget(&[catalog.expendable(now).unwrap().id()]);
+        }
+
+        let age = hour - catalog.snapshots[0].taken.0 / HOUR;
+        assert!((hour.min(24)..=48).contains(&age), "{age} hours at {hour}");
+    }
+}
+
+#[test]
 fn new_standby_fetches_the_floor_once() {
     let mut library = Library::new();
     for (hour, lost) in [(0, 0), (10, 0), (29, PHOTOS), (30, 0)] {

@@ -103,6 +103,15 @@ impl Computer {
     }
 
     pub(super) fn try_restore(&self, content: ContentId) -> Result<(), String> {
+        let discards_unsaved = false;
+        self.try_replace(content, discards_unsaved)
+    }
+
+    pub(super) fn try_replace(
+        &self,
+        content: ContentId,
+        discards_unsaved: bool,
+    ) -> Result<(), String> {
         let catalog = self.folders.catalog(&name());
         let side = catalog.tips().find(|tip| tip.files.content == content);
         let replacement = Replacement {
@@ -113,7 +122,7 @@ impl Computer {
             cause: SnapshotCause::Restored,
             resolves: side.map(|side| side.version.clone()),
             fork: None,
-            discards_unsaved: false,
+            discards_unsaved,
         };
 
         self.folders

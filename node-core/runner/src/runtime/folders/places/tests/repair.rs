@@ -90,6 +90,34 @@ fn restore_that_fails_after_its_checks_is_final() {
 }
 
 #[test]
+fn nothing_starts_on_what_a_failed_restore_has_left_of_unsaved_files() {
+    let mut home = Computer::new().adopted();
+    let (first, before) = (head_tree(&home), home.listing());
+    let project = home.project(MOUNTS);
+    home.folders.open(&name(), &home.head(), &[], Some(&project)).unwrap();
+    fs::write(home.path("db/same"), "encrypted").unwrap();
+    home.reboot();
+    home.folders.container_check = |paths| {
+        if paths.iter().any(|path| path.join("same").exists()) {
+            Ok(())
+        } else {
+            Err(io::Error::other("a container has started"))
+        }
+    };
+
+    let discards_unsaved = true;
+    assert!(
+        home.try_replace(first, discards_unsaved)
+            .unwrap_err()
+            .contains("has started")
+    );
+
+    home.reboot();
+    home.run(&home.head(), MOUNTS).unwrap();
+    assert_eq!(home.listing(), before);
+}
+
+#[test]
 fn restore_recreates_deleted_places_and_records_no_empty_one() {
     for step in (0..).step_by(7) {
         let mut home = Computer::new().adopted();
