@@ -183,12 +183,15 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// I/O errors; the location is unchanged.
+    /// `target` is the present location, and I/O errors. The location is unchanged.
     pub fn start_empty(
         &self,
         target: &StoreLocation,
         commit: impl FnOnce() -> io::Result<()>,
     ) -> io::Result<()> {
+        if target.folder == self.folder() {
+            return Err(io::Error::other("the snapshots are on that disk already"));
+        }
         target.clear(|| Ok(()))?;
         disk::sync_paths(&target.folder, &[])?;
 
@@ -354,6 +357,19 @@ mod tests {
         assert!(!store.lacks_owner("first") && !disk.exists());
         fs::rename(&away, &disk).unwrap();
         assert!(store.verify(id).unwrap().is_empty());
+    }
+
+    #[test]
+    fn empty_start_never_erases_the_present_store() {
+        let root = tempfile::tempdir().unwrap();
+        let (store, target) = store_and_target(root.path());
+        store.set_location(target.clone());
+        let id = store.put_bytes("first", b"before").unwrap();
+        store.keep("first", &[id]).unwrap();
+
+        assert!(store.start_empty(&target, || Ok(())).is_err());
+
+        assert!(!store.lacks_owner("first") && store.verify(id).unwrap().is_empty());
     }
 
     fn store_and_target(root: &Path) -> (ContentStore, StoreLocation) {

@@ -182,7 +182,11 @@ impl ContentStore {
             Ok(Some(bytes)) => return Ok(Some(bytes)),
             Ok(None) => {
                 tracing::warn!(object = %id, "object of the content store is damaged, and deleted");
-                self.delete(&mut index, id)?;
+                // A read-only disk keeps the file, which must not block a move off that disk.
+                if let Err(error) = self.delete(&mut index, id) {
+                    tracing::warn!(object = %id, %error, "cannot delete a damaged object");
+                    index.remove(id);
+                }
             }
             // We do not delete the file, because it may become readable again: a loose cable causes
             // the same error as a bad sector.

@@ -3,7 +3,7 @@
 use std::{io, path::PathBuf, sync::Arc, time::Duration};
 
 use covey_os::timer;
-use covey_types::agent::DataOutcome;
+use covey_types::{Name, agent::DataOutcome};
 use tokio::sync::oneshot;
 
 use super::Host;
@@ -30,6 +30,21 @@ impl Host {
     /// Returns the mount point and the free bytes of a disk that has more room for snapshots.
     pub async fn roomier_disk(&self) -> Option<(PathBuf, u64)> {
         self.inner.on_disk(|folders| Ok(folders.roomier_disk())).await.ok()?
+    }
+
+    /// Checks that snapshots in `folder` would lie in none of the `shared` paths of agents.
+    ///
+    /// # Errors
+    ///
+    /// An agent has access to the folder, or the folder is missing. The text is for people.
+    pub async fn check_unshared(
+        &self,
+        folder: PathBuf,
+        shared: Vec<(Name, PathBuf)>,
+    ) -> io::Result<()> {
+        self.inner
+            .on_disk(move |folders| folders.check_unshared(&folder, &shared))
+            .await
     }
 
     /// Chooses `folder` for the snapshots, or else the node's own folder, and returns before they

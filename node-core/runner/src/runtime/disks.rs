@@ -224,9 +224,11 @@ impl WatchedDisk {
             );
         };
 
-        // A mount that has always been read-only is meant to be so.
+        // A mount that has always been read-only is meant to be so, unless it holds the snapshots.
+        // After errors the kernel protects only the file system, which outlasts a restart of the node.
         self.mount.is_read_only &= mount.is_read_only;
-        self.mount.is_device_read_only &= mount.is_device_read_only;
+        self.mount.is_device_read_only &=
+            mount.is_device_read_only && mount.is_read_only && !usage.has_snapshots;
         if (mount.is_read_only && !self.mount.is_read_only)
             || (mount.is_device_read_only && !self.mount.is_device_read_only)
         {
@@ -245,7 +247,7 @@ impl WatchedDisk {
 
         // The node may lack the right to enter the folders of a stack.
         let folder = usage.folders.iter().find(|folder| folder.is_dir()).unwrap_or(&point);
-        let result = if mount.is_read_only || mount.is_device_read_only {
+        let result = if mount.is_read_only {
             disk_test::sync(folder)
         } else {
             disk_test::write_and_read(folder)

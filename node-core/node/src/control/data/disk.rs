@@ -1,9 +1,12 @@
 //! Commands about the disk on which this computer keeps its snapshots.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use covey_os::volume;
-use covey_types::Name;
+use covey_types::{
+    Name,
+    agent::{AgentSpec, Confinement, Runtime},
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -70,7 +73,13 @@ pub(in crate::control) async fn disk(
     _request: GetSnapshotDisk,
 ) -> ApiResult<SnapshotDiskView> {
     let parts = &control.node.parts;
-    let roomier = parts.host.roomier_disk().await;
+    let mut roomier = parts.host.roomier_disk().await;
+    if let Some((folder, _)) = roomier.clone() {
+        let shared = shared_paths(control).await?;
+        if parts.host.check_unshared(folder, shared).await.is_err() {
+            roomier = None;
+        }
+    }
     let room = parts
         .content
         .run(|store| Ok(volume::usable_room(&store.folder())))
@@ -105,6 +114,11 @@ pub(in crate::control) async fn set_disk(
 ) -> ApiResult<()> {
     let folder = request.folder.as_deref().map(local_folder).transpose()?;
     let is_lost = request.lost.unwrap_or(false);
+    if let Some(folder) = &folder {
+        let shared = shared_paths(control).await?;
+        let result = control.node.parts.host.check_unshared(folder.clone(), shared).await;
+        result.map_err(|error| unusable_folder(folder, error))?;
+    }
 
     let result = control
         .node
@@ -114,4 +128,43 @@ pub(in crate::control) async fn set_disk(
         .await;
     let folder = folder.as_deref().unwrap_or(control.node.data_dir());
     Ok(result.map_err(|error| unusable_folder(folder, error))?)
+}
+
+/// Returns the paths of this computer to which its agents have access, each with its agent.
+async fn shared_paths(control: &Control) -> ApiResult<Vec<(Name, PathBuf)>> {
+    let me = control.node.parts.host.node();
+    let shared = control.node.read(move |node| {
+        let mut shared = Vec::new();
+        for spec in node.specs() {
+            let paths = paths_of(spec);
+            if paths.is_empty() {
+                continue;
+            }
+
+            // An agent with neither a home nor a computer may start here.
+            let home = spec.compose_project().and_then(|project| project.home);
+            let computer = node.agent(&spec.name).and_then(|agent| agent.node);
+            if home == Some(me) || computer.or(home).is_none_or(|id| id == me) {
+                shared.extend(paths.into_iter().map(|path| (spec.name.clone(), path)));
+            }
+        }
+        shared
+    });
+    Ok(shared.await?)
+}
+
+/// Returns the writable bind mounts of a stack, or the stated paths of a program.
+fn paths_of(spec: &AgentSpec) -> Vec<PathBuf> {
+    match &spec.runtime {
+        Runtime::Program(program) => {
+            let allowed = program.confinement.iter().flat_map(Confinement::paths);
+            allowed.chain(&program.folder).map(PathBuf::from).collect()
+        }
+        Runtime::Project(project) => project
+            .service_mounts()
+            .filter(|mount| !mount.is_read_only && mount.source.starts_with('/'))
+            .map(|mount| PathBuf::from(mount.source))
+            .collect(),
+        Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
+    }
 }

@@ -41,8 +41,9 @@ fn snapshot_disk_problem(me: NodeId, disk: &SnapshotDisk) -> Option<ProblemView>
     let problem = if let Some(folder) = disk.missing.first() {
         let text = format!("{MISSING}: {} has snapshots or data", folder.display());
         ProblemView::new(ProblemKind::DiskFailing, Subject::Node(me), text).detail(
-            "Mount the disk, and Covey continues by itself. If the disk is lost, say so in the \
-             Settings of this computer.",
+            "Apps with snapshots may not start here without it, even if their files are on \
+             another disk. Mount the disk, and Covey continues by itself. If the disk is lost, say \
+             so in the Settings of this computer.",
         )
     } else {
         let (target, cause) = disk.target.as_ref().zip(disk.failure.as_ref())?;

@@ -31,6 +31,8 @@ use super::{DISCARDED, DataFolders, FILES, SENT, STAGED, crash_point, directory_
 const RECORD: &str = "disks.json";
 /// Name of the folder on a disk that has a directory for each of its agents.
 const AGENTS: &str = "data";
+/// Folders of an agent that are deleted when it changes its disk.
+const CACHES: [&str; 3] = [STAGED, DISCARDED, SENT];
 
 /// Place of the snapshots of this computer, as last observed.
 #[derive(Clone, Debug)]
@@ -251,8 +253,13 @@ impl DataFolders {
         }
 
         let former_parent = self.files_parent(name);
-        for cache in [STAGED, DISCARDED, SENT] {
-            self.remove(&former_parent.join(cache))?;
+        let root = disk.map_or_else(|| self.root.clone(), |disk| disk.join(AGENTS));
+        for cache in CACHES {
+            // A read-only disk must not hold the agent, so a return to it may find stale caches.
+            self.remove(&root.join(directory_name(name)).join(cache))?;
+            if let Err(error) = self.remove(&former_parent.join(cache)) {
+                tracing::warn!(agent = %name, %error, "cannot delete a cache on the former disk");
+            }
         }
 
         self.disks.update(|record| {

@@ -42,6 +42,10 @@ impl DataFolders {
         };
         if absence.is_some() {
             let _moving = self.disks.moving.lock();
+            // The target is erased, and may have become the store since the check above.
+            if self.content.check_disk().is_ok() {
+                return Err(io::Error::other("the disk for snapshots is no longer missing"));
+            }
             self.content
                 .start_empty(&self.disks.location(target.as_deref()), || {
                     self.disks.update(|record| {
@@ -62,6 +66,36 @@ impl DataFolders {
 
         *self.disks.observation.lock() = Observation::default();
         if is_lost { self.forget_lost_disks() } else { Ok(()) }
+    }
+
+    /// Checks that `folder` lies in none of the `shared` paths, each of which an agent can access.
+    /// A folder that has a disk already passes, so that a disk is found again at any path.
+    pub(crate) fn check_unshared(
+        &self,
+        folder: &Path,
+        shared: &[(Name, PathBuf)],
+    ) -> io::Result<()> {
+        let folder = real_folder(folder)?;
+        let is_here =
+            |disk: &PathBuf| disk.file_name().is_some_and(|it| is_mounted(&folder.join(it)));
+        if self.disks.folders().iter().any(is_here) {
+            return Ok(());
+        }
+
+        for (name, path) in shared {
+            // A mount of the whole computer would rule out every folder.
+            if let Ok(path) = real_folder(path)
+                && path.parent().is_some()
+                && folder.starts_with(&path)
+            {
+                return Err(io::Error::other(format!(
+                    "{name} has access to {}, and could reach the data of all other agents. \
+                     Choose a folder beside that one, or give {name} a narrower folder",
+                    path.display()
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the mount point and the free bytes of the suitable disk with the most room, if it

@@ -12,8 +12,8 @@ use covey_blobs::StoreLocation;
 use covey_os::volume;
 use covey_types::Name;
 
-use super::{AGENTS, DiskRecord, is_mounted};
-use crate::runtime::folders::{DataFolders, STAGED, crash_point};
+use super::{AGENTS, CACHES, DiskRecord, is_mounted};
+use crate::runtime::folders::{DataFolders, STAGED, crash_point, directory_name};
 
 impl DataFolders {
     /// Does all work that the latest choice needs. An error of `proceed` interrupts it.
@@ -99,9 +99,11 @@ impl DataFolders {
             proceed()
         };
 
+        // A former disk may be read-only, which must not keep the agents on it.
+        let mut clearing = Ok(());
         for disk in known.iter().map(|disk| Some(disk.as_path())).chain([None]) {
             if disk != store.as_deref() && disk != chosen.as_deref() {
-                self.disks.location(disk).clear(step)?;
+                clearing = clearing.and(self.disks.location(disk).clear(step));
             }
         }
 
@@ -115,7 +117,7 @@ impl DataFolders {
         for disk in &known {
             self.remove_disk_if_unused(disk)?;
         }
-        Ok(())
+        clearing
     }
 
     /// Moves an agent without a data folder to `disk`, and stages its files again there.
@@ -154,6 +156,14 @@ impl DataFolders {
             return Ok(());
         }
 
+        // So do the caches that `settle` could not delete.
+        let root = disk.join(AGENTS);
+        for name in self.agent_names() {
+            for cache in CACHES {
+                self.remove(&root.join(directory_name(&name)).join(cache))?;
+            }
+        }
+
         self.disks.update(|record| {
             if record.uses(disk) {
                 return Err(io::Error::other("the disk is in use again"));
@@ -162,7 +172,6 @@ impl DataFolders {
             Ok(())
         })?;
 
-        let root = disk.join(AGENTS);
         if let Some(proxy) = &self.proxy {
             proxy.stop(&root);
         }

@@ -75,6 +75,42 @@ fn folder_within_data_or_within_covey_is_refused() {
     assert!(home.grant("disk").unwrap_err().contains("Covey's own folder"));
 }
 
+#[test]
+fn folder_within_a_path_of_an_agent_is_refused() {
+    let home = Computer::new();
+    home.shell("mkdir -p user/files/inner user/beside");
+    let shared = [(name(), "/".into()), (name(), home.path("files"))];
+    let check = |path| home.folders.check_unshared(&home.path(path), &shared);
+
+    assert!(
+        check("files/inner")
+            .unwrap_err()
+            .to_string()
+            .contains("wiki has access")
+    );
+    check("beside").unwrap();
+}
+
+#[test]
+fn agent_with_a_journal_starts_once_the_missing_disk_is_declared_lost() {
+    let mut home = Computer::new();
+    home.shell("mkdir user/disk");
+    move_to(&home, Some("disk"));
+    run(&home.folders, &DataStart::empty(DataSetId(1)), "first");
+    home.folders.open(&name(), &home.head(), &[], None).unwrap();
+    fs::write(home.folders.path(&name()).join("later"), "later".repeat(2_000)).unwrap();
+    let files = home.folders.scan(&name()).unwrap();
+    let context = SnapshotContext::without_instance(SnapshotCause::Running);
+    home.folders.record_commit(&name(), files, context).unwrap();
+    home.shell("rm -r user/disk");
+    home.reboot();
+
+    home.folders.choose_disk(None, true).unwrap();
+
+    home.recover();
+    assert_intact(&home, &["first", "later"]);
+}
+
 /// Moves the snapshots to a disk and back, and interrupts that at each step.
 fn interrupt_moves(computer: impl Fn() -> Computer) {
     for step in 0.. {
