@@ -73,6 +73,23 @@ fn agent_without_a_recent_copy_stays_until_a_person_decides() {
 }
 
 #[test]
+fn way_out_is_refused_if_no_other_computer_may_run_the_agent() {
+    let mut service = Service::start(0, false);
+    service.write_for(20);
+    let primary = machine_of(&service.world, &service.name);
+    for other in (0..service.world.machines().len()).filter(|it| *it != primary) {
+        service.execute(primary, Command::Cordon { node: service.world.id(other), on: true });
+    }
+
+    service.world.fail_disk(primary, DiskFailure::Errors);
+    service.write_for(90);
+
+    let order = Command::AcceptDataLoss { name: service.name.clone() };
+    assert!(matches!(service.world.ask(primary, order), Some(Err(_))));
+    assert_eq!(machine_of(&service.world, &service.name), primary);
+}
+
+#[test]
 fn group_returns_only_after_the_disk_is_confirmed() {
     for failure in FAILURES {
         let mut home = Household::movable(0);

@@ -11,8 +11,8 @@ export type Accept = { node: string,
 role?: Role, };
 
 /**
- * Starts an agent that is waiting for unreachable data. It uses the best reachable snapshot,
- * and so lacks any later changes.
+ * Starts an agent that is waiting for unreachable data, or takes it off a computer whose disk or
+ * snapshots fail. It uses the best snapshot elsewhere, and so lacks any later changes.
  */
 export type AcceptDataLoss = { 
 /**
@@ -1610,7 +1610,11 @@ bytes: number,
 /**
  * Bytes written to the target so far.
  */
-uploaded_bytes: number, };
+uploaded_bytes: number, 
+/**
+ * Lock of another program that holds up the step, as a phrase with the longest wait.
+ */
+awaited_lock: string | null, };
 
 /**
  * Backup or check that has ended.
@@ -2811,7 +2815,11 @@ wait: DataWaitView | null,
 /**
  * Danger to the data, as a sentence.
  */
-risk: string | null, };
+risk: string | null, 
+/**
+ * `true` while the current files cannot be saved, so that a restore has to discard changes.
+ */
+snapshots_fail?: boolean, };
 
 /**
  * Changes that an agent lacks because it continued without the computer that had its data.
@@ -3039,7 +3047,8 @@ from: number,
 to: number, };
 
 /**
- * Deletes a conflicting snapshot, or the data of a removed agent.
+ * Deletes a conflicting snapshot, the data of a removed agent, or a snapshot that Covey keeps even
+ * without room. The last kind takes all earlier snapshots along.
  */
 export type DiscardData = { name: string, 
 /**
@@ -4433,6 +4442,11 @@ export type GetSession = { session: number, };
 export type GetSessionSubject = { session: number, };
 
 /**
+ * Returns the place of this computer's snapshots.
+ */
+export type GetSnapshotDisk = Record<symbol, never>;
+
+/**
  * Reads the progress of the adoptions and releases on this computer.
  */
 export type GetStackProgress = Record<symbol, never>;
@@ -5622,8 +5636,8 @@ folder: string,
  */
 at: number, 
 /**
- * Time of their deletion. `None` for files that a data folder excludes from its snapshots,
- * which are not deleted automatically.
+ * Time of their deletion. `None` for held files, and for files that a data folder excludes
+ * from its snapshots, which are not deleted automatically.
  */
 expires: number | null, 
 /**
@@ -5637,7 +5651,11 @@ files: number,
 /**
  * Names of some of the files.
  */
-names: Array<string>, };
+names: Array<string>, 
+/**
+ * `true` for files of replaced containers, until a person has dismissed their problem.
+ */
+is_held: boolean, };
 
 /**
  * Quality of the connection to a member, as measured by this node.
@@ -7256,6 +7274,10 @@ disk_mib?: number,
  */
 disk_used_mib?: number, 
 /**
+ * Free space of the disk that was chosen for snapshots, in MiB; `None` without such a disk.
+ */
+snapshot_free_mib?: number, 
+/**
  * Received plus sent bytes per second; `None` if not measured.
  */
 network_bytes_per_s?: number, gpus?: Array<GpuView>, 
@@ -8219,7 +8241,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "cut_off" | "node_down" | "disk_full" | "disk_failing" | "data_damaged" | "no_quorum" | "engine_silent" | "clock_ahead" | "unknown_network" | "internal_error" | "agent_unhealthy" | "agent_unplaced" | "no_failover" | "update_failed" | "update_pending" | "operation_failed" | "schedule_failed" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "data_unconfirmed" | "no_snapshots" | "originals_differ" | "foreign_container" | "backup_failed" | "address_down" | "unreachable" | "port_blocked" | "https_failing" | "secret_exposed" | "admin_claimed" | "reservation_contested" | "notifications_failing" | "threshold";
+export type ProblemKind = "duplicate_identity" | "cut_off" | "node_down" | "disk_full" | "disk_failing" | "data_damaged" | "no_quorum" | "engine_silent" | "clock_ahead" | "unknown_network" | "internal_error" | "agent_unhealthy" | "agent_unplaced" | "no_failover" | "update_failed" | "update_pending" | "operation_failed" | "schedule_failed" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "data_unconfirmed" | "no_snapshots" | "originals_differ" | "foreign_container" | "backup_failed" | "address_down" | "unreachable" | "port_blocked" | "https_failing" | "secret_exposed" | "admin_claimed" | "reservation_contested" | "notifications_failing" | "threshold" | "files_replaced" | "files_left_behind";
 
 /**
  * Severity of a problem, the most severe first.
@@ -9256,7 +9278,7 @@ export type RemedyAction = { "command": "open", "arguments": { place: string, } 
 /**
  * `true` moves all stacks of its home computer.
  */
-group?: boolean, } } | { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } };
+group?: boolean, } } | { "command": "agent.decide", "arguments": { name: string, decision: UpdateDecision, } } | { "command": "data.restore", "arguments": { name: string, snapshot: string, discard_unsaved: boolean, } } | { "command": "node.cordon", "arguments": { node: string, on: boolean, } };
 
 /**
  * Error with which an agent answered a call, as in JSON-RPC 2.0.
@@ -9676,7 +9698,11 @@ snapshot: string,
 /**
  * File or folder to restore, while all other files stay as they are; default: everything.
  */
-path?: string, };
+path?: string, 
+/**
+ * `true` restores even while snapshots fail. The changes that no snapshot has are then lost.
+ */
+discard_unsaved?: boolean, };
 
 /**
  * Result of confirming or discarding a restore.
@@ -9940,6 +9966,15 @@ expected?: number,
  * Queues the change at this node for up to ten minutes if there is no quorum; default `false`.
  */
 queue?: boolean, };
+
+/**
+ * Disk that could take the snapshots.
+ */
+export type RoomierDisk = { 
+/**
+ * Mount point.
+ */
+folder: string, free_bytes: number, };
 
 /**
  * Diagnoses discovery and connection problems; takes some seconds.
@@ -10774,6 +10809,19 @@ internet?: boolean | null,
 port?: number | null, };
 
 /**
+ * Chooses the place of this computer's snapshots. They move there in the background.
+ */
+export type SetSnapshotDisk = { 
+/**
+ * Existing folder, in which Covey creates one of its own; default: Covey's data folder.
+ */
+folder?: string, 
+/**
+ * `true` gives up the snapshots and data folders that are on a missing disk.
+ */
+lost?: boolean, };
+
+/**
  * Tests a target, creates a repository there or continues an existing one, and starts the first
  * backup.
  */
@@ -11079,6 +11127,35 @@ export type SlowdownView = { interval_s: number,
 max_loss_s: number, };
 
 /**
+ * Place of a computer's snapshots.
+ */
+export type SnapshotDiskView = { 
+/**
+ * Folder that has the snapshots.
+ */
+folder: string, 
+/**
+ * `true` if that is Covey's data folder.
+ */
+is_default: boolean, 
+/**
+ * Free space of its disk in bytes; `None` if unknown.
+ */
+free_bytes: number | null, 
+/**
+ * Folders with snapshots or data whose disks are not mounted.
+ */
+missing: Array<string>, moving: SnapshotMoveView | null, 
+/**
+ * Another disk with more free space.
+ */
+roomier: RoomierDisk | null, 
+/**
+ * Agents whose files are still on a disk that was chosen earlier, each with its folder.
+ */
+stragglers: Array<[string, string]>, };
+
+/**
  * Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
  * is unconfirmed.
  */
@@ -11091,6 +11168,23 @@ latest: string | null, } | { "kind": "part_of_database", path: string,
  * Folder of the database; empty for the data folder itself.
  */
 folder: string, } | { "kind": "no_data_folder", name: string, } | { "kind": "not_discardable", id: string, } | { "kind": "no_edits", name: string, } | { "kind": "edits_clash", name: string, reason: string, } | { "kind": "not_waiting", name: string, } | { "kind": "in_progress", name: string, } | { "kind": "not_replaced", name: string, reason: string, } | { "kind": "unconfirmed", name: string, reason: string, } | { "kind": "folder", folder: string, reason: string, };
+
+/**
+ * Move of the snapshots to another disk.
+ */
+export type SnapshotMoveView = { 
+/**
+ * Folder to which they move.
+ */
+folder: string, 
+/**
+ * Copied share in percent.
+ */
+percent: number, 
+/**
+ * Cause of the failure of the last attempt. Covey tries again.
+ */
+failure: string | null, };
 
 /**
  * Snapshot from which a waiting agent can start.
@@ -11853,7 +11947,7 @@ size: number,
  */
 is_removed: boolean, 
 /**
- * Sentence that says why this backup is older than the run, partial or missing.
+ * Sentence that says why this backup is damaged, older than the run, partial or missing.
  */
 warning: string | null, };
 
@@ -11868,7 +11962,11 @@ writer: string, time: number,
 /**
  * `false` if the run was interrupted, or could not save everything.
  */
-is_complete: boolean, };
+is_complete: boolean, 
+/**
+ * `true` if a check by this cluster has found that some of its files cannot be restored.
+ */
+is_damaged: boolean, };
 
 /**
  * Selection strategy. The Raft log encodes a strategy by its position in this list, so a
@@ -12978,6 +13076,8 @@ export type Commands = {
   "data.accept_loss": { args: AcceptDataLoss; reply: DataWaitView };
   "data.start": { args: StartWithData; reply: null };
   "data.mounts": { args: ListMounts; reply: Array<MountView> };
+  "data.disk": { args: GetSnapshotDisk; reply: SnapshotDiskView };
+  "data.set_disk": { args: SetSnapshotDisk; reply: null };
   "leftover.list": { args: ListLeftovers; reply: Array<LeftoverView> };
   "leftover.get": { args: DownloadLeftover; reply: null };
   "leftover.remove": { args: RemoveLeftover; reply: null };
@@ -13314,6 +13414,8 @@ export const COMMANDS = [
   {"description":"Start a waiting agent from the best reachable snapshot, without later changes.","keywords":["lost","waiting","takeover"],"name":"data.accept_loss","role":"operator","tier":"t1","title":"Start an agent without its newest data"},
   {"description":"Start a new agent whose data is a copy of a folder.","keywords":["data","folder","migrate"],"name":"data.start","role":"operator","tier":"t0","title":"Begin with existing files"},
   {"description":"Show which folders and volumes have history, a second computer and a backup.","keywords":["bind","volume","protection"],"name":"data.mounts","role":"operator","tier":"read","title":"Show a stack's mounts"},
+  {"description":"Show where this computer keeps its snapshots, and how much space is free there.","keywords":["space","storage","folder"],"name":"data.disk","role":"operator","tier":"read","title":"Show the disk for snapshots"},
+  {"description":"Move the snapshots of this computer to another disk, or give up a disk that is lost.","keywords":["space","storage","full","folder"],"name":"data.set_disk","role":"operator","tier":"t1","title":"Choose the disk for snapshots"},
   {"description":"List the files that agents and jobs wrote, and that no snapshot has.","keywords":["lost","excluded","results"],"name":"leftover.list","role":"operator","tier":"read","title":"List leftover files"},
   {"description":"Write the files that an agent or a job left to a folder of this computer.","keywords":["recover","lost","results"],"name":"leftover.get","role":"operator","tier":"t0","title":"Download leftover files"},
   {"description":"Delete the files that an agent or a job left.","keywords":["space","excluded"],"name":"leftover.remove","role":"operator","tier":"t1","title":"Delete leftover files"},
@@ -13582,4 +13684,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: 6de8edf806f0e2be
+// Checksum of this file and its sources: 68372254e3f55ddb
