@@ -43,7 +43,7 @@ fn copy_of_a_stopped_agent_on_an_absent_computer_does_not_count() {
     world.power_off(1 - primary);
     world.run_for(SOON * 2);
 
-    assert!(summary(&world, primary).ends_with("isn't reachable."), "{}", summary(&world, primary));
+    assert!(summary(&world, primary).ends_with("isn't available."), "{}", summary(&world, primary));
 }
 
 #[test]

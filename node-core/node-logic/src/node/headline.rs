@@ -111,7 +111,7 @@ fn missing_copy_sentences(folders: &[(&str, Protection)], computer_count: usize)
         (Protection::Awaited, "The newest data", "may be on a computer that isn't reachable"),
         (Protection::OneComputer, "The newest data", "is on one computer only"),
         (Protection::NoSnapshot, "The data", "has no snapshot yet"),
-        (Protection::CopyAbsent, "The second copy", "is on a computer that isn't reachable"),
+        (Protection::CopyAbsent, "The second copy", "is on a computer that isn't available"),
         (Protection::Lagging, "The latest changes", "may not be copied yet"),
     ] {
         let mut names = Vec::new();

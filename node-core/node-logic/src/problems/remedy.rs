@@ -401,7 +401,7 @@ impl Remedy {
             RemedyAction::RestoreData { name: agent.clone(), snapshot: id, discard_unsaved };
         let warning =
             Some(format!("{agent} restarts with all its files as they were then. {consequence}"));
-        let remedy = Self::button("Restore to before", &line, action);
+        let remedy = Self::button("Restore the files", &line, action);
         Self { warning, snapshot_taken: Some(snapshot.taken), ..remedy }
     }
 

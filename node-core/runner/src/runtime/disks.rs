@@ -253,7 +253,12 @@ impl WatchedDisk {
             disk_test::write_and_read(folder)
         };
         self.read_count = disk_test::read_count(&mount.device);
-        self.count(result.map_err(|error| format!("it answers with errors ({error})")), now);
+        if let Err(error) = &result
+            && self.failure.is_none()
+        {
+            tracing::warn!(folder = %folder.display(), %error, "disk test failed");
+        }
+        self.count(result.map_err(|_| "it answers with errors".to_owned()), now);
     }
 
     /// Counts the result of a test.

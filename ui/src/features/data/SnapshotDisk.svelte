@@ -105,6 +105,7 @@
     display: flex;
     flex-wrap: wrap;
     gap: var(--space-2);
+    margin-top: var(--space-2);
   }
 
   code {
