@@ -31,7 +31,17 @@
     ondownload: (path: string) => void;
     onclose: () => void;
   };
-  const { name, snapshot, newest, now, nodeName, reason, snapshotsFail, ondownload, onclose }: Props = $props();
+  const {
+    name,
+    snapshot,
+    newest,
+    now,
+    nodeName,
+    reason,
+    snapshotsFail,
+    ondownload,
+    onclose,
+  }: Props = $props();
 
   const PARTS = [
     { value: "changes", label: "Differences" },
@@ -47,7 +57,10 @@
   /** Snapshot to compare with; undefined if this one is the newest. */
   const compareTo = $derived(newest === id ? undefined : newest);
   const when = $derived(formatTime(snapshot.taken, now));
-  const line = $derived(commandLineOf("data.restore", name, shortSnapshot(id)) + (snapshotsFail ? " --discard-unsaved" : ""));
+  const line = $derived(
+    commandLineOf("data.restore", name, shortSnapshot(id)) +
+      (snapshotsFail ? " --discard-unsaved" : ""),
+  );
   let part = $state<"changes" | "files">(untrack(() => (compareTo ? "changes" : "files")));
 
   function restoreAndClose() {

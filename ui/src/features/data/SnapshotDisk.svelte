@@ -52,7 +52,9 @@
     </Note>
     <Meter share={percent / 100} text="{percent}%" label="Copied" />
   {:else if disk.roomier}
-    <p class="quiet"><code>{disk.roomier.folder}</code> has {bytes(disk.roomier.free_bytes)} free.</p>
+    <p class="quiet">
+      <code>{disk.roomier.folder}</code> has {bytes(disk.roomier.free_bytes)} free.
+    </p>
   {/if}
   {#each disk.stragglers as [name, folder] (name)}
     <p class="quiet">The files of {name} are still in <code>{folder}</code>, so keep that disk.</p>

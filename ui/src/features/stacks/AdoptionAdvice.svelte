@@ -17,8 +17,8 @@
   </p>
   <p>
     After a reboot, an adopted stack starts only when Covey does, so make sure that Covey starts
-    with your computer. Make later changes in Covey, because <code>docker compose up</code> can take
-    the stack down.
+    with your computer. Make later changes in Covey, because <code>docker compose up</code> can take the
+    stack down.
   </p>
   <p>
     In backup scripts, replace <code>docker exec</code>, which fails during a snapshot, with
