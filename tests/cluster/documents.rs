@@ -117,6 +117,8 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("rollback 17", "rollback $(version)", REASON_PRINTED_NUMBER),
     ("secret set API_TOKEN", "secret set API_TOKEN <<< 0123456789", "it is typed at a terminal"),
     ("covey https add", "certificate; covey https add", "files that are there"),
+    ("covey data disk /mnt/big", "covey data disk", "the test of snapshot disks has such a disk"),
+    ("covey data accept-loss wiki", ": covey data accept-loss wiki", "no disk has failed"),
     ("covey node store refill", ": covey node store refill", REASON_STOPPED),
     ("claude ", ": claude ", "neither computer has Claude Code"),
     ("open-webui serve", ": open-webui serve", "neither computer has Open WebUI"),

@@ -121,7 +121,9 @@ mod hardware {
         let before = received_mib(standby);
 
         let script = "head -c 40M /dev/urandom >$COVEY_DATA/video";
-        primary.cli_ok(&["exec", AGENT, "--", "sh", "-c", script]);
+        let line = format!("covey exec {AGENT} -- sh -c '{script}' 2>&1");
+        let (is_written, output) = primary.shell(&primary.data(), &line);
+        assert!(is_written, "{output}");
         trial.assert_nothing_is_lost();
 
         let received = received_mib(standby) - before;

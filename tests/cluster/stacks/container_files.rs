@@ -1,6 +1,6 @@
 //! Files that containers write outside of their volumes: kept as under Compose, or else reported.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use covey_cluster::{Computer, EngineKind, Household, Image, api::ProblemKind, until};
 
@@ -94,13 +94,18 @@ fn household_with_files(engine: EngineKind) -> Option<(Household, Computer)> {
     desk.node.cli_ok(&["apply", "--yes", &file]);
 
     let script = "head -c 2097152 /dev/urandom > /database; sync /database";
-    desk.node.await_cli(&["exec", "wiki", "--", "sh", "-c", script]);
+    until("the container has written its file", || run_in_container(&desk, script));
     Some((home, desk))
 }
 
 fn has_files(computer: &Computer) -> bool {
     computer.node.await_running_on("wiki", &computer.node);
-    computer.node.await_cli(&["exec", "wiki", "--", "true"]);
-    let output = computer.node.cli(&["exec", "wiki", "--", "test", "-s", "/database"]);
-    output.code == Some(0)
+    until("the container runs commands", || run_in_container(computer, "true"));
+    run_in_container(computer, "test -s /database")
+}
+
+/// Returns `true` if `script` succeeds.
+fn run_in_container(computer: &Computer, script: &str) -> bool {
+    let line = format!("covey exec wiki -- sh -c '{script}'");
+    computer.node.shell(Path::new("/"), &line).0
 }
