@@ -86,6 +86,7 @@ mod program;
 mod quota;
 mod record;
 mod record_cache;
+mod relocation;
 mod restore;
 mod scan;
 mod store;
@@ -96,7 +97,6 @@ mod tree;
 mod update;
 mod verify;
 mod walk;
-mod write_buffer;
 
 pub use covey_types::content::ObjectId;
 pub use delta::Delta;

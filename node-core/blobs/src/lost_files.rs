@@ -2,6 +2,9 @@
 //!
 //! Ordinary work loses little: a renamed file still exists, a log keeps its beginning, and a
 //! database moves its rows from file to file. Encryption, conversion and deletion lose a lot.
+//!
+//! A comparison protects neither tree from eviction: a full store may have to delete the older one
+//! right afterwards.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -54,14 +57,14 @@ impl ContentStore {
         after: ContentId,
         since: Option<Wall>,
     ) -> Result<LostFiles, ContentError> {
-        let _guard = self.guard();
-        let files = self.compare_leaves(before, after, Entry::clone)?;
+        let store = self.observer();
+        let files = store.compare_leaves(before, after, Entry::clone)?;
 
         let mut lost = Vec::new();
         for old in files.old.values().filter(|old| counts(old, since)) {
             let new = files.new.get(&old.path).and_then(Entry::content);
             match old.content().zip(new) {
-                Some((old, new)) if self.continues(old, new)? => {}
+                Some((old, new)) if store.continues(old, new)? => {}
                 _ => lost.push(old),
             }
         }
@@ -72,10 +75,10 @@ impl ContentStore {
         }
 
         total_outside_databases(lost, |mark, length| {
-            let Some(old) = self.beginning_at(before, mark, length)? else {
+            let Some(old) = store.beginning_at(before, mark, length)? else {
                 return Ok(false);
             };
-            Ok(self.beginning_at(after, mark, length)? == Some(old))
+            Ok(store.beginning_at(after, mark, length)? == Some(old))
         })
     }
 
@@ -91,8 +94,8 @@ impl ContentStore {
         source: ScanSource<'_>,
         since: Option<Wall>,
     ) -> Result<LostFiles, ContentError> {
-        let _guard = self.guard();
-        let scan = Scan::list_all(self, source)?;
+        let store = self.observer();
+        let scan = Scan::list_all(&store, source)?;
         let states: BTreeSet<_> = scan
             .entries()
             .iter()
@@ -101,7 +104,7 @@ impl ContentStore {
         let on_disk: BTreeMap<_, _> = scan.entries().iter().map(|it| (&it.path, it)).collect();
 
         let mut changed = Vec::new();
-        self.visit(before, &TreePath::default(), OnDamage::Fail, |old| {
+        store.visit(before, &TreePath::default(), OnDamage::Fail, |old| {
             if counts(&old, since) && !states.contains(&(old.size(), old.attributes.modified)) {
                 changed.push(old);
             }
@@ -111,7 +114,7 @@ impl ContentStore {
         let mut lost = Vec::new();
         for old in &changed {
             if let Some((content, file)) = old.content().zip(on_disk.get(&old.path)) {
-                let old_header = self.beginning(content, HEADER_LEN)?;
+                let old_header = store.beginning(content, HEADER_LEN)?;
                 let new_header = scan.beginning(file, HEADER_LEN)?;
                 if new_header.starts_with(&old_header) || are_databases(&old_header, &new_header) {
                     continue;

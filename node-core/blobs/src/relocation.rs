@@ -1,7 +1,4 @@
-//! Location of the store, and its change while the store is in use.
-//!
-//! A store on another disk than its node has a *marker*: a file that exists only while that disk is
-//! mounted. Without its marker, the store fails each operation, and so never appears empty.
+//! Moves the store to another disk while it is in use.
 
 use std::{
     collections::BTreeSet,
@@ -15,7 +12,7 @@ use covey_os::folder;
 use covey_types::content::ObjectId;
 
 use crate::{
-    ContentError, ContentStore, disk,
+    ContentError, ContentStore, StoreLocation, disk,
     index::{Index, SHARD_LEN},
     owners::OWNERS_FOLDER,
     quota::check_reserve,
@@ -27,51 +24,7 @@ const BATCH_LEN: usize = 1_024;
 /// Maximum number of passes of a move, after which writers have to wait for the rest.
 const MAX_PASSES: usize = 10;
 
-/// Folder of a store.
-#[derive(Clone, Debug)]
-pub struct StoreLocation {
-    folder: PathBuf,
-    /// `None` for a folder on the disk of the node.
-    marker: Option<PathBuf>,
-}
-
 impl StoreLocation {
-    /// Name of the marker, which lies beside the folder of the store.
-    pub const MARKER: &str = ".covey-snapshot-disk";
-
-    /// Returns a location without a marker.
-    #[must_use]
-    pub fn new(folder: PathBuf) -> Self {
-        Self { folder, marker: None }
-    }
-
-    /// Returns the location below `parent`, the folder that has the marker.
-    #[must_use]
-    pub fn below(parent: &Path) -> Self {
-        Self { folder: parent.join("content"), marker: Some(parent.join(Self::MARKER)) }
-    }
-
-    /// Returns the folder with the objects.
-    #[must_use]
-    pub fn folder(&self) -> &Path {
-        &self.folder
-    }
-
-    /// Checks that the disk is mounted.
-    ///
-    /// # Errors
-    ///
-    /// The marker is missing. The kind is never `NotFound`, which a scan takes for a deleted file.
-    pub fn check(&self) -> io::Result<()> {
-        match &self.marker {
-            Some(marker) if !marker.is_file() => {
-                let folder = marker.parent().unwrap_or(marker).display();
-                Err(io::Error::other(format!("{folder} is missing: mount its disk")))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// Deletes the objects and owners at a location that no store uses. An error of `proceed`, which
     /// is called before each shard, ends the deletion.
     ///

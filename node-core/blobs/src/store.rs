@@ -7,6 +7,8 @@
 //! A tree (a stored folder) is *kept* while an *owner* lists it; see the module `owners`. Objects
 //! that belong to no kept tree may be evicted, and their `Class` decides how soon.
 
+mod write_buffer;
+
 use std::{
     collections::{BTreeSet, VecDeque},
     fs::{self, File},
@@ -22,11 +24,11 @@ use covey_os::folder;
 use covey_types::content::ObjectId;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 
+use self::write_buffer::WriteBuffer;
 use crate::{
     ContentError, StoreLocation, disk,
     index::{Class, Index, SHARD_LEN},
     record::FolderRecord,
-    write_buffer::WriteBuffer,
 };
 
 /// Name of the temporary file to which an object is written before it gets its final name.
@@ -34,7 +36,14 @@ pub(crate) const DRAFT: &str = "draft";
 
 /// Content store in a folder; cheap to clone. All methods may block.
 #[derive(Clone, Debug)]
-pub struct ContentStore(pub(crate) Arc<StoreInner>);
+pub struct ContentStore(pub(crate) Arc<StoreInner>, ReadEffect);
+
+/// Whether reading an object counts as a use, which a guard then protects from eviction.
+#[derive(Clone, Copy, Debug)]
+enum ReadEffect {
+    Use,
+    None,
+}
 
 /// State that the clones of a store share.
 #[derive(Debug)]
@@ -89,7 +98,7 @@ impl ContentStore {
     pub fn open(folder: PathBuf, quota: u64) -> io::Result<Self> {
         folder::create_private(&folder)?;
 
-        Ok(Self(Arc::new(StoreInner {
+        let inner = StoreInner {
             location: RwLock::new(StoreLocation::new(folder)),
             quota: AtomicU64::new(quota),
             index: Mutex::default(),
@@ -101,7 +110,14 @@ impl ContentStore {
             last_cache_trim: AtomicU64::default(),
             guards: Mutex::default(),
             records: Mutex::default(),
-        })))
+        };
+        Ok(Self(Arc::new(inner), ReadEffect::Use))
+    }
+
+    /// Returns a handle whose reads protect nothing. It is for looking at kept trees that the
+    /// caller may want to delete next, while it holds a guard.
+    pub(crate) fn observer(&self) -> Self {
+        Self(Arc::clone(&self.0), ReadEffect::None)
     }
 
     /// Protects all objects that are used from now on from eviction, until the result is dropped.
@@ -124,7 +140,11 @@ impl ContentStore {
     ///
     /// I/O errors.
     pub fn object(&self, id: &ObjectId) -> Result<Option<Vec<u8>>, ContentError> {
-        if self.index()?.touch(id, self.next_use(), Class::Unknown).is_none() {
+        let is_here = match self.1 {
+            ReadEffect::Use => self.index()?.touch(id, self.next_use(), Class::Unknown).is_some(),
+            ReadEffect::None => self.index()?.has(id),
+        };
+        if !is_here {
             return Ok(None);
         }
 

@@ -28,8 +28,8 @@ use crate::{
     AgentViewExt as _, Docker, EngineKind, Lan, Node, Registry, Site,
     api::{Role, Witness},
     docker::{REGISTRY_HOST, create_folder_in},
-    meter::SystemDisk,
     pair_as, require_root,
+    system_disk::SystemDisk,
 };
 
 /// The network of a household, and the user's files on its first computer.

@@ -71,6 +71,7 @@ mod requests;
 mod resolver;
 mod slow;
 mod spec;
+mod system_disk;
 mod views;
 mod volume;
 mod wait;

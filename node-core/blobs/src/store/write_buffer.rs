@@ -12,7 +12,7 @@ use std::{
 
 use covey_types::content::ObjectId;
 
-use crate::ContentStore;
+use super::ContentStore;
 
 /// Objects that have no file yet.
 #[derive(Debug, Default)]

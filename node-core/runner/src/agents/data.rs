@@ -88,7 +88,9 @@ impl Host {
         let result = match operation {
             DataOperation::Fetch { snapshot, sources, is_standby } => {
                 let reception = self.commits.reception(&name);
-                return host.fetch(&name, &snapshot, &sources, is_standby, &reception).await;
+                return host
+                    .fetch(&name, &snapshot, &sources, is_standby, &reception.fetching)
+                    .await;
             }
             DataOperation::SetCommitPolicy(policy) => return self.set_commit_policy(&name, policy),
             DataOperation::Close(primary) => {

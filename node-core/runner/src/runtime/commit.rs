@@ -25,6 +25,6 @@ mod standby;
 mod tests;
 
 pub use barrier::CommitError;
-pub(crate) use barrier::{CommitTable, Reception};
+pub(crate) use barrier::CommitTable;
 pub(crate) use primary::run;
 pub(crate) use standby::serve;

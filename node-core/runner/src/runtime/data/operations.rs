@@ -11,11 +11,12 @@ use covey_types::{
     ContentId, Name, NodeId,
     agent::{Catalog, DataOutcome, DataReport, DataSnapshot, SnapshotFiles},
 };
+use tokio::sync::Mutex;
 
 use crate::{
     event::HostEvent,
     node_api::FetchError,
-    runtime::{commit::Reception, folders::DataFolders, host_state::HostInner},
+    runtime::{folders::DataFolders, host_state::HostInner},
     span::agent_span,
 };
 
@@ -122,12 +123,12 @@ impl HostInner {
         snapshot: &DataSnapshot,
         sources: &[NodeId],
         is_standby: bool,
-        reception: &Reception,
+        fetch_lock: &Mutex<()>,
     ) {
         // A commit of synchronous replication may need the same files. Side by side, the two
         // fetches would each transfer all of them.
         let fetching = if is_standby {
-            Some(reception.fetching.lock().await)
+            Some(fetch_lock.lock().await)
         } else {
             None
         };
