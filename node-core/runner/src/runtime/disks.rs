@@ -20,6 +20,7 @@ use covey_os::{
 };
 use covey_types::{Name, Wall, disk_fault::DiskFault};
 use parking_lot::Mutex;
+use rustix::fs::{Access, access};
 
 use super::folders::DataFolders;
 
@@ -195,6 +196,32 @@ impl MonitorState {
     }
 }
 
+impl DiskUse {
+    /// Chooses a folder on the disk at `point` that the node may write to, or else at least read.
+    ///
+    /// The folder of a database usually belongs to another user. A test there would be refused
+    /// before it reaches the disk, so the folders above it are candidates too.
+    fn folder_to_test(&self, point: &Path) -> PathBuf {
+        let real_paths: Vec<_> = self
+            .folders
+            .iter()
+            .filter_map(|folder| folder.canonicalize().ok())
+            .collect();
+        let candidates: Vec<_> = real_paths
+            .iter()
+            .flat_map(|path| path.ancestors())
+            .filter(|path| path.starts_with(point) && path.is_dir())
+            .collect();
+
+        let first_with =
+            |rights| candidates.iter().copied().find(|path| access(*path, rights).is_ok());
+        first_with(Access::WRITE_OK | Access::EXEC_OK)
+            .or_else(|| first_with(Access::READ_OK))
+            .unwrap_or(point)
+            .to_owned()
+    }
+}
+
 impl WatchedDisk {
     fn new(mount: &MountEntry) -> Self {
         Self {
@@ -245,8 +272,7 @@ impl WatchedDisk {
             return;
         }
 
-        // The node may lack the right to enter the folders of a stack.
-        let folder = usage.folders.iter().find(|folder| folder.is_dir()).unwrap_or(&point);
+        let folder = &usage.folder_to_test(&point);
         let result = if mount.is_read_only {
             disk_test::sync(folder)
         } else {
