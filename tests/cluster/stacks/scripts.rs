@@ -63,8 +63,10 @@ fn stop_and_start_leave_no_service_off_unnoticed() {
         desk.engine.compose(&file, &["stop"]);
         node.await_problem(ProblemKind::AgentUnhealthy);
 
-        // Compose 2 gives up before `web`, because the engine does not check the health of `db`.
-        if desk.engine.try_compose(&file, start).is_ok() {
+        // Compose may give up before `web`, because the engine does not check the health of `db`.
+        // Its exit code does not always say so.
+        let _may_fail = desk.engine.try_compose(&file, start);
+        if running() == containers {
             node.await_no_problem(ProblemKind::AgentUnhealthy);
         } else {
             until("the problem names the service that is off", || {
