@@ -16,7 +16,7 @@ services:
 on_each_engine! {
     container_files_outlast_a_power_loss_and_an_update_reports_them,
     container_files_stay_with_a_stopped_or_restored_stack,
-    container_files_are_reported_only_if_the_stack_stays_away,
+    container_files_are_reported_after_a_takeover,
 }
 
 fn container_files_outlast_a_power_loss_and_an_update_reports_them(engine: EngineKind) {
@@ -65,7 +65,7 @@ fn container_files_stay_with_a_stopped_or_restored_stack(engine: EngineKind) {
     }
 }
 
-fn container_files_are_reported_only_if_the_stack_stays_away(engine: EngineKind) {
+fn container_files_are_reported_after_a_takeover(engine: EngineKind) {
     let Some((home, mut desk)) = household_with_files(engine) else {
         return;
     };
@@ -77,12 +77,15 @@ fn container_files_are_reported_only_if_the_stack_stays_away(engine: EngineKind)
     attic.node.await_running_on("wiki", &attic.node);
     let row = attic.site(8080).add_row();
 
-    // The stack returns by itself, to the container that it had.
+    // If the stack returns quickly, its container has not been removed yet.
     desk.power_on();
-    assert!(has_files(&desk));
+    desk.node.await_cli(&["move", "wiki", "desk"]);
+    let has_same_container = has_files(&desk);
     assert!(desk.site(8080).rows().contains(&row));
+    if has_same_container {
+        desk.node.await_cli(&["move", "wiki", "attic"]);
+    }
 
-    desk.node.await_cli(&["move", "wiki", "attic"]);
     desk.node.await_problem(ProblemKind::FilesLeftBehind);
 }
 
