@@ -137,7 +137,10 @@ fn growing_file_costs_its_new_bytes_and_no_object_file() {
         tree = Some(content);
     }
 
-    assert!(lengths[19] - lengths[0] < 19 * 2_000, "{lengths:?}");
+    // Once in a window, which is five of these records, the compressor may lose track of the
+    // repetition and store the bytes again.
+    let large_records = lengths.windows(2).filter(|pair| pair[1] - pair[0] >= 2_000).count();
+    assert!(large_records <= 4, "{lengths:?}");
     assert_eq!(objects(&disk.folder).len(), 0);
     assert_eq!(disk.cut_power(), Some(vec![20]));
     assert_eq!(disk.store.verify(tree.unwrap()).unwrap(), []);
