@@ -205,6 +205,16 @@ fn only_pulled_images_without_a_version_are_removed(engine: EngineKind) {
     let mut hour = 12;
     let mut remove = |agent: &str, image: &str| {
         desk.node.cli_ok(&["rm", agent, "--force"]);
+
+        // A node removes the containers of a stack only once it has settled after a jump of its clock.
+        let filter = format!("label=covey.agent={agent}");
+        let containers = || {
+            await_ok("the engine lists its containers", || {
+                desk.engine.try_run(&["ps", "-aq", "-f", &filter])
+            })
+        };
+        await_state("the containers are removed", containers, String::is_empty);
+
         let list_later = || {
             hour += 1;
             clock.set(1, hour);
