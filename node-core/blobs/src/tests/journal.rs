@@ -127,6 +127,13 @@ fn growing_file_costs_its_new_bytes_and_no_object_file() {
 
     for revision in 1..=20_u8 {
         write(&disk.files, "log", &log[..200_000 + usize::from(revision) * 500]);
+
+        // Times are part of a record. With some, the compressor misses one of the repetitions.
+        let time = UNIX_EPOCH + Duration::from_secs(revision.into());
+        for path in [disk.files.path().join("log"), disk.files.path().to_owned()] {
+            File::open(path).unwrap().set_modified(time).unwrap();
+        }
+
         let content = snapshot(&disk.store, disk.files.path()).content;
         assert!(
             disk.journal
@@ -137,10 +144,7 @@ fn growing_file_costs_its_new_bytes_and_no_object_file() {
         tree = Some(content);
     }
 
-    // Once in a window, which is five of these records, the compressor may lose track of the
-    // repetition and store the bytes again.
-    let large_records = lengths.windows(2).filter(|pair| pair[1] - pair[0] >= 2_000).count();
-    assert!(large_records <= 4, "{lengths:?}");
+    assert!(lengths[19] - lengths[0] < 19 * 2_000, "{lengths:?}");
     assert_eq!(objects(&disk.folder).len(), 0);
     assert_eq!(disk.cut_power(), Some(vec![20]));
     assert_eq!(disk.store.verify(tree.unwrap()).unwrap(), []);
