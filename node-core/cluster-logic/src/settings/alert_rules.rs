@@ -82,14 +82,14 @@ impl MetricRule {
         Metric::find(&self.metric, self.subject_kind())
     }
 
-    /// Returns the limit at which an alert clears: `margin` percent on the safe side of `limit`.
-    ///
-    /// For the rule `> 100` and a margin of 10, this is 90. The gap keeps a metric that hovers
-    /// around the limit from raising the alert again and again.
+    /// Share of a limit by which a value must be on its safe side before an alert clears. The gap
+    /// keeps a metric that hovers around the limit from raising the alert again and again.
+    pub const CLEAR_MARGIN_PERCENT: u8 = 10;
+
+    /// Returns the limit at which an alert clears. For the rule `> 100`, this is 90.
     #[must_use]
-    pub fn clear_limit(&self, margin: u32) -> f32 {
-        let percent = u8::try_from(margin).unwrap_or(u8::MAX);
-        let distance = self.limit.abs() * f32::from(percent) / 100.0;
+    pub fn clear_limit(&self) -> f32 {
+        let distance = self.limit.abs() * f32::from(Self::CLEAR_MARGIN_PERCENT) / 100.0;
         if self.below {
             self.limit + distance
         } else {

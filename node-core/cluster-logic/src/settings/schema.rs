@@ -130,10 +130,6 @@ schema! {
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Messages pile up"
         "Report a problem if an agent's message queue is fuller than this. 0 turns it off.";
-    alert_margin: u32 = 10, "alerts.margin" Node
-        Count { min: 1, max: 90, unit: "%" }
-        Alerts "Margin of the all-clear"
-        "How far a value must fall below its limit before the problem is resolved.";
     alert_memory: u32 = 90, "alerts.memory" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Memory almost full"

@@ -46,7 +46,7 @@ impl AlertThresholds {
                 return Some(Self::from_metric_rule(own_rule, settings));
             }
         };
-        let margin = f64::from(settings.alert_margin) / 100.0;
+        let margin = f64::from(MetricRule::CLEAR_MARGIN_PERCENT) / 100.0;
 
         // Restarts are already counted over a window of minutes, so no further delay is needed. The
         // alert is cleared once the window has no restart, that is, when the count is below 1.
@@ -75,7 +75,7 @@ impl AlertThresholds {
         Self {
             raise: (rule.limit * sign).next_up(),
             raise_after: rule.after,
-            clear: (rule.clear_limit(settings.alert_margin) * sign).next_up(),
+            clear: (rule.clear_limit() * sign).next_up(),
             clear_after: settings.alert_clear_after,
             inverted: rule.below,
         }

@@ -76,7 +76,7 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
         subject_kind: rule.subject_kind(),
         severity: AlertRule::Own(rule.name).severity(),
         raise: Some(rule.limit),
-        clear: Some(rule.clear_limit(values.alert_margin)),
+        clear: Some(rule.clear_limit()),
         raise_after_ms: rule.after.saturating_millis(),
         clear_after_ms: values.alert_clear_after.saturating_millis(),
         enabled: rule.metric().is_some(),
