@@ -122,7 +122,7 @@ impl ProblemSource for SaveProblem {
         let detail = "Free some space, or repair the disk. After a restart before then, a hosted \
                       API may get the prompts for a local model of the same name.";
         let problem = ProblemView::new(ProblemKind::OperationFailed, Subject::Node(self.me), text);
-        let remedy = Remedy::view_node(self.me, "this computer");
+        let remedy = Remedy::view_this_node(self.me);
         vec![problem.detail(detail.to_owned()).remedy(remedy)]
     }
 }

@@ -137,9 +137,9 @@ mod tests {
     fn field_changes_alone_and_takes_text_or_json() {
         for (field, text, expected) in [
             ("limits.memory_mib", "1024", "limits.memory_mib: 512 → 1024"),
-            ("runtime.env.WORKERS", "4", "runtime.env.WORKERS: – → 4"),
+            ("runtime.env.WORKERS", "4", "variable WORKERS: – → 4"),
             ("ports.web.health.path", "/up", "ports.web.health.path: – → /up"),
-            ("runtime.command", r#"["a","b"]"#, "runtime.command: – → a b"),
+            ("runtime.command", r#"["a","b"]"#, "command: – → a b"),
         ] {
             let changes = difference::between(&spec(), &with_field(&spec(), field, text).unwrap());
 

@@ -85,7 +85,8 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
 fn remedy_is_a_valid_command_line_and_a_known_command() {
     let name = Name::new("a").unwrap();
     for remedy in [
-        Remedy::view_node(NodeId([1; 32]), "a b"),
+        Remedy::view_node(NodeId([1; 32]), "attic"),
+        Remedy::view_this_node(NodeId([1; 32])),
         Remedy::quarantine_database(),
         Remedy::quarantine_raft_store(),
         Remedy::check_connection(),

@@ -117,7 +117,7 @@ impl Node {
         {
             let text = format!("This computer cannot write to its disk: {reason}");
             let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
-            problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
+            problems.push(problem.remedy(Remedy::view_this_node(self.me)));
         }
 
         problems

@@ -107,13 +107,20 @@ impl Remedy {
     /// Shows a member.
     #[must_use]
     pub fn view_node(node: NodeId, name: &str) -> Self {
-        Self::open(format!("View {name}"), "node ls", &format!("computers/{node}"))
+        let line = format!("node show {}", computer_argument(node, name));
+        Self::open(format!("View {name}"), &line, &format!("computers/{node}"))
+    }
+
+    /// Shows the computer at which the person is, whose id is `me`.
+    #[must_use]
+    pub fn view_this_node(me: NodeId) -> Self {
+        Self::open("View this computer", "node show", &format!("computers/{me}"))
     }
 
     /// Opens the page of a cordoned node, on which it can be uncordoned.
     #[must_use]
     pub fn uncordon(node: NodeId, name: &str) -> Self {
-        let line = format!("node uncordon {}", node.short());
+        let line = format!("node uncordon {}", computer_argument(node, name));
         Self::open(format!("Allow agents on {name}"), &line, &format!("computers/{node}"))
     }
 
@@ -261,14 +268,15 @@ impl Remedy {
     #[must_use]
     pub fn move_agent(agent: &Name, to: NodeId, computer: &str) -> Self {
         let action = RemedyAction::MoveAgent { name: agent.clone(), to, group: false };
-        Self::button(format!("Try on {computer}"), &format!("move {agent} {}", to.short()), action)
+        let line = format!("move {agent} {}", computer_argument(to, computer));
+        Self::button(format!("Try on {computer}"), &line, action)
     }
 
     /// Moves all stacks of the group of `stack` to their `home`, which has the name `computer`.
     #[must_use]
     pub fn move_group_back(stack: &Name, home: NodeId, computer: &str) -> Self {
         let action = RemedyAction::MoveAgent { name: stack.clone(), to: home, group: true };
-        let line = format!("move {stack} {} --group", home.short());
+        let line = format!("move {stack} {} --group", computer_argument(home, computer));
         let warning = Some(format!("All stacks of {computer} that run elsewhere restart there."));
         Self { warning, ..Self::button("Move back now", &line, action) }
     }
@@ -350,7 +358,7 @@ impl Remedy {
     #[must_use]
     pub fn discard_edits(stack: &Name, snapshot: SnapshotId, computer: &str) -> Self {
         let action = RemedyAction::DiscardData { name: stack.clone(), id: snapshot.to_string() };
-        let line = format!("data discard {stack} {snapshot}");
+        let line = format!("data discard {stack} {}", snapshot.short());
         let warning = Some(format!(
             "When {stack} returns to {computer}, its current data overwrites the changes there. \
              Read-only mounts stay as they are."
@@ -362,8 +370,8 @@ impl Remedy {
     #[must_use]
     pub fn confirm_disk(node: NodeId, computer: &str) -> Self {
         let action = RemedyAction::CordonNode { node, on: false };
-        let remedy =
-            Self::button("The disk is fine", &format!("node uncordon {}", node.short()), action);
+        let line = format!("node uncordon {}", computer_argument(node, computer));
+        let remedy = Self::button("The disk is fine", &line, action);
         let warning = format!("The agents may move back to {computer}, and use that disk again.");
         Self { warning: Some(warning), ..remedy }
     }
@@ -396,7 +404,7 @@ impl Remedy {
             ("", "The current files stay in the history.")
         };
 
-        let line = format!("data restore {agent} {id}{option}");
+        let line = format!("data restore {agent} {}{option}", snapshot.id().short());
         let action =
             RemedyAction::RestoreData { name: agent.clone(), snapshot: id, discard_unsaved };
         let warning =
@@ -409,7 +417,7 @@ impl Remedy {
     #[must_use]
     pub fn discard_floor(agent: &Name, snapshot: &DataSnapshot) -> Self {
         let id = snapshot.id().to_string();
-        let line = format!("data discard {agent} {id}");
+        let line = format!("data discard {agent} {}", snapshot.id().short());
         let action = RemedyAction::DiscardData { name: agent.clone(), id };
         let warning = Some(format!(
             "Deletes that snapshot of {agent} and all earlier ones, on all computers. You can't \
@@ -448,5 +456,46 @@ impl Remedy {
         let action = RemedyAction::CancelTasks { tasks: vec![task] };
         let warning = Some("Stops the run; its work may be half done.".to_owned());
         Self { warning, ..Self::button("Cancel run", &format!("task cancel {task}"), action) }
+    }
+}
+
+/// Returns the word by which a command line refers to a computer: its name, or else its short id.
+///
+/// A computer chooses its own name, and people paste these lines into a shell. So a name appears
+/// only if neither a shell nor `covey` can take it for anything else.
+fn computer_argument(node: NodeId, name: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "-_.".contains(c);
+    let is_name = name.starts_with(char::is_alphanumeric) && name.parse::<NodeId>().is_err();
+
+    if is_name && name.chars().all(is_plain) {
+        name.to_owned()
+    } else if is_name && name.chars().all(|c| is_plain(c) || " '".contains(c)) {
+        format!("\"{name}\"")
+    } else {
+        node.short()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_line_names_a_computer_unless_the_name_is_unsafe_in_a_shell() {
+        let wiki = Name::new("wiki").unwrap();
+        let other_id = NodeId([2; 32]).to_string();
+
+        for (name, word) in [
+            ("attic", "attic"),
+            ("Ann's laptop", "\"Ann's laptop\""),
+            ("a; rm -r ~", "01010101"),
+            ("a $(reboot)", "01010101"),
+            ("--force", "01010101"),
+            (&other_id, "01010101"),
+        ] {
+            let remedy = Remedy::move_agent(&wiki, NodeId([1; 32]), name);
+
+            assert_eq!(remedy.line, format!("covey move wiki {word}"));
+        }
     }
 }

@@ -43,7 +43,7 @@ impl ApiError {
     }
 
     /// Replaces the short ids of known computers with their names. The code that creates an error
-    /// knows only ids, and writes "computer ID".
+    /// knows only ids, and writes "computer ID" or just the id.
     pub(super) fn with_names(
         mut self,
         names: impl Iterator<Item = (NodeId, impl AsRef<str>)>,
@@ -52,7 +52,19 @@ impl ApiError {
             let name = name.as_ref();
             let id = node.short();
             let why = self.why.replace(&format!("computer {id}"), name);
-            self.why = why.replace(&format!("Computer {id}"), name).into();
+            let why = why.replace(&format!("Computer {id}"), name);
+
+            // Only a whole word counts, because a full id begins with the short one.
+            let is_separator = |c: char| !c.is_alphanumeric();
+            let words = why.split_inclusive(is_separator).map(|word| {
+                let is_id = word.trim_end_matches(is_separator) == id;
+                if is_id {
+                    word.replace(&id, name)
+                } else {
+                    word.to_owned()
+                }
+            });
+            self.why = words.collect::<String>().into();
         }
 
         self
@@ -107,5 +119,16 @@ mod tests {
 
         assert_eq!(&*why(studio), "The connection to studio was lost.");
         assert_eq!(&*why(stranger), "The connection to computer 02020202 was lost.");
+    }
+
+    #[test]
+    fn short_id_alone_is_replaced_and_a_full_id_is_not() {
+        let studio = NodeId([1; 32]);
+        let mut error = ApiError::from(ErrorCode::NoAnswer);
+        error.why = format!("db does not run on {studio:?}, see {studio}.").into();
+
+        let why = error.with_names([(studio, "studio")].into_iter()).why;
+
+        assert_eq!(*why, format!("db does not run on studio, see {studio}."));
     }
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use ts_rs::TS;
 
-use crate::agent::{AgentLimits, AgentSpec, blob};
+use crate::agent::{AgentLimits, AgentSpec, PortBinding, blob};
 
 /// Field that differs between two specifications.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -22,11 +22,66 @@ pub struct FieldChange {
     pub after: Option<String>,
 }
 
+impl FieldChange {
+    /// Returns the name of the field for people. A rare field keeps its path, which is also the
+    /// name by which `covey agent set` changes it.
+    fn title(&self) -> String {
+        let field = self.field.as_str();
+        if let Some(variable) = field.strip_prefix("runtime.env.") {
+            return format!("variable {variable}");
+        }
+        if let Some(path) = self.file_path() {
+            return format!("file {path}");
+        }
+
+        let of_service = field.strip_prefix("runtime.services.");
+        let Some((service, part)) = of_service.and_then(|rest| rest.split_once('.')) else {
+            return match field {
+                "runtime.command" => "command",
+                "runtime.tree" => "files",
+                _ => field,
+            }
+            .to_owned();
+        };
+
+        match (part, part.strip_prefix("env.")) {
+            (_, Some(variable)) => format!("variable {variable} of {service}"),
+            ("image" | "digest" | "image_id", None) => format!("image of {service}"),
+            ("bindings", None) => format!("ports of {service}"),
+            ("command" | "volumes", None) => format!("{part} of {service}"),
+            (_, None) => field.to_owned(),
+        }
+    }
+
+    /// Returns the path of the program's file whose contents have changed, if that is the change.
+    fn file_path(&self) -> Option<&str> {
+        self.field.strip_prefix("runtime.files.")?.strip_suffix(".contents")
+    }
+
+    /// Returns `true` if the values are hashes or ids, which tell a person only that they differ.
+    fn is_opaque(&self) -> bool {
+        const FIELDS: [&str; 3] = [TEXT_FIELD, "runtime.tree", "runtime.home"];
+        const OF_SERVICE: [&str; 2] = [".digest", ".image_id"];
+
+        let is_users = self.field.contains(".env.") || self.field.contains(".labels.");
+        FIELDS.contains(&self.field.as_str())
+            || self.file_path().is_some()
+            || (!is_users && OF_SERVICE.iter().any(|suffix| self.field.ends_with(suffix)))
+    }
+}
+
 impl fmt::Display for FieldChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let before = self.before.as_deref().unwrap_or("–");
-        let after = self.after.as_deref().unwrap_or("–");
-        write!(f, "{}: {before} → {after}", self.field)
+        let title = self.title();
+
+        match (self.before.as_deref(), self.after.as_deref()) {
+            (None, Some(_)) if self.file_path().is_some() => write!(f, "{title}: added"),
+            (Some(_), None) if self.file_path().is_some() => write!(f, "{title}: removed"),
+            _ if self.is_opaque() => write!(f, "{title}: changed"),
+            (before, after) => {
+                write!(f, "{title}: {} → {}", before.unwrap_or("–"), after.unwrap_or("–"))
+            }
+        }
     }
 }
 
@@ -163,6 +218,10 @@ fn format_value(field: &str, value: &Value) -> Option<String> {
     match value {
         Value::Null => None,
         Value::Array(entries) if entries.is_empty() => None,
+        Value::Array(entries) if entries.iter().any(Value::is_object) => {
+            let entries = entries.iter().map(|entry| format_record(field, entry));
+            Some(entries.collect::<Vec<_>>().join(", "))
+        }
         Value::Array(entries) => {
             Some(entries.iter().map(format_entry).collect::<Vec<_>>().join(" "))
         }
@@ -178,6 +237,29 @@ fn format_value(field: &str, value: &Value) -> Option<String> {
     }
 }
 
+/// Formats an entry of a list that has fields: a published port as in a compose file, and any other
+/// as `key=value` pairs.
+fn format_record(field: &str, entry: &Value) -> String {
+    if field.ends_with(".bindings")
+        && let Ok(binding) = PortBinding::deserialize(entry)
+    {
+        return binding.to_string();
+    }
+    let Value::Object(fields) = entry else {
+        return format_entry(entry);
+    };
+
+    let mut pairs = Vec::new();
+    for (key, value) in fields {
+        let text = match value {
+            Value::Object(_) => Some(format!("({})", format_record(key, value))),
+            _ => format_value(key, value),
+        };
+        pairs.extend(text.map(|text| format!("{key}={text}")));
+    }
+    pairs.join(" ")
+}
+
 /// Returns an entry of a list, in quotes unless it is one word.
 fn format_entry(value: &Value) -> String {
     match value.as_str() {
@@ -190,7 +272,7 @@ fn format_entry(value: &Value) -> String {
 mod tests {
     use super::*;
     use crate::{
-        agent::{Port, Program, Runtime, SpecFile},
+        agent::{Port, Program, Project, ProjectService, Runtime, SpecFile},
         ids::Name,
     };
 
@@ -204,11 +286,24 @@ mod tests {
         assert_eq!(lines(&spec(old.clone()), &spec(old.clone())), [""; 0]);
         assert_eq!(
             lines(&spec(old), &AgentSpec { replicas: 3, ..spec(new) }),
-            [
-                "replicas: 1 → 3",
-                "runtime.command: serve → serve \"a b\"",
-                "runtime.env.MODE: – → fast"
-            ]
+            ["replicas: 1 → 3", "command: serve → serve \"a b\"", "variable MODE: – → fast"]
+        );
+    }
+
+    #[test]
+    fn change_of_a_service_is_told_without_json_and_hashes() {
+        let with = |target, digit: &str| {
+            let binding = PortBinding { number: Some(8080), target, ..PortBinding::default() };
+            let digest = Some(format!("sha256:{}", digit.repeat(64)));
+            let web = ProjectService { bindings: vec![binding], digest, ..Default::default() };
+            let services = [("web".to_owned(), web)].into();
+            let runtime = Runtime::Project(Project { services, ..Project::default() });
+            AgentSpec::new(Name::new("a").unwrap(), runtime)
+        };
+
+        assert_eq!(
+            lines(&with(80, "1"), &with(8000, "2")),
+            ["ports of web: 8080:80/tcp → 8080:8000/tcp", "image of web: changed"]
         );
     }
 
@@ -247,6 +342,7 @@ mod tests {
         assert_eq!(change.field, "runtime.files.app.py.contents");
         assert!(change.after.as_ref().unwrap().starts_with("3 bytes ("));
         assert_ne!(change.before, change.after);
+        assert_eq!(change.to_string(), "file app.py: changed");
     }
 
     fn spec(program: Program) -> AgentSpec {

@@ -149,5 +149,5 @@ fn write_problem(me: NodeId, path: &Path, refusal: VolumeRefusal) -> ProblemView
 
     ProblemView::new(kind, Subject::Node(me), text)
         .detail(format!("{advice}. Until then this computer rejects changes."))
-        .remedy(Remedy::view_node(me, "this computer"))
+        .remedy(Remedy::view_this_node(me))
 }
