@@ -33,7 +33,7 @@ export function commandPages() {
 }
 
 function render(words, isOwn) {
-  const { about, usage, sections } = parse(covey(...words, "--help"));
+  const { about, usage, sections } = parse(covey("help", ...words));
   const commands = sections.find(({ heading }) => heading === "Commands:");
   return paragraphs(
     `${"#".repeat(words.length)} covey ${words.join(" ")}`,

@@ -147,10 +147,9 @@ fn voter_of_two_nodes_runs_the_agent() {
     scenario.assert_single_instance();
 }
 
-/// On the command line, the start fails at once by default. With `--wait-for-quorum` it succeeds
-/// when the voter returns.
+/// On the command line, the start fails at once, and succeeds when the voter has returned.
 #[test]
-fn start_waits_for_a_majority_until_its_timeout() {
+fn start_needs_a_majority() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
     let [_, learner] = &cluster.nodes[..] else {
         panic!("two nodes")
@@ -161,21 +160,17 @@ fn start_waits_for_a_majority_until_its_timeout() {
     learner.await_reachable_voters(0);
     // The node's state machine learns of the loss a moment after the Raft group.
     learner.await_problem(ProblemKind::NoQuorum);
-    let start = |extra_arguments: &[&str]| {
-        let arguments = ["start", "alone", "--builtin", "echo", "--class", "exclusive"];
-        learner.cli(&[&arguments, extra_arguments].concat())
-    };
+    let start = || learner.cli(&["start", "alone", "--builtin", "echo", "--class", "exclusive"]);
 
-    assert!(matches!(start(&[]).refusal(), ErrorCode::NoQuorum { .. }));
-    let waiting_output = thread::scope(|scope| {
-        let waiting_start = scope.spawn(|| start(&["--wait-for-quorum", "40s"]));
-        hold(Duration::from_secs(1));
-        assert!(!waiting_start.is_finished(), "no voter is reachable");
-        cluster.lan.heal();
-        waiting_start.join().unwrap()
+    assert!(matches!(start().refusal(), ErrorCode::NoQuorum { .. }));
+    cluster.lan.heal();
+    await_some("the start succeeds", || {
+        let output = start();
+        let has_started = output.code == Some(0);
+        assert!(has_started || matches!(output.refusal(), ErrorCode::NoQuorum { .. }));
+        has_started.then_some(())
     });
 
-    assert_eq!(waiting_output.code, Some(0), "{waiting_output:?}");
     let host = learner.await_running("alone").node;
     for node in &cluster.nodes {
         let lease = await_some("its token and its lease are shown", || {

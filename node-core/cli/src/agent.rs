@@ -51,7 +51,7 @@ use super::{
     CliError, CliResult,
     args::{AgentVerb, EverydayVerb, StartArgs},
     away,
-    client::{Client, RESPONSE_TIMEOUT, TopicTable},
+    client::{Client, TopicTable},
     data, find_node, mcp, moves, node,
     out::{Out, table},
     spec, sync_replication,
@@ -420,35 +420,19 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
             agent.id.to_string(),
             text::agent_state(agent).to_owned(),
             text::or_dash(agent.node.map(|node| names.of(node))),
-            text::or_dash(agent.pin.map(|node| names.of(node))),
-            agent.restarts.to_string(),
             text::or_dash(agent.since.map(|since| text::ago(now, since))),
             traffic::kind(agent),
-            text::or_dash(traffic::figures(agent).first()),
+            text::or_dash(agent.address.as_ref()),
+            text::or_dash((agent.restarts > 0).then_some(agent.restarts)),
             text::or_dash(agent.last_exit.as_ref().map(|exit| &exit.reason)),
         ]);
     }
 
-    let mut header = vec![
-        "NAME",
-        "STATE",
-        "COMPUTER",
-        "PINNED",
-        ">RESTARTS",
-        ">SINCE",
-        "KIND",
-        "TRAFFIC",
-        "LAST EXIT",
-    ];
-    if agents.iter().any(|agent| agent.address.is_some()) {
-        // The last exit can be long, so it stays the last column.
-        let column = header.len() - 1;
-        header.insert(column, "ADDRESS");
-        for (row, agent) in rows.iter_mut().zip(agents) {
-            row.insert(column, text::or_dash(agent.address.as_ref()));
-        }
-    }
-    table(&header, &rows)
+    // The last exit can be long, so it is the last column.
+    table(
+        &["NAME", "STATE", "COMPUTER", ">SINCE", "KIND", "ADDRESS?", ">RESTARTS?", "LAST EXIT?"],
+        &rows,
+    )
 }
 
 /// Starts an agent and waits until it runs.
@@ -557,14 +541,9 @@ async fn submit(
     spec: AgentSpec,
     pin: Option<NodeId>,
 ) -> CliResult<()> {
-    let request = StartAgent {
-        spec,
-        pin,
-        replace: Some(args.replaces()),
-        wait_for_quorum_ms: Some(text::millis(args.wait_for_quorum)),
-    };
+    let replace = Some(args.replaces());
     client
-        .request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum)
+        .request(&StartAgent { spec, pin, replace, wait_for_quorum_ms: None })
         .await
 }
 
@@ -694,42 +673,37 @@ async fn explain(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     Ok(())
 }
 
-/// Prints the reasons why an agent waits, if any, and then the table of the candidate nodes.
+/// Prints the reasons why an agent waits, if any, and then the candidate nodes, best first.
 fn print_placement(out: &Out, reply: &PlacementView) {
     out.result(reply, || {
         let rows: Vec<_> = reply.candidates.iter().map(candidate_row).collect();
 
         let mut lines: Vec<_> = reply.waiting.iter().map(ToString::to_string).collect();
-        lines.push(table(&["COMPUTER", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows));
+        lines.push(table(&["COMPUTER", "CAN RUN IT"], &rows));
         lines.extend(reply.verdict.clone());
         lines.join("\n")
     });
 }
 
 fn candidate_row(candidate: &CandidateView) -> Vec<String> {
-    let hosts = if candidate.hosts { "here" } else { "-" };
-    let excluded = if candidate.excluded.is_empty() {
-        "-".to_owned()
-    } else {
-        candidate.excluded.join("; ")
+    let obstacles = candidate.excluded.join("; ");
+    let mut answer = match (candidate.hosts, obstacles.is_empty()) {
+        (true, true) => "yes, and has it now".to_owned(),
+        (true, false) => format!("has it now, but: {obstacles}"),
+        (false, true) => "yes".to_owned(),
+        (false, false) => format!("no: {obstacles}"),
     };
 
-    vec![
-        candidate.name.clone(),
-        hosts.to_owned(),
-        candidate.colocated_replicas.to_string(),
-        rating(candidate),
-        excluded,
-    ]
-}
-
-/// Formats the placement criterion: the score of the node, or its asking price.
-fn rating(candidate: &CandidateView) -> String {
-    match (candidate.score, candidate.ask) {
-        (None, _) => "-".to_owned(),
-        (Some(_), Some(ask)) => format!("{} credits/s", node::thousandths(u64::from(ask.get()))),
-        (Some(score), None) => score.to_string(),
+    match candidate.colocated_replicas {
+        0 => {}
+        1 => answer.push_str("; has 1 other replica"),
+        count => answer.push_str(&format!("; has {count} other replicas")),
     }
+    if let Some(ask) = candidate.ask.filter(|_| obstacles.is_empty()) {
+        answer.push_str(&format!("; asks {}", node::price(ask)));
+    }
+
+    vec![candidate.name.clone(), answer]
 }
 
 #[cfg(test)]

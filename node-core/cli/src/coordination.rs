@@ -62,7 +62,7 @@ pub(super) async fn run(
         Some(CoordinationVerb::Recover { yes: _ }) => {
             let recovery_result = client.request(&RecoverGroup {}).await?;
             out.result(&recovery_result, || {
-                format!("recovered the Raft group with {} changes", recovery_result.revision)
+                format!("recovered the cluster with {} changes", recovery_result.revision)
             });
             Ok(())
         }

@@ -3,6 +3,8 @@
 //! Clap cannot group subcommands under headings, so this module writes both pages itself and puts
 //! them into clap's help template.
 
+mod folding;
+
 use clap::{Command, CommandFactory as _};
 
 use super::{CliError, CliResult, args::Covey};
@@ -75,8 +77,13 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("This program", &["completion", "help", "version"]),
 ];
 
-/// Returns the definition of the command line, with the front page as its help.
+/// Returns the definition of the command line for the parser, whose `--help` shows what is common.
 pub(super) fn command() -> Command {
+    folding::fold(with_front_page())
+}
+
+/// Returns the definition of the command line, with the front page as its help.
+fn with_front_page() -> Command {
     Covey::command()
         .help_template(format!("{{about}}\n\n{{usage-heading}} {{usage}}\n\n{FRONT_PAGE}"))
 }
@@ -105,10 +112,10 @@ pub(super) fn full_command() -> Command {
     ))
 }
 
-/// Implements `covey help`. Prints the help of the subcommand at `path`, or with `all` the full
-/// list.
+/// Implements `covey help`. Prints the whole help of the subcommand at `path`, or with `all` the
+/// list of all commands.
 pub(super) fn print(path: &[String], all: bool) -> CliResult<()> {
-    let root = if all { full_command() } else { command() };
+    let root = if all { full_command() } else { with_front_page() };
     let words = ["covey"]
         .into_iter()
         .chain(path.iter().map(String::as_str))
@@ -149,9 +156,11 @@ mod tests {
 
     #[test]
     fn short_help_fits_a_screen_and_points_to_the_rest() {
-        for (line, pointer) in
-            [("covey --help", "covey help --all"), ("covey start -h", "covey start --help")]
-        {
+        for (line, pointer) in [
+            ("covey --help", "covey help --all"),
+            ("covey start -h", "covey help start"),
+            ("covey start --help", "covey help start"),
+        ] {
             let result = command().term_width(80).try_get_matches_from(line.split(' '));
 
             let help = result.unwrap_err().to_string();

@@ -323,7 +323,9 @@ fn job_details(view: &JobView, names: &NodeNameTable) -> String {
         parts.push(reason.clone());
     }
     if let Some(result) = &view.result {
-        parts.push(format!("{:#}", covey_node::control::to_json(result)));
+        let job = view.job;
+        let ending = describe_exit(result.exit);
+        parts.push(format!("job {job} {ending}; `covey job logs {job}` prints its output"));
     }
 
     parts.join("\n")

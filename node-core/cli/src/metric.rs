@@ -310,7 +310,7 @@ fn series_table(response: &MetricsRead) -> String {
     let titles: Vec<String> = response
         .series
         .iter()
-        .map(|series| format!(">{}", series.metric.name()))
+        .map(|series| format!(">{}?", series.metric.name()))
         .collect();
     let mut header = vec!["TIME"];
     header.extend(titles.iter().map(String::as_str));
@@ -324,7 +324,11 @@ fn series_table(response: &MetricsRead) -> String {
             let mean = series.mean.get(step).copied().flatten();
             row.push(format_value(series.metric, mean));
         }
-        rows.push(row);
+
+        // The time before the first measurement needs no rows.
+        if !rows.is_empty() || row.iter().skip(1).any(|cell| cell != "-") {
+            rows.push(row);
+        }
     }
 
     table(&header, &rows)

@@ -6,15 +6,13 @@
 mod exposure;
 mod failover;
 mod headless;
+mod listing;
 mod retirement;
 mod scheduling;
-mod sensors;
 mod shutdown;
 pub(super) mod store;
 mod succession;
 mod versions;
-
-use std::time::Duration;
 
 use covey_backup::GetBackup;
 use covey_node::control::{
@@ -22,11 +20,11 @@ use covey_node::control::{
     ReplaceToken, RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode,
 };
 use covey_node_logic::{
-    node::{FreezeView, NetworkView, NodeView, StatusView, VerdictView},
+    node::{FreezeView, NetworkView, StatusView, VerdictView},
     problems::{ProblemView, Remedy},
 };
 use covey_os::clock;
-use covey_types::{Wall, agent::ProgramPolicy, certificate::Role};
+use covey_types::{agent::ProgramPolicy, certificate::Role, credits::Ask, uplink::Witness};
 
 pub(super) use self::{headless::termination_signal, shutdown::stop};
 use super::{
@@ -35,7 +33,7 @@ use super::{
     backup_age,
     client::{self, Client},
     find_node, moves,
-    out::{Out, table},
+    out::Out,
     pairing, reserved, sync_replication,
     text::{self, NodeNameTable},
 };
@@ -128,7 +126,7 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     let names = names_for(client, out).await?;
     let reservations = reserved::current(client).await;
 
-    let mut lines = vec![status_text(&status)];
+    let mut lines = vec![status_text(&status, &names)];
     // A program may have the right to read the status, but not the state of the backup.
     if !out.json
         && let Ok(backup) = client.request(&GetBackup {}).await
@@ -195,8 +193,8 @@ fn remedy_lines(problem: &ProblemView) -> Vec<String> {
 }
 
 /// Formats the status: first everything that needs a person, then the figures of the cluster.
-pub(super) fn status_text(status: &StatusView) -> String {
-    let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
+pub(super) fn status_text(status: &StatusView, names: &NodeNameTable) -> String {
+    let StatusView { name, cluster_name, role, version, .. } = status;
     let mut lines = vec![status.headline.clone(), status.summary.clone()];
     if let Some(VerdictView { text, is_complete, .. }) = &status.verdict {
         let hint = if *is_complete {
@@ -216,18 +214,19 @@ pub(super) fn status_text(status: &StatusView) -> String {
     }
 
     lines.extend([
-        format!("computer  {name}  {}  {}, version {version}", node.short(), text::role(*role)),
-        format!("cluster   {cluster_name}  {}", cluster.short()),
+        format!("computer  {name}, {}, version {version}", text::role(*role)),
+        format!("cluster   {cluster_name}"),
         format!("computers {} of {} alive", status.nodes_alive, status.nodes_known),
         format!("agents    {} of {} running", status.agents_running, status.agents_known),
-        format!("in sync   {} of {} computers", status.converged, status.nodes_alive),
-        format!("messages  {} a second", status.messages_per_s),
     ]);
+    if status.converged < status.nodes_alive {
+        lines.push(format!("in sync   {} of {} computers", status.converged, status.nodes_alive));
+    }
 
-    // The witness, usually the router, lets a node tell another member's failure from the failure
-    // of its own network. A single node has no use for it.
-    if status.nodes_known > 1 {
-        lines.push(format!("witness   {}", status.witness.description()));
+    // Without a router, a node cannot tell another member's failure from the failure of its own
+    // network, so failover is slower. That does not matter to a single node.
+    if status.nodes_known > 1 && status.witness == Witness::None {
+        lines.push(format!("router    {}", status.witness.description()));
     }
     if let Some(NetworkView { name, home }) = &status.network {
         lines.push(format!("network   {name}: {}", if *home { "home" } else { "not home" }));
@@ -238,7 +237,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
     }
     if let Some(FreezeView { by, since }) = status.frozen {
         let since = text::format_time(since);
-        lines.push(format!("placement frozen by {} at {since}", by.short()));
+        lines.push(format!("placement frozen by {} at {since}", names.of(by)));
     }
     if status.nodes_known == 1 {
         lines.push(
@@ -266,85 +265,23 @@ async fn show(client: &Client, out: &Out, member: Option<&str>) -> CliResult<()>
         )
     })?;
 
-    out.result(node, || {
-        let mut lines = vec![node_table(std::slice::from_ref(node))];
-        lines.extend(node.person.as_ref().map(|person| format!("used by {person}")));
-        lines.extend(sensors::lines(node));
-        lines.join("\n")
-    });
+    out.result(node, || listing::details(node, clock::wall()));
     Ok(())
 }
 
 pub(super) async fn members(client: &Client, out: &Out) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    out.result(&nodes, || match versions::behind_line(&nodes) {
-        Some(line) => format!("{}\n\n{line}", node_table(&nodes)),
-        None => node_table(&nodes),
+    out.result(&nodes, || {
+        let mut parts = vec![listing::node_table(&nodes, clock::wall())];
+        parts.extend(versions::behind_line(&nodes));
+        parts.join("\n\n")
     });
     Ok(())
 }
 
-fn node_row(node: &NodeView, now: Wall) -> Vec<String> {
-    let portable = if node.away {
-        "away"
-    } else if node.portable {
-        "yes"
-    } else {
-        "-"
-    };
-    // The ask is the node's price for one second of an agent's work.
-    let price = node.ask.map(|ask| thousandths(u64::from(ask.get())));
-    let round_trip = node.link.map(|link| Duration::from_micros(link.rtt_us.into()));
-    let labels: Vec<_> = node
-        .labels
-        .iter()
-        .map(|(key, value)| format!("{key}={value}"))
-        .collect();
-
-    vec![
-        if node.this {
-            format!("{} (this)", node.name)
-        } else {
-            node.name.clone()
-        },
-        node.id.short(),
-        text::node_state(node.state).to_owned(),
-        text::ago(now, node.since),
-        text::role(node.role).to_owned(),
-        portable.to_owned(),
-        node.agents.to_string(),
-        format!("{}%", node.cpu_percent),
-        format!("{}/{}", node.used_mib, node.memory_mib),
-        sensors::gpu_load(node),
-        sensors::disk_share(node),
-        sensors::temperature(node.temperature_c),
-        text::or_dash(price),
-        text::or_dash(round_trip.map(text::span)),
-        text::programs(node.programs).to_owned(),
-        format!("{}/{}", node.os, node.arch),
-        if node.version.is_empty() {
-            "-".to_owned()
-        } else {
-            node.version.clone()
-        },
-        if labels.is_empty() {
-            "-".to_owned()
-        } else {
-            labels.join(",")
-        },
-    ]
-}
-
-pub(super) fn node_table(nodes: &[NodeView]) -> String {
-    let now = clock::wall();
-    let rows: Vec<_> = nodes.iter().map(|node| node_row(node, now)).collect();
-    table(
-        &[
-            "NAME", "ID", "STATE", ">SINCE", "ROLE", "PORTABLE", ">AGENTS", ">CPU", ">MIB", ">GPU",
-            ">DISK", ">TEMP", ">ASK/s", ">RTT", "PROGRAMS", "SYSTEM", "VERSION", "LABELS",
-        ],
-        &rows,
-    )
+/// Formats the price that a node asks for the work of agents.
+pub(super) fn price(ask: Ask) -> String {
+    format!("{} credits a second", thousandths(u64::from(ask.get())))
 }
 
 /// Formats an amount in thousandths of a credit as credits: 1,500 becomes "1.500".
@@ -432,7 +369,7 @@ async fn revoke(client: &Client, out: &Out, member: &str, force: bool) -> CliRes
     client
         .request_within(&RevokeMember { node, force, lost: false }, client::MAX_TIMEOUT)
         .await?;
-    out.done(&format!("removed {member} ({}) from the cluster", node.short()));
+    out.done(&format!("removed {member} from the cluster"));
     Ok(())
 }
 
@@ -445,7 +382,7 @@ async fn replace_token(client: &Client, out: &Out) -> CliResult<()> {
 
 async fn set_role(client: &Client, out: &Out, member: &str, role: Role) -> CliResult<()> {
     let node = find_node::member(client, member).await?;
-    let text = format!("changed the role of {member} ({}) to {}", node.short(), text::role(role));
+    let text = format!("changed the role of {member} to {}", text::role(role));
     client.change(out, &SetRole { node, role }, &text).await
 }
 

@@ -266,15 +266,28 @@ pub(super) fn failure(error: &CliError) -> String {
     clean_lines(&text)
 }
 
-/// Formats a table with aligned columns; columns whose title starts with `>` are right-aligned.
+/// Formats a table with aligned columns. A column whose title starts with `>` is right-aligned. One
+/// whose title ends with `?` is left out if all its cells are empty or a dash.
 pub(super) fn table(head: &[&str], rows: &[Vec<String>]) -> String {
+    let has_value = |index: usize| {
+        let mut cells = rows.iter().filter_map(|row| row.get(index));
+        cells.any(|cell| !cell.is_empty() && cell != "-")
+    };
+    let (indices, head): (Vec<usize>, Vec<&str>) = head
+        .iter()
+        .copied()
+        .enumerate()
+        .filter(|(index, title)| !title.ends_with('?') || has_value(*index))
+        .unzip();
+
     let titles = head
         .iter()
-        .map(|title| title.trim_start_matches('>').to_owned())
+        .map(|title| title.trim_matches(['>', '?']).to_owned())
         .collect();
     let mut grid: Vec<Vec<String>> = vec![titles];
     for row in rows {
-        grid.push(row.iter().map(|cell| clean(cell)).collect());
+        let cells = indices.iter().filter_map(|index| row.get(*index));
+        grid.push(cells.map(|cell| clean(cell)).collect());
     }
 
     let mut columns = Vec::new();

@@ -65,17 +65,14 @@ pub(super) fn nearby_text(pairing: &PairingView) -> String {
     for node in &pairing.nearby {
         rows.push(vec![
             node.name.clone(),
-            node.node.short(),
             node.cluster_name.clone(),
             node.members.to_string(),
             node.os.clone(),
-            node.version.clone(),
-            text::discovery_method(node.discovered_by).to_owned(),
             text::ago(now, node.seen),
         ]);
     }
 
-    table(&["NAME", "ID", "CLUSTER", ">COMPUTERS", "OS", "VERSION", "FOUND BY", ">SEEN"], &rows)
+    table(&["NAME", "CLUSTER", ">COMPUTERS", "OS", ">SEEN"], &rows)
 }
 
 /// Lists the join requests that wait for an answer, and the open invites.
@@ -97,9 +94,9 @@ pub(super) fn requests_text(pairing: &PairingView) -> String {
         for request in &pairing.requests {
             let code = code(&request.digits, &request.words);
             let time_left = text::ago(request.expires, now);
-            rows.push(vec![request.name.clone(), request.node.short(), code, time_left]);
+            rows.push(vec![request.name.clone(), code, time_left]);
         }
-        parts.push(table(&["NAME", "ID", "CODE", ">LEFT"], &rows));
+        parts.push(table(&["NAME", "CODE", ">LEFT"], &rows));
     }
 
     if !pairing.invites.is_empty() {

@@ -118,14 +118,12 @@ fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {
 fn rules_text(rules: &[AlertRuleRow]) -> String {
     let mut rows = Vec::new();
     for rule in rules {
-        let enabled = if rule.enabled { "yes" } else { "no" };
+        let delay = Duration::from_millis(rule.raise_after_ms);
         rows.push(vec![
             rule.rule.name().to_owned(),
-            enabled.to_owned(),
+            if rule.enabled { "yes" } else { "no" }.to_owned(),
             text::or_dash(rule.raise),
-            text::span(Duration::from_millis(rule.raise_after_ms)),
-            text::or_dash(rule.clear),
-            text::span(Duration::from_millis(rule.clear_after_ms)),
+            text::or_dash((!delay.is_zero()).then(|| text::span(delay))),
             rule.definition
                 .clone()
                 .or_else(|| rule.setting.clone())
@@ -133,5 +131,5 @@ fn rules_text(rules: &[AlertRuleRow]) -> String {
         ]);
     }
 
-    table(&["RULE", "ENABLED", ">RAISES AT", "FOR", ">CLEARS BELOW", "FOR", "SETTING"], &rows)
+    table(&["RULE", "ENABLED", ">LIMIT", ">FOR", "SETTING"], &rows)
 }

@@ -19,6 +19,7 @@ use covey_node::control::{
 };
 use covey_runner::JobStream;
 use covey_types::event::Excerpt;
+use serde_json::Value;
 use tokio::signal::ctrl_c;
 
 pub(super) use self::outcome::is_rejection;
@@ -327,7 +328,7 @@ fn session_details(view: &SessionView, names: &NodeNameTable) -> String {
         summary,
         tally_table(view),
         table(&["PARTICIPANT", "COMPUTER", "ANSWER"], &participants),
-        table(&[">AFTER", "ROUND", "EVENT", "WHO", "RELAYED BY", "MESSAGE"], &journal),
+        table(&[">AFTER", "ROUND", "EVENT", "WHO", "MESSAGE"], &journal),
     ];
     parts.join("\n\n")
 }
@@ -424,9 +425,21 @@ fn journal_row(view: &SessionView, note: &NoteView, names: &NodeNameTable) -> Ve
         note.round.to_string(),
         kind.to_owned(),
         labels.join(", "),
-        note.submitted_by.map(|node| names.of(node)).unwrap_or_default(),
-        Excerpt::new(&note.text).into(),
+        Excerpt::new(&message_text(&note.text)).into(),
     ]
+}
+
+/// Returns the text of a message. An answer is a JSON object, which becomes a list of its fields.
+fn message_text(message: &str) -> String {
+    let Ok(Value::Object(fields)) = serde_json::from_str(message) else {
+        return message.to_owned();
+    };
+
+    let fields = fields.iter().map(|(name, value)| match value {
+        Value::String(text) => format!("{name}: {text}"),
+        other => format!("{name}: {other}"),
+    });
+    Vec::from_iter(fields).join("; ")
 }
 
 fn protocol_text(view: &ProtocolView) -> String {

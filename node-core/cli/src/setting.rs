@@ -6,8 +6,8 @@
 //! is no quorum, a change can be queued for later.
 
 use covey_cluster_logic::settings::{
-    SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingView, SettingsChangeKind,
-    SettingsVersionView,
+    SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingTopic, SettingView,
+    SettingsChangeKind, SettingsVersionView,
 };
 use covey_node::{
     control::{
@@ -30,7 +30,7 @@ use super::{
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliResult<()> {
     match verb {
-        SettingVerb::Ls { text } => list(client, out, &text).await,
+        SettingVerb::Ls { text, all } => list(client, out, &text, all).await,
         SettingVerb::Get { key } => get(client, out, &key).await,
         SettingVerb::Set { settings, how: change_args } => {
             let mut changes = Vec::new();
@@ -48,14 +48,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
         SettingVerb::History => history(client, out).await,
         SettingVerb::Diff { from, to } => diff(client, out, DiffSettings { from, to }).await,
         SettingVerb::Rollback { to, if_at: IfArgs { expect: expected, queue } } => {
-            client
-                .show(out, &RollBackSettings { to, expected, queue }, outcome_text)
-                .await
+            let done = format!("the settings are back as they were at version {to}");
+            let request = RollBackSettings { to, expected, queue };
+            client.show(out, &request, |reply| outcome_text(reply, &done)).await
         }
         SettingVerb::Reset { if_at: IfArgs { expect: expected, queue } } => {
-            client
-                .show(out, &ResetSettings { expected, queue }, outcome_text)
-                .await
+            let done = "unset all of the cluster's settings";
+            let request = ResetSettings { expected, queue };
+            client.show(out, &request, |reply| outcome_text(reply, done)).await
         }
         SettingVerb::Watch { after } => watch(client, out, after).await,
         SettingVerb::Withdraw { id } => {
@@ -64,30 +64,43 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
     }
 }
 
-/// Lists the settings whose key or description contains `text`.
-async fn list(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+/// Lists the settings whose key or description contains `text`. Without a text or `all`, the table
+/// leaves out the settings for programmers that nobody has set.
+async fn list(client: &Client, out: &Out, text: &str, all: bool) -> CliResult<()> {
     let mut view = client.request(&ListSettings {}).await?;
     let text = text.to_lowercase();
     view.settings.retain(|setting| {
         setting.key.contains(&text) || setting.description.to_lowercase().contains(&text)
     });
 
+    let total = view.settings.len();
+    if text.is_empty() && !all && !out.json {
+        view.settings.retain(|setting| {
+            let is_set = setting.layer != SettingLayer::Default || !setting.nodes.is_empty();
+            is_set || setting.topic != SettingTopic::Developer
+        });
+    }
+
     let names = node::names_for(client, out).await?;
     out.result(&view, || list_text(&view, &names));
+
+    let hidden_count = total - view.settings.len();
+    if hidden_count > 0 {
+        out.note(&format!("{hidden_count} more for programmers; `covey setting ls -a` lists all"));
+    }
     Ok(())
 }
 
 fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
     let mut rows = Vec::new();
     for setting in &view.settings {
-        let layer_name = layer_label(setting.layer).to_owned();
-        let author = match setting.layers.last() {
-            Some(top_layer) => author_text(top_layer, names),
-            None => String::new(),
-        };
-        rows.push(vec![setting.key.clone(), setting.value.clone(), layer_name, author]);
+        let is_set = setting.layer != SettingLayer::Default;
+        let origin = text::or_dash(is_set.then(|| layer_label(setting.layer)));
+        rows.push(vec![setting.key.clone(), setting.title.clone(), origin, setting.value.clone()]);
     }
-    let mut parts = vec![table(&["SETTING", "VALUE", "FROM", "BY"], &rows)];
+
+    // A value can be a long list, so it is the last column.
+    let mut parts = vec![table(&["SETTING", "MEANING", "FROM?", "VALUE"], &rows)];
 
     // The cluster may have settings that this version of Covey does not know.
     if !view.unknown.is_empty() {
@@ -146,7 +159,7 @@ fn setting_details(setting: &SettingView, names: &NodeNameTable) -> String {
     if rows.is_empty() {
         return headline;
     }
-    format!("{headline}\n\n{}", table(&["FROM", "COMPUTER", "VALUE", "BY"], &rows))
+    format!("{headline}\n\n{}", table(&["FROM", "COMPUTER?", "VALUE", "BY"], &rows))
 }
 
 /// Applies `changes`, which are pairs of a key and its new value. A value of `None` unsets the key.
@@ -159,6 +172,15 @@ async fn change(
     let ChangeArgs { node: node_name, here, if_at: IfArgs { expect: expected, queue } } =
         change_args;
 
+    // The confirmation leaves out the values, because some contain passwords.
+    let keys: Vec<&str> = changes.iter().map(|(key, _)| key.as_str()).collect();
+    let verb = if changes.iter().any(|(_, value)| value.is_some()) {
+        "set"
+    } else {
+        "unset"
+    };
+    let done = format!("{verb} {}", keys.join(", "));
+
     // `--here` overrides the value in the running node only, without involving the cluster.
     if here {
         let changes = changes
@@ -166,10 +188,11 @@ async fn change(
             .map(|(key, value)| SettingOverride { key, value })
             .collect();
         client.request(&OverrideSettings { changes }).await?;
-        out.done("set on this computer until it stops");
+        out.done(&format!("{done} on this computer, until Covey stops"));
         return Ok(());
     }
 
+    let done = format!("{done} for {}", node_name.as_deref().unwrap_or("all computers"));
     let target = match node_name {
         Some(node_name) => SettingTarget::Node(find_node::member(client, &node_name).await?),
         None => SettingTarget::Cluster,
@@ -178,9 +201,8 @@ async fn change(
         .into_iter()
         .map(|(key, value)| SettingChange { key, target, value })
         .collect();
-    client
-        .show(out, &ChangeSettings { changes, expected, queue, key: None }, outcome_text)
-        .await
+    let request = ChangeSettings { changes, expected, queue, key: None };
+    client.show(out, &request, |reply| outcome_text(reply, &done)).await
 }
 
 async fn history(client: &Client, out: &Out) -> CliResult<()> {
@@ -234,19 +256,17 @@ async fn watch(client: &Client, out: &Out, after: Option<u64>) -> CliResult<()> 
     Ok(())
 }
 
-fn outcome_text(response: &SettingsChanged) -> String {
+/// Describes the outcome of a change; `done` is the text for a change that took effect.
+fn outcome_text(response: &SettingsChanged, done: &str) -> String {
     match response {
-        SettingsChanged::Committed { version, changed: 0 } => {
-            format!("nothing changed; the settings are at version {version}")
-        }
-        SettingsChanged::Committed { version, .. } => format!("version {version}"),
-        SettingsChanged::Queued { pending } => {
-            format!(
-                "queued until there is a quorum, at most until {}, as {}",
-                text::format_time(pending.expires),
-                pending.id
-            )
-        }
+        SettingsChanged::Committed { changed: 0, .. } => "nothing changed".to_owned(),
+        SettingsChanged::Committed { .. } => done.to_owned(),
+        SettingsChanged::Queued { pending } => format!(
+            "too few computers are reachable, so the change waits, at most until {}\n\
+             To take it back: covey setting withdraw {}",
+            text::format_time(pending.expires),
+            pending.id
+        ),
     }
 }
 

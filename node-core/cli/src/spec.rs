@@ -82,7 +82,6 @@ pub(super) fn read(args: &StartArgs, sources: &mut Sources) -> CliResult<AgentSp
 
     spec.placement.os.extend(args.os.iter().cloned());
     spec.placement.arch.extend(args.arch.iter().cloned());
-    spec.placement.labels.extend(args.label.iter().cloned());
 
     if !args.reach.approve.is_empty() {
         spec.mcp = Some(McpOptions { approve: args.reach.approve.clone() });

@@ -6,7 +6,8 @@
 use std::time::Duration;
 
 use covey_cluster_logic::tasks::{
-    AgentLoadView, BalancerView, PreviewView, QueueView, Stuck, TaskPhase, TaskView, TasksWaited,
+    AgentLoadView, BalancerView, JobQueue, PreviewView, QueueView, Stuck, TaskPhase, TaskView,
+    TasksWaited,
 };
 use covey_node::control::{
     CancelTasks, GetBalancer, GetTask, ListTasks, NewTaskRequest, PreviewBalancer, SetBalancer,
@@ -142,7 +143,10 @@ fn check_done(phases: &[TaskPhase], evicted_count: usize) -> CliResult<()> {
 
 fn task_details(task: &TaskView) -> String {
     let mut lines = vec![task_table(std::slice::from_ref(task))];
-    if let Some(value) = &task.value {
+    if task.is_job {
+        lines.push(format!("this task is a job: covey job show {}", task.task));
+    } else if let Some(value) = &task.value {
+        // The answer of an agent is JSON of its own making.
         lines.push(format!("{value:#}"));
     }
     lines.join("\n")
@@ -153,11 +157,12 @@ fn task_table(tasks: &[TaskView]) -> String {
     for task in tasks {
         rows.push(vec![
             task.task.to_string(),
-            task.queue.clone(),
+            queue_label(&task.queue),
             task.method.clone(),
             phase(task.state).to_owned(),
-            text::or_dash(task.agent.as_ref()),
-            task.attempt.to_string(),
+            // The agent of a job is a computer, whose name is its id.
+            text::or_dash(task.agent.as_ref().filter(|_| !task.is_job)),
+            text::or_dash((task.attempt > 1).then_some(task.attempt)),
             text::span(Duration::from_millis(task.elapsed_ms)),
             price_text(task),
             task.reason.clone().unwrap_or_default(),
@@ -165,8 +170,19 @@ fn task_table(tasks: &[TaskView]) -> String {
     }
 
     let titles =
-        [">TASK", "QUEUE", "METHOD", "STATE", "AGENT", ">ATTEMPT", ">AGE", ">PRICE", "REASON"];
+        [">TASK", "QUEUE", "METHOD", "STATE", "AGENT?", ">ATTEMPT?", ">AGE", ">PRICE?", "REASON?"];
     table(&titles, &rows)
+}
+
+/// Returns the name of a queue for people. That of a job queue has ids, and keeps only its labels.
+fn queue_label(queue: &str) -> String {
+    let mut words = queue.split('+');
+    if words.next() != Some(JobQueue::WORD) {
+        return queue.to_owned();
+    }
+
+    let labels = words.filter(|word| word.contains('='));
+    Vec::from_iter(["jobs"].into_iter().chain(labels)).join(" ")
 }
 
 /// Formats a task's price in credits, beside the most that its submitter is willing to pay.
@@ -237,9 +253,18 @@ fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
     }
 
     [
-        table(&["QUEUE", "STRATEGY", ">QUEUED", ">RUNNING", ">AGENTS", "BLOCKED BY"], &queues),
+        table(&["QUEUE", "STRATEGY", ">QUEUED", ">RUNNING", ">AGENTS", "BLOCKED BY?"], &queues),
         table(
-            &["AGENT", "COMPUTER", "RUNNING", ">LATENCY", ">ASK", ">ASSIGNED", ">DONE", ">FAILED"],
+            &[
+                "AGENT",
+                "COMPUTER",
+                "RUNNING",
+                ">LATENCY?",
+                ">ASK?",
+                ">ASSIGNED",
+                ">DONE",
+                ">FAILED",
+            ],
             &agents,
         ),
         table(&["  STRATEGY", ""], &strategies),
@@ -249,7 +274,7 @@ fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
 
 fn queue_row(queue: &QueueView) -> Vec<String> {
     vec![
-        queue.queue.clone(),
+        queue_label(&queue.queue),
         format!("{}{}", queue.strategy, if queue.own { " (own)" } else { "" }),
         queue.waiting.to_string(),
         queue.running.to_string(),
@@ -260,8 +285,14 @@ fn queue_row(queue: &QueueView) -> Vec<String> {
 
 fn load_row(load: &AgentLoadView, names: &NodeNameTable) -> Vec<String> {
     let latency = load.latency_us.map(Duration::from_micros);
+    let runs_jobs = load.node.is_some_and(|node| node.to_string() == load.agent.as_str());
+
     vec![
-        load.agent.to_string(),
+        if runs_jobs {
+            "jobs".to_owned()
+        } else {
+            load.agent.to_string()
+        },
         text::or_dash(load.node.map(|node| names.of(node))),
         format!("{}{}", load.in_flight, if load.overloaded { " (full)" } else { "" }),
         text::or_dash(latency.map(text::span)),

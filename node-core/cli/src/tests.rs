@@ -87,13 +87,12 @@ fn status_begins_with_the_headline_and_the_problems() {
         questions: Vec::new(),
     };
 
-    let text = status_text(&status);
+    let text = status_text(&status, &text::NodeNameTable::default());
 
     let start = "problem   web keeps crashing\n          View logs: covey logs web\nnotice    web";
     let headline = "1 agent is not healthy\n1 computer is on.\n\n";
     assert!(text.starts_with(&format!("{headline}{start}")), "{text}");
-    assert!(text.contains("in sync   1 of 1 computers"), "{text}");
-    assert!(text.contains("witness   the router"), "{text}");
+    assert!(text.contains("computer  kitchen, admin, version 1\ncluster   home\n"), "{text}");
 }
 
 #[test]
@@ -197,7 +196,6 @@ fn start_takes_exactly_one_thing_to_run() {
         "start a --builtin echo -- python3",
         "start a --builtin echo --file a.py",
         "start A --builtin echo",
-        "start a --builtin echo --label room",
         "start a --builtin echo --keep-data",
         "start a --url https://api.example.com/v1 --port 80",
         "start a --url https://api.example.com/v1 -- sh",
@@ -291,6 +289,23 @@ blue-heron      12  3.1ms";
 }
 
 #[test]
+fn optional_column_appears_only_with_a_value() {
+    let rows = [["a", "-", "1"], ["b", "", "-"]].map(|row| row.map(str::to_owned).to_vec());
+
+    assert_eq!(table(&["N", "NOTE?", ">RUNS?"], &rows), "N  RUNS\na     1\nb     -");
+}
+
+#[test]
+fn needed_label_may_have_a_value() {
+    let args = start(&["--builtin", "echo", "--needs", "gpu", "--needs", "room=lab"]);
+
+    let placement = spec::from_args(&args).unwrap().placement;
+
+    assert_eq!(placement.capabilities, ["gpu"]);
+    assert_eq!(placement.labels, [("room".to_owned(), "lab".to_owned())].into());
+}
+
+#[test]
 fn table_is_aligned_by_the_width_on_the_screen() {
     let rows = [["台所", "1"], ["cafe\u{301}", "2"]].map(|row| row.map(str::to_owned).to_vec());
 
@@ -351,7 +366,7 @@ fn requests_show_the_code_as_the_other_screen_does() {
 
     let text = requests_text(&pairing);
 
-    assert!(text.contains("otter  01010101  123 456  owl tea sun map"), "{text}");
+    assert!(text.contains("otter  123 456  owl tea sun map"), "{text}");
 }
 
 #[test]
@@ -550,7 +565,9 @@ fn sync_replication_needs_data_and_excludes_lossy_options() {
 
     assert!(spec::from_args(&args).unwrap().is_synchronous());
     assert!(parse("start a --sync-replication -- python3").is_err());
-    assert!(parse("start a --keep-data --sync-replication --unattended -- python3").is_err());
+    assert!(
+        parse("start a --keep-data --sync-replication --takeover-after 1m -- python3").is_err()
+    );
 }
 
 #[test]

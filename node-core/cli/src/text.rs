@@ -5,14 +5,11 @@ use std::{collections::BTreeMap, fmt::Display, time::Duration};
 use covey_cluster_logic::settings;
 use covey_node::observe::event_text::Sentence;
 pub(super) use covey_node::observe::event_text::{capitalized, format_time};
-use covey_node_logic::{
-    message::DiscoveryMethod,
-    node::{AgentHealth, AgentView, NodeState, NodeView, People},
-};
+use covey_node_logic::node::{AgentHealth, AgentView, NodeState, NodeView, People};
 use covey_types::{
     Name, NodeId, Wall,
     account::Account,
-    agent::{AgentExit, AgentPhase, ExitReason, ProgramPolicy},
+    agent::{AgentExit, AgentPhase, ExitReason},
     certificate::Role,
     name_claim::NameBackend,
 };
@@ -117,26 +114,6 @@ pub(super) fn phase_label(phase: AgentPhase) -> &'static str {
     }
 }
 
-pub(super) fn programs(programs: ProgramPolicy) -> &'static str {
-    match programs {
-        ProgramPolicy::Own => "own",
-        ProgramPolicy::Cluster => "cluster",
-        ProgramPolicy::Confined => "confined",
-    }
-}
-
-pub(super) fn discovery_method(by: DiscoveryMethod) -> &'static str {
-    match by {
-        DiscoveryMethod::Mdns => "LAN",
-        DiscoveryMethod::Address => "address",
-        DiscoveryMethod::AddressBook => "address book",
-        DiscoveryMethod::SameMachine => "this machine",
-        DiscoveryMethod::Inbound => "incoming request",
-        DiscoveryMethod::Dns => "DNS",
-        DiscoveryMethod::Referred => "a member",
-    }
-}
-
 /// Names an account for people.
 pub(super) fn account(account: &Account, names: &NodeNameTable) -> String {
     match account {
@@ -182,12 +159,15 @@ pub(super) fn ago(now: Wall, then: Wall) -> String {
     }
 }
 
-/// Formats a duration in a fitting unit: `850us`, `1.2ms`, `3.0s`.
+/// Formats a duration in a fitting unit: `850us`, `1.2ms`, `3.0s`, `2m 5s`, `1h 30m`.
 pub(super) fn span(span: Duration) -> String {
+    let seconds = span.as_secs();
     match span.as_micros() {
         us @ 0..1_000 => format!("{us}us"),
         1_000..1_000_000 => format!("{:.1}ms", span.as_secs_f64() * 1e3),
-        _ => format!("{:.1}s", span.as_secs_f64()),
+        _ if seconds < 120 => format!("{:.1}s", span.as_secs_f64()),
+        _ if seconds < 3_600 => format!("{}m {}s", seconds / 60, seconds % 60),
+        _ => format!("{}h {}m", seconds / 3_600, seconds / 60 % 60),
     }
 }
 

@@ -792,7 +792,7 @@ fn ps_hides_only_what_has_stopped_without_a_fault() {
     node.shell(
         "covey start running --builtin echo
         covey start stopped -- sleep 900; covey stop stopped
-        covey start -d --name waiting --builtin echo --label room=none
+        covey start -d --name waiting --builtin echo --needs room=none
         ! covey start crashed --restart temporary -- false",
     );
 
@@ -800,6 +800,46 @@ fn ps_hides_only_what_has_stopped_without_a_fault() {
         node.run_ok(&["ps", "-q"]) == "crashed\nrunning\nwaiting\n"
     });
     assert_eq!(node.run_ok(&["ps", "-aq"]), "crashed\nrunning\nstopped\nwaiting\n");
+}
+
+#[test]
+fn output_for_people_has_names_instead_of_ids_and_json() {
+    let node = Node::start("UTC");
+
+    let output = node.shell(
+        "exec 2>&1
+        echo 'sleep 900' > app.sh; covey start app --keep-data -- sh app.sh
+        echo 'sleep 901' > app.sh; covey start app --keep-data --replace -e MODE=fast -- sh app.sh
+        job=$(covey run --detach -- true 2> /dev/null); covey job wait $job
+        covey setting set locks.lease=20s
+        covey node freeze
+        covey status || true
+        for line in nodes 'node show' ls 'show app' 'agent why app' 'history app' 'setting ls' \\
+            'setting history' 'job ls' \"job show $job\" 'task ls' \"task show $job\" balancer \\
+            'problem rules' uptime; do
+            covey $line
+        done",
+    );
+
+    // The host name of a container is a hexadecimal id, and it is the name of this computer.
+    let status: serde_json::Value =
+        serde_json::from_slice(&node.run(&["status", "--json"]).stdout).unwrap();
+    let output = output.replace(status["name"].as_str().unwrap(), "NAME");
+    let is_id = |word: &str| word.len() >= 8 && word.chars().all(|c| c.is_ascii_hexdigit());
+    assert_eq!(output.split(|c: char| !c.is_alphanumeric()).find(|it| is_id(it)), None, "{output}");
+    assert!(!output.contains(['{', '}']), "{output}");
+
+    for text in [
+        "file app.sh: changed",
+        "variable MODE: – → fast",
+        "set locks.lease for all computers",
+        "frozen by NAME",
+    ] {
+        assert!(output.contains(text), "{text}: {output}");
+    }
+    let members = node.run_ok(&["nodes"]);
+    let titles: Vec<&str> = members.split_whitespace().take(7).collect();
+    assert_eq!(titles, ["NAME", "STATE", "ROLE", "AGENTS", "CPU", "MEMORY", "DISK"]);
 }
 
 #[test]

@@ -77,6 +77,13 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
             agent_table(&agents, &names, clock::wall()),
             specification_text(&first.runtime, &addresses),
         ];
+        for agent in &agents {
+            parts.extend(
+                agent
+                    .pin
+                    .map(|pin| format!("{} is pinned to {}.", agent.id, names.of(pin))),
+            );
+        }
         parts.extend(
             agents
                 .iter()

@@ -15,14 +15,7 @@ pub(super) fn kind(agent: &AgentView) -> String {
     to_json(&agent.kind).as_str().unwrap_or_default().to_owned()
 }
 
-/// Returns the figures with their units, the most specific first; none if they are partial.
-pub(super) fn figures(agent: &AgentView) -> Vec<String> {
-    match agent.traffic {
-        Some(traffic) if !traffic.is_partial => format_figures(traffic),
-        _ => Vec::new(),
-    }
-}
-
+/// Returns the figures with their units, the most specific first.
 fn format_figures(traffic: AgentTraffic) -> Vec<String> {
     let figures = [
         (traffic.tokens_per_s, "token", "/s"),

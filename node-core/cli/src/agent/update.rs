@@ -168,7 +168,7 @@ pub(super) async fn follow(
 
     let version = latest(client, name).await?;
     if version.number == old_version {
-        out.note(&format!("the specification of {name} is unchanged"));
+        out.note(&format!("the settings and files of {name} are unchanged"));
     } else {
         version
             .changes

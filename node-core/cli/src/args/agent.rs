@@ -243,7 +243,9 @@ pub(crate) struct StartArgs {
         conflicts_with_all = ["builtin", "spec"]
     )]
     pub(crate) env: Vec<(String, String)>,
-    /// Pass a secret from `covey secret set` as an environment variable
+    /// Pass a secret as an environment variable
+    ///
+    /// Store it first with `covey secret set`.
     #[arg(long, value_name = "NAME", conflicts_with = "builtin")]
     pub(crate) secret: Vec<SecretName>,
     /// Run the program in this folder, which must exist on the computer that runs it. Default: a
@@ -266,14 +268,6 @@ pub(crate) struct StartArgs {
     /// URL path for the health check, such as `/health`. Any status below 400 is healthy
     #[arg(long, value_name = "PATH", requires = "port")]
     pub(crate) health: Option<String>,
-    /// How long the health check may take. If the server handles one request at a time, allow for
-    /// its slowest request. Default: 5s
-    #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "health")]
-    pub(crate) health_timeout: Option<Duration>,
-    /// URL path that Covey requests about once a minute to see whether the service is up, or
-    /// `off`. A probe never restarts anything. Default: /
-    #[arg(long, value_name = "PATH", conflicts_with_all = ["builtin", "spec"])]
-    pub(crate) probe: Vec<String>,
     #[command(flatten)]
     pub(crate) reach: ReachArgs,
     /// Let the program receive calls, as JSON-RPC 2.0 lines on its standard input and output
@@ -295,9 +289,6 @@ pub(crate) struct StartArgs {
     /// Run it on this computer, whenever that is online
     #[arg(long, value_name = "NODE")]
     pub(crate) on: Option<String>,
-    /// Run only on computers with this label and value
-    #[arg(long, value_name = "K=V", value_parser = pair)]
-    pub(crate) label: Vec<(String, String)>,
     /// Run only on this operating system: linux, macos or windows
     #[arg(long)]
     pub(crate) os: Vec<String>,
@@ -332,9 +323,6 @@ pub(crate) struct StartArgs {
     /// the agent keeps running.
     #[arg(long, conflicts_with_all = ["wait", "detach", "dry_run", "data_from", "service"])]
     pub(crate) watch: bool,
-    /// With `--class exclusive`: how long to wait if too few computers are online
-    #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = parse_span)]
-    pub(crate) wait_for_quorum: Duration,
     /// How long to wait until the agent runs (0s: don't wait). Default: a little longer than its
     /// timeouts
     #[arg(long, value_name = "DURATION", value_parser = parse_span)]
@@ -417,8 +405,9 @@ fn require_runtime(argument: Arg) -> Arg {
 
 #[derive(Debug, Args)]
 pub(crate) struct ReachArgs {
-    /// Let every device on your network connect. The web port is then at `http://NAME.local:4703`,
-    /// and a TCP port keeps its number
+    /// Let every device on your network connect
+    ///
+    /// The web port is then at `http://NAME.local:4703`, and a TCP port keeps its number.
     #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) lan: bool,
     /// Also answer to this host name, such as `photos.home.arpa` or `*.example.org`

@@ -5,11 +5,14 @@ use covey_types::Name;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SettingVerb {
-    /// List all settings, their values on this computer, and where each value comes from
+    /// List the settings, with their values on this computer
     Ls {
         /// Only settings with this text in the key or description
         #[arg(default_value = "")]
         text: String,
+        /// Also list the settings for programmers
+        #[arg(long, short)]
+        all: bool,
     },
     /// Show a setting's value, where it is set, and who set it
     Get {

@@ -134,9 +134,8 @@ fn newest_snapshot_text(
     };
 
     format!(
-        "Data: {}; the newest snapshot, {}, was taken {} ago on {}, and is {copies}.",
+        "Data: {}; the newest snapshot was taken {} ago on {}, and is {copies}.",
         files_and_size(snapshot),
-        snapshot.short_id(),
         text::ago(now, snapshot.taken),
         names.of(snapshot.node),
     )

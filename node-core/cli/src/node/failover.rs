@@ -35,7 +35,7 @@ pub(super) async fn what_if(client: &Client, out: &Out, member: &str) -> CliResu
 
         let rows: Vec<_> = targets.iter().map(|target| target_row(target, &names)).collect();
         let mut lines =
-            vec![table(&["AGENT", "NEW COMPUTER", "FLOATING IP", "CAN LOSE", "REASON"], &rows)];
+            vec![table(&["AGENT", "NEW COMPUTER", "FLOATING IP?", "CAN LOSE", "REASON?"], &rows)];
         lines.extend(view.iter().flat_map(remarks));
         lines.join("\n")
     });

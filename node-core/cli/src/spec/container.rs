@@ -92,7 +92,8 @@ pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
     // A container that uses one computer's own folders or volumes cannot move to another.
     if !spec.pinning_places().is_empty() {
         lines.push(format!(
-            "{} stays on one computer; if the others have the same files, add `--shared-folders`",
+            "{0} stays on one computer; if the others have the same files, run `covey agent set \
+             {0} placement.shared_folders=true`",
             spec.name
         ));
     }

@@ -15,7 +15,6 @@ use covey_types::agent::{
 use crate::{
     CliError, CliResult,
     args::{PortArg, StartArgs},
-    text,
 };
 
 /// Lowest port that a node may open without root.
@@ -45,7 +44,6 @@ pub(super) fn add(spec: &mut AgentSpec, args: &StartArgs) -> CliResult<()> {
         add_docker_ports(spec, bindings, args)?;
     }
 
-    spec.probes.clone_from(&args.probe);
     apply_client_options(spec, args)
 }
 
@@ -119,7 +117,6 @@ fn add_agent_port(spec: &mut AgentSpec, binding: PortBinding, args: &StartArgs) 
 
 fn http_port(number: u16, args: &StartArgs) -> Port {
     let path = args.health.clone();
-    let timeout_ms = args.health_timeout.map(text::millis);
     let protocol = if args.reach.mcp {
         PortProtocol::Mcp
     } else if args.reach.models {
@@ -131,7 +128,7 @@ fn http_port(number: u16, args: &StartArgs) -> Port {
     Port {
         number: fixed_number(number),
         protocol,
-        health: HealthCheck { path, timeout_ms, ..HealthCheck::default() },
+        health: HealthCheck { path, ..HealthCheck::default() },
         hosts: args.reach.host.iter().map(|host| host.to_ascii_lowercase()).collect(),
         published: args.reach.publish,
         ..Port::default()

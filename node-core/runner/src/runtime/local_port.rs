@@ -156,7 +156,8 @@ impl LocalPort {
             // possibly just from our earlier checks.
             Err(_) if self.health.path.is_none() => Ok(()),
             Err(_) => Err(format!(
-                "no answer within {limit:?}; a server that is busy for longer needs `--health-timeout`"
+                "no answer within {limit:?}; a server that is busy for longer needs a higher \
+                 `health.timeout_ms` for its port"
             )),
         }
     }

@@ -17,11 +17,7 @@ pub(crate) struct DataArgs {
     #[arg(long, conflicts_with = "builtin")]
     pub(crate) keep_data: bool,
     /// Start with a copy of this folder as the agent's data
-    #[arg(
-        long,
-        value_name = "FOLDER",
-        conflicts_with_all = ["builtin", "replace", "wait_for_quorum"]
-    )]
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["builtin", "replace"])]
     pub(crate) data_from: Option<PathBuf>,
     /// How often to take a snapshot of the data. Default: 5s
     #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]
@@ -32,18 +28,11 @@ pub(crate) struct DataArgs {
     /// How long its computer may be offline before another computer takes over. Default: 30s
     #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]
     takeover_after: Option<Duration>,
-    /// How much recent data a failover may lose. If the snapshot is further behind, the agent waits
-    /// for you. Default: 60s
-    #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]
-    max_loss: Option<Duration>,
-    /// Fail over after a minute without asking you, no matter how much recent data is lost
-    #[arg(long, requires = "kept")]
-    unattended: bool,
     /// Lose no confirmed HTTP write in a failover
     ///
     /// Covey holds the response to a POST, PUT, PATCH or DELETE until a second computer has the
     /// changed files, so writes take longer. `covey show` lists what isn't covered.
-    #[arg(long, requires = "kept", conflicts_with_all = ["takeover_after", "unattended"])]
+    #[arg(long, requires = "kept", conflicts_with = "takeover_after")]
     pub(crate) sync_replication: bool,
 }
 
@@ -54,8 +43,6 @@ impl DataArgs {
             ("copy-every", self.copy_every.is_some()),
             ("exclude", !self.exclude.is_empty()),
             ("takeover-after", self.takeover_after.is_some()),
-            ("max-loss", self.max_loss.is_some()),
-            ("unattended", self.unattended),
             ("sync-replication", self.sync_replication),
         ];
 
@@ -71,9 +58,8 @@ impl DataArgs {
             copy_every_s: seconds_or(self.copy_every, default.copy_every_s),
             exclude: self.exclude.clone(),
             takeover_after_s: seconds_or(self.takeover_after, default.takeover_after_s),
-            max_loss_s: seconds_or(self.max_loss, default.max_loss_s),
-            unattended: self.unattended,
             synchronous: self.sync_replication,
+            ..default
         }
     }
 }

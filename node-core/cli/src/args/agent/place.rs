@@ -13,12 +13,8 @@ pub(crate) struct PlacementArgs {
     /// How Covey chooses the computer
     #[arg(long, value_parser = choice::<PlacementStrategy>(PLACEMENTS))]
     strategy: Option<PlacementStrategy>,
-    /// Confirm that its folders and external volumes have the same files on all computers, as on a
-    /// NAS. Otherwise, an agent that may write to them stays on one computer
-    #[arg(long)]
-    shared_folders: bool,
-    /// Run only on computers that have this label, with any value
-    #[arg(long, value_name = "LABEL")]
+    /// Run only on computers with this label: `room=lab`, or `gpu` for any value
+    #[arg(long, value_name = "LABEL[=VALUE]")]
     needs: Vec<String>,
     /// Other computers that may store the agent's data and log. Default: all operators and admins
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
@@ -42,8 +38,13 @@ impl PlacementArgs {
         if let Some(strategy) = self.strategy {
             placement.strategy = strategy;
         }
-        placement.shared_folders |= self.shared_folders;
-        placement.capabilities.extend(self.needs.iter().cloned());
+        for need in &self.needs {
+            if let Some((label, value)) = need.split_once('=') {
+                placement.labels.insert(label.to_owned(), value.to_owned());
+            } else {
+                placement.capabilities.push(need.clone());
+            }
+        }
 
         if let Some(replicas) = self.replicas {
             spec.replicas = replicas;

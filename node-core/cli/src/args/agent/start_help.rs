@@ -1,14 +1,12 @@
-//! Layout of the help of `covey start`: `-h` has the common options, and `--help` has all options
-//! under headings.
+//! Layout of the help of `covey start`: `--help` has the common options, and `covey help start` has
+//! all options under headings.
 
 use clap::Arg;
 
 pub(super) const SHORT_ENDING: &str = "\
 Examples:
   covey start web --image nginx -p 8081:80 -v site:/usr/share/nginx/html
-  covey start app --port 8000 -- python3 app.py
-
-`covey start --help` lists all options: health checks, limits and more.";
+  covey start app --port 8000 -- python3 app.py";
 
 pub(super) const LONG_ENDING: &str = "\
 Examples:
@@ -21,7 +19,7 @@ Examples:
   covey start adder --builtin counter
   covey start sorter --spec sorter.json --on kitchen";
 
-/// Headings with their options. An option that is not listed here also appears in `-h`.
+/// Headings with their options. An option that is not listed here is a common one.
 const HEADINGS: &[(&str, &[&str])] = &[
     (
         "Starting and stopping",
@@ -33,12 +31,11 @@ const HEADINGS: &[(&str, &[&str])] = &[
             "start-timeout",
             "stop-timeout",
             "wait",
-            "wait-for-quorum",
             "detach",
             "dry-run",
         ],
     ),
-    ("What to run", &["builtin", "spec", "file", "folder", "secret", "messages", "cap"]),
+    ("What to run", &["builtin", "spec", "file", "folder", "messages", "cap"]),
     ("Models and MCP", &["url", "models", "mcp", "approve"]),
     (
         "Data",
@@ -50,34 +47,15 @@ const HEADINGS: &[(&str, &[&str])] = &[
             "copy-every",
             "exclude",
             "takeover-after",
-            "max-loss",
-            "unattended",
-            "shared-folders",
             "keepers",
         ],
     ),
-    (
-        "Network and health checks",
-        &[
-            "tcp",
-            "lan",
-            "host",
-            "publish",
-            "affinity",
-            "origin",
-            "health",
-            "health-timeout",
-            "probe",
-        ],
-    ),
+    ("Network and health checks", &["tcp", "host", "publish", "affinity", "origin", "health"]),
     ("Limits", &["memory", "cpus", "confine", "allow-read", "allow-write"]),
-    (
-        "Where it runs",
-        &["label", "needs", "os", "arch", "strategy", "replicas", "class", "depends-on"],
-    ),
+    ("Where it runs", &["needs", "os", "arch", "strategy", "replicas", "class", "depends-on"]),
 ];
 
-/// Puts an option under its heading, and hides it from `-h`, unless it is a common one.
+/// Puts an option under its heading, and marks it as rare, unless it is a common one.
 pub(super) fn arrange(argument: Arg) -> Arg {
     let name = argument.get_long().unwrap_or_default();
     match HEADINGS.iter().find(|(_, names)| names.contains(&name)) {

@@ -109,7 +109,7 @@ pub(crate) struct UpdateTarget {
 pub(crate) struct SetAgentArgs {
     #[command(flatten)]
     pub(crate) target: UpdateTarget,
-    /// Setting to change, named as in `covey history`. The value is text or JSON
+    /// Field of the specification to change, by its path. The value is text or JSON
     #[arg(value_name = "FIELD=VALUE", value_parser = pair, group = "change")]
     pub(crate) fields: Vec<(String, String)>,
     /// Environment variable to add or change
