@@ -535,7 +535,7 @@ fn command_line_works_in_an_agent_with_data() {
     node.run_ok(&["start", "probe", "--wait", "0s", "--keep-data", "--", "sh", "-c", script]);
 
     eventually("the agent lists itself", || {
-        String::from_utf8_lossy(&node.run(&["logs", "probe"]).stdout).contains("RESTARTS")
+        String::from_utf8_lossy(&node.run(&["logs", "probe"]).stdout).contains("COMPUTER")
     });
 }
 

@@ -52,6 +52,10 @@ pub(super) fn details(node: &NodeView, now: Wall) -> String {
     };
     let round_trip = node.link.map(|link| Duration::from_micros(link.rtt_us.into()));
 
+    // The last figures of a computer that is off must not pass for current ones.
+    let is_stale = node.state != NodeState::Alive;
+    let staleness = is_stale.then(|| "from when it was last seen".to_owned());
+
     let mut facts = vec![
         ("name", Some(title(node))),
         ("state", Some(state(node, now))),
@@ -62,6 +66,7 @@ pub(super) fn details(node: &NodeView, now: Wall) -> String {
         ("version", non_empty(node.version.clone())),
         ("labels", non_empty(labels.join(", "))),
         ("accepts", Some(accepted.to_owned())),
+        ("figures", staleness),
         ("agents", Some(node.agents.to_string())),
         ("asks", node.ask.map(super::price)),
         ("cpu", cpu_percent(node).map(|used| format!("{used}% of {} cores", node.cpus))),
