@@ -70,6 +70,8 @@ export default defineConfig({
       $pages: source("pages"),
     },
   },
+  // The panel contains the guides.
+  server: { fs: { allow: [".", "../docs"] } },
   build: {
     // WebKitGTK 2.50 and the macOS web views of the last two years.
     target: ["safari17.5", "chrome123"],

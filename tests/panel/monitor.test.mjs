@@ -1,7 +1,6 @@
 // Tests charts, tables of metrics and problems on recorded nodes.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import { dropHistoryCopies } from "./replay/generate.mjs";
@@ -10,7 +9,7 @@ import { setUpPanel, waitUntilSettled } from "./support/harness.mjs";
 
 const { replay } = setUpPanel();
 
-test("table of the load names an unreachable computer, and is exported", async () => {
+test("table of the load names an unreachable computer", async () => {
   await replay("trouble", {}, async ({ page, node, go }) => {
     dropHistoryCopies(node);
     await go("#/load?tab=charts");
@@ -19,13 +18,6 @@ test("table of the load names an unreachable computer, and is exported", async (
     const row = page.getByRole("row").filter({ hasText: "calm-lynx" });
     await row.getByText("Cannot be reached").waitFor();
     await expect(row).not.toHaveText(/\d/, { useInnerText: true });
-
-    const download = page.waitForEvent("download");
-    await page.keyboard.press("Control+k");
-    await page.keyboard.type("export load by computer");
-    await page.keyboard.press("Enter");
-    const fileText = await readFile(await (await download).path(), "utf8");
-    assert.match(fileText, /^Computer,CPU,.*,Busy with\r?\n/);
   });
 });
 

@@ -1,8 +1,10 @@
 // Tests the frame of the panel, and checks each main page once. `deep/pages.test.mjs` checks all.
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { SCENES } from "./replay/scenes.mjs";
+import { expect } from "./support/expect.mjs";
 import { setUpPanel } from "./support/harness.mjs";
 import { findChip } from "./support/home.mjs";
 import { checkPage, STYLES } from "./support/pages.mjs";
@@ -72,5 +74,59 @@ test("token leaves the address bar and survives a reload", async () => {
     await page.waitForURL((url) => !url.href.includes("token"));
     await page.reload();
     await page.getByRole("region", { name: "amber-otter" }).waitFor();
+  });
+});
+
+test("Jobs and Models join the menu once they are used", async () => {
+  await replay("alone", {}, async ({ page, node, go }) => {
+    const menu = page.getByRole("navigation", { name: "Pages" });
+    await expect(menu.locator("li a")).toHaveCount(9);
+    await go("#/models");
+    await menu.getByRole("link", { name: "Models" }).waitFor();
+    await go("#/");
+
+    node.stub("schedule.list", SCENES.trouble().replyTo("schedule.list"));
+    await menu.getByRole("link", { name: "Jobs" }).waitFor();
+    await expect(menu.getByRole("link", { name: "Models" })).toHaveCount(0);
+
+    node.replyTo("model.list").models.push({ model: "llama3.2" });
+    await menu.getByRole("link", { name: "Models" }).waitFor();
+  });
+});
+
+test("Add offers four things first, and folds the others", async () => {
+  await replay("alone", {}, async ({ page }) => {
+    await page.keyboard.press("n");
+    const tiles = page.getByRole("dialog").locator(".card:visible");
+    await expect(tiles).toHaveCount(4);
+
+    await page.getByText(/^More: /).click();
+    await page.getByRole("button", { name: "Schedule", exact: true }).click();
+
+    await page.getByLabel("Folder to back up").waitFor();
+  });
+});
+
+test("link to a folded part of Settings unfolds it", async () => {
+  await replay("three", {}, async ({ page, go }) => {
+    for (const [tab, name] of [
+      ["alerts", "Built-in limits"],
+      ["changes", "Changes of settings"],
+      ["developer", "Consensus"],
+    ]) {
+      await go(`#/settings?tab=${tab}`);
+      await page.getByRole("region", { name }).waitFor();
+    }
+  });
+});
+
+test("log of an agent with a problem starts in the upper third of the window", async () => {
+  await replay("trouble", {}, async ({ page, go }) => {
+    await go("#/agents/planner-3?tab=logs");
+    await page.getByRole("region", { name: "Problems" }).waitFor();
+
+    const log = await page.getByRole("region", { name: "Logs" }).boundingBox();
+
+    assert.ok(log.y < page.viewportSize().height / 3, `starts at ${log.y} px`);
   });
 });

@@ -143,9 +143,10 @@ test("lost computer is one entry, and leaves the computers on a phone's first sc
 test("another tab needs no token, and another browser is refused with advice", async () => {
   await replay("three", {}, async ({ page, server, go }) => {
     await go("#/agents");
-    await page.getByRole("button", { name: "Page menu" }).click();
+    await page.keyboard.press("Control+k");
+    await page.keyboard.type("new window");
     const newTab = page.context().waitForEvent("page");
-    await page.getByRole("button", { name: "Open in a new window" }).click();
+    await page.getByRole("option", { name: /in a new window/ }).click();
     const otherTab = await newTab;
     await otherTab.getByText("You are at amber-otter").waitFor();
 

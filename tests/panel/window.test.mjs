@@ -64,8 +64,20 @@ describe("the window", () => {
     );
     await until("the app starts at login", () => desktop.startsAtLogin());
 
-    await app.clickButton("Pin, window, columns, export");
-    await app.clickButton("Open in a new window");
+    await app.clickButton("Help for this page");
+    await shows("For one computer");
+    await until("the picture of the guide is loaded", () =>
+      app.run('return document.querySelector("dialog img").naturalWidth > 0'),
+    );
+    await app.clickButton("Done");
+
+    await app.clickButton("Search or command", "span");
+    await app.run(`
+      const field = document.querySelector("dialog input");
+      field.value = "new window";
+      field.dispatchEvent(new Event("input", { bubbles: true }));
+    `);
+    await app.clickButton("Open this page in a new window", "span");
     await until("two windows are open", () => desktop.windows() === 2);
   });
 
@@ -237,7 +249,8 @@ test("the window converts forty files, with a cancellation in between", async (t
   const see = (text) =>
     until(text, async () => (await app.text()).includes(text), 60_000);
 
-  await app.clickButton("Jobs", "a");
+  await app.clickButton("Add");
+  await app.clickButton("More: jobs, schedules, models, import", "summary");
   await app.clickButton("Job for many files");
   await see("Folder with the files");
   await app.run(

@@ -10,7 +10,6 @@
   import Rail from "$features/frame/Rail.svelte";
   import TopBar from "$features/frame/TopBar.svelte";
   import Retired from "$features/nodes/Retired.svelte";
-  import PageMenu from "$features/palette/PageMenu.svelte";
   import PlanStrip from "$features/rebalance/PlanStrip.svelte";
   import { pluralize } from "$lib/format/number";
   import { isNotice } from "$lib/format/problem";
@@ -25,9 +24,9 @@
   import { link, retryLink } from "$lib/state/link.svelte";
   import { modes } from "$lib/state/modes";
   import { overview } from "$lib/state/overview.svelte";
-  import { routeTitle } from "$lib/state/pins.svelte";
   import { rebalance } from "$lib/state/rebalance.svelte";
   import { type Page, route } from "$lib/state/route.svelte";
+  import { routeTitle } from "$lib/state/title";
   import Activity from "$pages/Activity.svelte";
   import Agents from "$pages/Agents.svelte";
   import Auctions from "$pages/Auctions.svelte";
@@ -135,11 +134,9 @@
     <button type="button" class="skip" onclick={() => document.querySelector("main")?.focus()}>
       Skip to content
     </button>
-    <TopBar name={clusterName} {requests} modes={modes()}>
-      {#snippet menu()}<PageMenu />{/snippet}
-    </TopBar>
+    <TopBar name={clusterName} {requests} modes={modes()} />
   </header>
-  <Rail name={clusterName} {page} {counts} />
+  <Rail name={clusterName} {page} {counts} unused={overview.unusedPages} />
   <main tabindex="-1" aria-label={page}>
     {#if cluster.status}
       <Headline

@@ -26,8 +26,12 @@ fn is_up_to_date() -> Result<bool, Failure> {
         return Ok(false);
     };
 
-    let mut sources = files::below(&ui, "")?;
-    sources.retain(|path| !path.starts_with(&dist));
+    // The panel contains the guides, but not the documents for contributors.
+    let docs = places::root().join("docs");
+    let ignored = [dist, docs.join("internals"), docs.join("decisions")];
+    let mut sources = [files::below(&ui, "")?, files::below(&docs, "")?].concat();
+    sources.retain(|path| !ignored.iter().any(|folder| path.starts_with(folder)));
+
     Ok(sources
         .iter()
         .all(|path| files::modified_at(path).is_some_and(|at| at < built_at)))

@@ -1,4 +1,4 @@
-// Tests shortcuts, their rebinding, and the focus in a table that changes.
+// Tests shortcuts, and the focus in a table that changes.
 
 import { test } from "node:test";
 
@@ -72,18 +72,14 @@ test("theme is switched by key and kept", async () => {
   });
 });
 
-test("shortcut is rebound, unless the key is taken", async () => {
-  await replay("three", {}, async ({ page, go }) => {
-    await go("#/settings?tab=keyboard");
-    await page.getByText("Change a shortcut").click();
-    await page.getByLabel("Action", { exact: true }).selectOption("go.agents");
-    const field = page.getByLabel("Shortcut", { exact: true });
-    await field.press("n");
-    await page.getByText("Used by “Start an agent”.").waitFor();
-    await field.press("Backspace");
-    await field.press("z");
-    await page.getByRole("button", { name: "Save", exact: true }).click();
-    await page.keyboard.press("z");
-    await page.getByRole("heading", { name: "Agents", level: 1 }).waitFor();
+test("shortcuts without a modifier are switched off in their sheet", async () => {
+  await replay("three", {}, async ({ page }) => {
+    await page.keyboard.press("?");
+    await page.getByRole("switch", { name: /^Shortcuts without/ }).click();
+    await page.keyboard.press("Escape");
+
+    await page.keyboard.press("n");
+
+    await expect(page.locator("dialog[open]")).toHaveCount(0);
   });
 });

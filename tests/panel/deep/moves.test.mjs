@@ -1,7 +1,6 @@
 // Tests the controls of the timeline, conflicts, and the options of placement on recorded nodes.
 
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
 import { emit, nodeId, setAgents } from "../replay/generate.mjs";
@@ -60,14 +59,6 @@ test("table of the timeline has as many instances as the chart", async () => {
       .getByText("calm-lynx: its computer went offline")
       .first()
       .waitFor();
-
-    // The document holds only the visible rows, so the test counts those of the export.
-    const download = page.waitForEvent("download");
-    await page.keyboard.press("Control+k");
-    await page.keyboard.type("export timeline");
-    await page.keyboard.press("Enter");
-    const fileText = await readFile(await (await download).path(), "utf8");
-    assert.equal(fileText.trim().split("\r\n").length, barCount + 1);
   });
 });
 
@@ -130,29 +121,14 @@ test("failed hand-off of a drain shows its reason", async () => {
   });
 });
 
-test("members that disagree, lag, or have another version are named", async () => {
+test("members that disagree or have another version are named", async () => {
   await replay("moves", {}, async ({ page, node, go }) => {
-    // The recording may have caught any member in the middle of a sync.
-    for (const id of [1, 4].map(nodeId)) {
-      const { link } = node.row("nodes", id);
-      node.patch("nodes", id, { link: { ...link, converged: true } });
-    }
     await go(DOWN_NODE);
     await page.getByText("early-finch reports").waitFor();
-    await go("#/computers?view=membership");
-    const card = page.getByRole("region", { name: "Sync" });
-    await card.getByText("In sync with 2 of 4 other members.").waitFor();
-    await card.getByRole("row", { name: /calm-lynx.* 7 behind/ }).waitFor();
-    await card
-      .getByRole("row", { name: /dusty-wren Syncing .* Complete 1 s ago/ })
-      .waitFor();
-    await card.getByText("Conflicting reports").waitFor();
 
     node.patch("nodes", nodeId(1), { version: "0.2.0" });
     await go("#/computers?view=list");
-    await page
-      .getByRole("row", { name: /brisk-heron.* 0\.2\.0 1 h/ })
-      .waitFor();
+    await page.getByRole("row", { name: /brisk-heron.* 0\.2\.0/ }).waitFor();
     await page.getByText(/^Behind version 0\.2\.0: .*calm-lynx/).waitFor();
   });
 });
@@ -312,7 +288,7 @@ test("container with an external volume is promised no failover", async () => {
     const agent = node.row("agents", "counter-1");
     const other = node.rows("nodes").find(({ id }) => id !== agent.node);
     node.stub("node.what_if", [{ agent: agent.id, to: other.id, waiting: [] }]);
-    await go("#/agents/counter-1?tab=logs");
+    await go("#/agents/counter-1");
     await page.getByText(`is lost: continues on ${other.name}`).waitFor();
 
     const main = { image: "notes:1", command: [], volumes: ["old:/data"] };

@@ -58,7 +58,7 @@ for (const theme of IS_SHORT ? ["dark"] : ["light", "dark"]) {
       await page.keyboard.press("Escape");
       // The page removes the intent from its address.
       await page.evaluate(() => {
-        location.hash = "#/settings?tab=about&do=report";
+        location.hash = "#/settings?do=report";
       });
       const report = page.getByRole("dialog", { name: "Support report" });
       await report.getByText(/^computers /).waitFor();
@@ -138,23 +138,6 @@ test("every key in the sheet of shortcuts has a caption", async () => {
   });
 });
 
-test("page is pinned with its filter, and a column of its table is hidden", async () => {
-  await replay("three", {}, async ({ page, go }) => {
-    await go("#/agents?kind=builtin");
-    await page.getByRole("button", { name: "Page menu" }).click();
-    await page.getByRole("button", { name: "Pin this page" }).click();
-    await page.getByText("Columns of Agents").click();
-    const column = page.getByRole("columnheader", { name: "Data" });
-    await column.waitFor();
-    await page.getByRole("checkbox", { name: "Data" }).click();
-    await column.waitFor({ state: "detached" });
-    await page.keyboard.press("Escape");
-    await go("#/");
-    await page.getByRole("link", { name: "Agents · builtin" }).click();
-    await page.getByLabel("Kind").waitFor();
-  });
-});
-
 test("navigation of a phone leads to all pages, with whole labels", async () => {
   await replay("three", { size: "phone" }, async ({ page, go }) => {
     const links = page
@@ -164,7 +147,7 @@ test("navigation of a phone leads to all pages, with whole labels", async () => 
       await go(hash);
       await expect(links).toHaveCount(4);
       await page.getByRole("button", { name: "More", exact: true }).click();
-      await expect(links).toHaveCount(11);
+      await expect(links).toHaveCount(9);
       const findClippedLabels = () =>
         page.evaluate(() =>
           [...document.querySelectorAll("nav li:has(.label)")].flatMap(

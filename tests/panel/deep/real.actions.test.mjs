@@ -434,7 +434,7 @@ test("invite is shown once with its link, and revoked", async () => {
   });
 });
 
-test("events of a correlation are one click away, and can be exported", async () => {
+test("events of a correlation are one click away", async () => {
   await real({}, async ({ page, node, go }) => {
     const events = [
       ["shop.order.placed", "order-7"],
@@ -448,18 +448,9 @@ test("events of a correlation are one click away, and can be exported", async ()
     await node.call("event.append", { events });
     await go("#/activity");
     await page.getByRole("row", { name: /shop\.order\.paid/ }).click();
-    await page.getByRole("link", { name: "order-7" }).click();
+    await page.getByRole("link", { name: "Show all", exact: true }).click();
+
     await page.getByRole("status").getByText(/^2 of/).waitFor();
-
-    const download = page.waitForEvent("download");
-    await page.getByRole("button", { name: "Export JSON lines" }).click();
-
-    const fileText = await readFile(await (await download).path(), "utf8");
-    const types = fileText
-      .trim()
-      .split("\n")
-      .map((line) => JSON.parse(line).payload.type);
-    assert.deepEqual(types, ["shop.order.placed", "shop.order.paid"]);
   });
 });
 
@@ -500,7 +491,8 @@ test("setting is rejected with its bounds, changed, overridden, and rolled back"
     await node.call("setting.change", {
       changes: [{ key, target: "cluster", value: "4m" }],
     });
-    await page.getByRole("link", { name: "Changes", exact: true }).click();
+    await page.getByRole("link", { name: "Advanced", exact: true }).click();
+    await page.getByText("Changes", { exact: true }).click();
     await page.getByText("90 s → 4 min").waitFor();
     await page.getByRole("button", { name: "Roll back…" }).first().click();
     await page.getByRole("button", { name: "Roll back", exact: true }).click();
@@ -523,8 +515,8 @@ test("address is added and tested, and is notified when a service fails", async 
   const broken = "http://127.0.0.1:1/hook";
 
   await real({}, async ({ page, node, go }) => {
-    await go("#/settings");
-    await page.getByRole("link", { name: "Problems", exact: true }).click();
+    await go("#/settings?tab=notifications");
+    await page.getByText("When Covey warns you").click();
     const delay = page.getByRole("spinbutton", {
       name: "Delay before a notification",
     });

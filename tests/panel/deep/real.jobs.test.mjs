@@ -187,7 +187,7 @@ test("the page Load tells which computer was busy, and with what", async () => {
     });
     const busyWith = (name) =>
       page.getByRole("table", { name: `What kept ${name} busy` });
-    const job = { name: /^python3 job/ };
+    const job = { name: /python3 job/ };
 
     await go(page, "#/load");
     await busyWith("attic").getByRole("row", job).waitFor();
@@ -214,11 +214,9 @@ test("a nightly backup fails, shows why, and is mended", async () => {
     );
     for (const folder of [photos, disk]) mkdirSync(folder);
     writeFileSync(join(photos, "cat.jpg"), "cat");
-    await page
-      .getByRole("navigation")
-      .getByRole("link", { name: "Jobs" })
-      .click();
-    await press(page, "Add a schedule");
+    await page.getByRole("button", { name: "Add", exact: true }).click();
+    await page.getByText(/^More: /).click();
+    await page.getByRole("button", { name: "Schedule", exact: true }).click();
     await fill(page, "Folder to back up", photos);
     await fill(page, "Save backups in", `${disk}-unplugged`);
     await page.getByText(/Runs every day at 02:00.*Next:/s).waitFor();

@@ -49,7 +49,7 @@ test("replaced token opens nothing, and its panel stays connected", async () => 
     async ({ page, node: attic, other: kitchen }) => {
       const oldPanel = new URL(attic.panel);
 
-      await go(page, "#/settings?tab=about");
+      await go(page, "#/settings?tab=tokens");
       await page.getByRole("button", { name: "Replace token…" }).click();
       await page.getByRole("dialog").waitFor();
       await review(page, "replace-token");

@@ -7,7 +7,7 @@ import { go, setUpPanel } from "../support/harness.mjs";
 
 const { real } = setUpPanel();
 
-test("shell in an agent shows its output in colour, and outlasts a look at the log", async () => {
+test("shell in an agent shows its output in colour, and outlasts a look at another tab", async () => {
   await real({ names: ["studio"] }, async ({ page }) => {
     await go(page, "#/agents");
     await page.getByRole("button", { name: "Start an agent" }).first().click();
@@ -22,19 +22,19 @@ test("shell in an agent shows its output in colour, and outlasts a look at the l
     const showPart = (name) =>
       page.locator("label").getByText(name, { exact: true }).click();
 
-    await showPart("Terminal");
+    await page.getByRole("button", { name: "Terminal", exact: true }).click();
     await page.getByRole("button", { name: "Open a terminal" }).click();
     await page.locator(".xterm textarea:focus").waitFor({ state: "attached" });
     await page.keyboard.type(
       "printf '\\033[38;2;0;0;200m%s\\n' $((6 * 7))$COVEY_AGENT\n",
     );
     await page.locator(".xterm-rows").getByText("42notes").waitFor();
-    await showPart("Logs");
     await page
       .getByText("studio opened a terminal in the agent")
       .first()
       .waitFor();
-    await showPart("Terminal");
+    await showPart("History");
+    await showPart("Logs");
     await page.locator(".xterm-screen").click();
     await page.keyboard.type("exit 3\n");
 

@@ -31,6 +31,7 @@ export const VIEWS = {
   asking: ["#/", "#/computers"],
   request: ["#/", "#/computers"],
   nearby: ["#/"],
+  household: ["#/"],
   minority: ["#/", "#/settings?tab=developer"],
   moves: [
     "#/",
@@ -51,6 +52,7 @@ export const VIEWS = {
     "#/agents/planner-3",
     "#/agents/planner-3?tab=logs",
     "#/agents/planner-3?tab=try",
+    "#/agents/planner-3?tab=terminal",
     "#/agents/planner-3?tab=activity",
     "#/agents/planner-3?tab=settings",
     "#/agents/planner-7",
@@ -85,9 +87,8 @@ export const VIEWS = {
     "#/settings?tab=data",
     "#/settings?tab=network",
     "#/settings?tab=address",
-    "#/settings?tab=keyboard",
     "#/settings?tab=changes",
-    "#/settings?tab=about",
+    "#/settings?tab=tokens",
     "#/settings?tab=developer",
   ],
 };

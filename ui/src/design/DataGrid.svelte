@@ -7,9 +7,7 @@
   import { onDestroy, tick } from "svelte";
 
   import Button from "./Button.svelte";
-  import { registerReader } from "./cells";
-  import { isHidden } from "./columns.svelte";
-  import { cells, type Column, inFrozenOrder, rowOfKey, type Sort, sorted, windowOf } from "./grid";
+  import { type Column, inFrozenOrder, rowOfKey, type Sort, sorted, windowOf } from "./grid";
   import GridHead from "./GridHead.svelte";
   import GridRow from "./GridRow.svelte";
   import { CellTexts } from "./texts";
@@ -61,9 +59,8 @@
   let body: HTMLElement;
 
   const sort = $derived(chosenSort ?? initialSort);
-  const enabledColumns = $derived(columns.filter(({ title }) => !isHidden(label, title)));
   const shownColumns = $derived(
-    enabledColumns.filter((column) => width === 0 || (column.from ?? 0) <= width),
+    columns.filter((column) => width === 0 || (column.from ?? 0) <= width),
   );
   const tracks = $derived(shownColumns.map((column) => column.width).join(" "));
   const sortedRows = $derived(sorted(rows, columns, sort));
@@ -106,8 +103,6 @@
     return () => clearTimeout(timer);
   });
   onDestroy(() => onvisible?.(null));
-
-  $effect(() => registerReader(scroller, () => cells(list, columns)));
 
   const texts = new CellTexts<Row>();
   $effect(() => texts.write(body, { ids: visibleIds, rows: visible, columns: shownColumns }));

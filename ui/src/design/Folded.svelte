@@ -19,6 +19,7 @@
 
   div {
     display: grid;
+    grid-template-columns: minmax(0, 1fr);
     gap: var(--space-4);
     padding-top: var(--space-3);
   }

@@ -1,15 +1,19 @@
-<!-- @component Sanitised Markdown. Loads no images, and opens links outside the panel. -->
+<!--
+  @component
+  Sanitised Markdown. Without `links`, it loads no images, and opens all links outside the panel.
+-->
 <script lang="ts">
-  import { renderMarkdown } from "./sanitize";
+  import { type DocumentLinks, renderDocument, renderMarkdown } from "./sanitize";
 
-  type Props = { text: string };
-  const { text }: Props = $props();
+  type Props = { text: string; links?: DocumentLinks };
+  const { text, links }: Props = $props();
 
   /** Changes only with the text, so that polling does not clear the reader's selection. */
   const source = $derived(text);
+  const render = () => (links ? renderDocument(source, links) : renderMarkdown(source));
 </script>
 
-<div class="markdown" {@attach (box) => box.replaceChildren(renderMarkdown(source))}></div>
+<div class="markdown" {@attach (box) => box.replaceChildren(render())}></div>
 
 <style>
   .markdown {
@@ -25,6 +29,22 @@
     strong,
     th {
       font-weight: var(--weight-strong);
+    }
+
+    h3,
+    h4 {
+      margin: var(--space-3) 0 0;
+      font-weight: var(--weight-strong);
+    }
+
+    h3 {
+      font-size: var(--text-lead);
+    }
+
+    img {
+      max-width: 100%;
+      border: var(--border-thin) solid var(--color-line);
+      border-radius: var(--radius-control);
     }
 
     a {

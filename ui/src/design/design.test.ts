@@ -82,7 +82,7 @@ test.each(PAIRS)("%s on %s has a contrast of at least %d", (text, ground, minimu
 });
 
 test.each(["text", "text-soft", "text-quiet"])("%s has 7:1 in high contrast", (text) => {
-  const highContrastRules = css.slice(css.indexOf('[data-contrast="more"]'));
+  const highContrastRules = css.slice(css.indexOf("(prefers-contrast: more)"));
   for (const theme of ["light", "dark"] as const) {
     const shade = text === "text" ? role(text) : role(text, highContrastRules);
 
@@ -91,7 +91,7 @@ test.each(["text", "text-soft", "text-quiet"])("%s has 7:1 in high contrast", (t
 });
 
 test.each(["line", "line-strong"])("%s has 3:1 in high contrast", (part) => {
-  const highContrastRules = css.slice(css.indexOf('[data-contrast="more"]'));
+  const highContrastRules = css.slice(css.indexOf("(prefers-contrast: more)"));
   for (const theme of ["light", "dark"] as const) {
     const ratio = contrast(role(part, highContrastRules)[theme], role("raised")[theme]);
 

@@ -13,8 +13,6 @@ export type Column<Row> = {
   order?: (a: Row, b: Row) => number;
   /** Text of a plain cell. Such cells are the cheapest to update. */
   text?: (row: Row) => string;
-  /** Text of a cell without `text`, for an export. */
-  plain?: (row: Row) => string;
   /** Tooltip of a plain cell. Defaults to its text, which may be clipped. */
   hint?: (row: Row) => string;
   /** Style of the text. */
@@ -78,18 +76,6 @@ export function sorted<Row>(
   if (order === undefined) return rows;
   const sign = sort?.descending === true ? -1 : 1;
   return rows.toSorted((a, b) => sign * order(a, b));
-}
-
-/** Returns titles and rows as text, omitting columns without a text. */
-export function cells<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): string[][] {
-  const textColumns = columns.flatMap(({ title, text, plain }) => {
-    const textOf = text ?? plain;
-    return textOf === undefined ? [] : [{ title, textOf }];
-  });
-  return [
-    textColumns.map(({ title }) => title),
-    ...rows.map((row) => textColumns.map(({ textOf }) => textOf(row))),
-  ];
 }
 
 /**

@@ -9,7 +9,6 @@
   import EventHistogram from "$features/events/EventHistogram.svelte";
   import EventInspector from "$features/events/EventInspector.svelte";
   import EventsTable from "$features/events/EventsTable.svelte";
-  import { toCsv, toNdjson } from "$lib/format/export";
   import { eventKey } from "$lib/format/event";
   import { severityOf } from "$lib/format/facets";
   import { foldEvents, foldOf, tonesOf } from "$lib/format/fold";
@@ -19,13 +18,11 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import { EventHistory, matchesFilter } from "$lib/state/history.svelte";
   import { follow, inspect, route, setQuery } from "$lib/state/route.svelte";
-  import { saveFile } from "$lib/state/save";
 
   import Placements from "./Placements.svelte";
 
   const nodeName = (id: string) => cluster.nodeName(id);
   const history = new EventHistory();
-  let absolute = $state(false);
 
   const id = $derived(route().id);
   const correlation = $derived(route().query["correlation"] ?? "");
@@ -34,7 +31,6 @@
     kind: route().query["kind"] ?? "",
     node: route().query["node"] ?? "",
     correlation,
-    by: route().query["by"] ?? "",
   });
   const severity = $derived(route().query["severity"] ?? "");
   const hasEventFilter = $derived(Object.values(filter).some((value) => value !== ""));
@@ -67,13 +63,7 @@
   const related = $derived(event === undefined ? [] : history.related(event, knownEvents));
 
   const clearFilters = () =>
-    setQuery({ q: null, kind: null, node: null, correlation: null, severity: null, by: null });
-  const EXPORT_FORMATS = ["csv", "ndjson"] as const;
-  const exportEvents = (format: (typeof EXPORT_FORMATS)[number]) => {
-    const events = visibleEvents.toReversed();
-    if (format === "csv") saveFile("events.csv", toCsv(events), "text/csv");
-    else saveFile("events.ndjson", toNdjson(events), "application/x-ndjson");
-  };
+    setQuery({ q: null, kind: null, node: null, correlation: null, severity: null });
 
   $effect(() => {
     void history.trace(correlation);
@@ -97,21 +87,9 @@
     >
       <EventFilters events={knownEvents} nodes={cluster.nodes} {filter} {severity} />
       {#if filter.correlation !== ""}
-        <Button small onclick={() => setQuery({ correlation: null })}>
-          Correlation {filter.correlation} ×
-        </Button>
+        <Button small onclick={() => setQuery({ correlation: null })}>Only related events ×</Button>
       {/if}
       {#snippet tools()}
-        <Button aria-pressed={absolute} onclick={() => (absolute = !absolute)}>
-          {absolute ? "Show age" : "Show time"}
-        </Button>
-        {#each EXPORT_FORMATS as format (format)}
-          <Button
-            reason={visibleEvents.length === 0 ? "No events to export." : null}
-            onclick={() => exportEvents(format)}
-            >Export {format === "csv" ? "CSV" : "JSON lines"}</Button
-          >
-        {/each}
         <Button
           aria-pressed={history.paused}
           onclick={() => (history.paused ? history.resume() : history.pause(cluster.events))}
@@ -158,7 +136,6 @@
               {folds}
               selected={id}
               now={now()}
-              {absolute}
               {nodeName}
               onselect={(id, isFollowing) => (isFollowing ? follow(id) : inspect(id))}
             />
@@ -238,8 +215,10 @@
     min-height: var(--size-editor);
   }
 
+  /* A phone has room for only one of the two, and the events say more. */
   @media (width < 640px) {
     .parts > .events {
+      order: -1;
       min-height: 85%;
     }
   }

@@ -3,6 +3,7 @@
   import BackLink from "$design/BackLink.svelte";
   import Button from "$design/Button.svelte";
   import Empty from "$design/Empty.svelte";
+  import Folded from "$design/Folded.svelte";
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import AgentActions from "$features/agents/AgentActions.svelte";
@@ -55,7 +56,7 @@
 
   let specResult = $state.raw<Awaited<ReturnType<typeof commands.readAgentSpec>>>();
   let isOverdue = $state(false);
-  let isTerminalOpen = $state(false);
+  let showsTerminal = $state(false);
   /** Stack whose release is open. The dialog outlasts the stack. */
   let released = $state.raw<readonly [string]>();
 
@@ -84,18 +85,22 @@
   const compose = $derived(agent?.runtime.kind === "project" ? agent.runtime.document : undefined);
   const tabs = $derived([
     { value: "overview", label: "Overview" },
-    ...(compose ? [{ value: "compose", label: "Compose" }] : []),
     { value: "logs", label: "Logs" },
     ...(hasMessages || hasTools ? [{ value: "try", label: hasTools ? "Tools" : "Try it" }] : []),
-    ...(hasTerminal ? [{ value: "terminal", label: "Terminal" }] : []),
     ...(hasData ? [{ value: "data", label: "Data" }] : []),
-    { value: "activity", label: "Activity" },
-    { value: "versions", label: "Versions" },
-    { value: "settings", label: "Settings" },
+    { value: "versions", label: "History" },
+    compose ? { value: "compose", label: "Compose" } : { value: "settings", label: "Settings" },
   ]);
-  const tab = $derived(
-    tabs.find(({ value }) => value === route().query["tab"])?.value ?? "overview",
-  );
+  const requested = $derived(route().query["tab"] ?? "");
+  const tab = $derived.by(() => {
+    const tabOfPart: Record<string, string> = {
+      terminal: "logs",
+      activity: "versions",
+      settings: compose ? "compose" : "settings",
+    };
+    const value = tabOfPart[requested] ?? requested;
+    return tabs.some((tab) => tab.value === value) ? value : "overview";
+  });
   /** Agent with the shown log: this one, or the chosen copy. */
   const logName = $derived(
     (group?.agents.find((copy) => copy.id === route().query["copy"]) ?? agent)?.id ?? id,
@@ -130,6 +135,9 @@
     if (hasReplicas) return;
     cluster.seeAgents([id]);
     return () => cluster.seeAgents(null);
+  });
+  $effect(() => {
+    if (hasTerminal && requested === "terminal") showsTerminal = true;
   });
   $effect(() => {
     const timer = setTimeout(() => (isOverdue = true), NOT_FOUND_DELAY_MS);
@@ -180,6 +188,10 @@
   />
 {/snippet}
 
+{#snippet problems({ agents }: AgentGroup)}
+  <Problems label="Problems" problems={problemsOnPage(cluster.status?.problems ?? [], agents)} />
+{/snippet}
+
 <div class="page">
   <div>
     <BackLink label="Agents" href={listHref()} />
@@ -218,39 +230,17 @@
         {/if}
       {/snippet}
     </AgentHead>
-    <Problems
-      label="Problems"
-      problems={problemsOnPage(cluster.status?.problems ?? [], group.agents)}
-    />
-    {#if cluster.self}<PortConsent {agent} computer={cluster.self} />{/if}
-    {#if hasReplicas}
-      <SharedComputer
-        copies={group.agents}
-        computers={cluster.nodes.filter(({ state }) => state === "alive").length}
-        {nodeName}
-        reason={operatorReason()}
-        onconnect={remedies.connect}
-      />
-    {:else}
-      <Survival {agent} {strategy} nodes={cluster.nodes} {nodeName} {reason} actions={remedies} />
-    {/if}
-    <Unprotected places={agent.unprotected ?? []} />
-    {#if !hasReplicas}<AgentBackup {agent} />{/if}
     <div>
       <Segments label="Part" options={tabs} value={tab} onchange={(tab) => setQuery({ tab })} />
     </div>
+    {#if tab !== "logs"}{@render problems(group)}{/if}
 
     <!-- A running command outlasts a look at the other parts. -->
-    {#if tab === "terminal" || isTerminalOpen}
-      <div hidden={tab !== "terminal"}>
+    {#if showsTerminal}
+      <div hidden={tab !== "logs"}>
         <Section title="Terminal" card>
           {#key id}
-            <Terminal
-              agents={group.agents}
-              {nodeName}
-              reason={operatorReason()}
-              bind:isOpen={isTerminalOpen}
-            />
+            <Terminal agents={group.agents} {nodeName} reason={operatorReason()} />
           {/key}
         </Section>
       </div>
@@ -272,12 +262,20 @@
                 {/each}
               </select>
             {/if}
+            {#if hasTerminal && !showsTerminal}
+              <Button small onclick={() => setQuery({ tab: "terminal" })}>Terminal</Button>
+            {/if}
           {/snippet}
           {#key logName}<Logs name={logName} {hasMessages} {nodeName} />{/key}
         </Section>
       </div>
+      <!-- Problems usually lead to the log, so they must not push it off the screen. -->
+      {@render problems(group)}
     {:else if tab === "compose"}
       {#key specName}<ComposeText name={specName} />{/key}
+      <Folded label="How it runs" open={requested === "settings"}>
+        <Specification {agent} {spec} {nodeName} />
+      </Folded>
     {:else if tab === "try" && hasTools}
       <Section title="Tools" card>
         <Tools name={specName} running={statusOf(agent) === "running"} {nodeName} />
@@ -295,8 +293,6 @@
     {:else if tab === "data"}
       {#if spec}<SyncReplication {agent} {spec} {reason} />{/if}
       {@render snapshots("all")}
-    {:else if tab === "activity"}
-      <AgentActivity {group} {nodeName} />
     {:else if tab === "versions"}
       <Versions
         name={specName}
@@ -305,6 +301,7 @@
         {nodeName}
         reason={operatorReason()}
       />
+      <AgentActivity {group} {nodeName} />
     {:else if tab === "settings"}
       <Section title="How it runs" card>
         {#snippet tools()}
@@ -315,6 +312,20 @@
         <Specification {agent} {spec} {nodeName} />
       </Section>
     {:else if tab === "overview"}
+      {#if cluster.self}<PortConsent {agent} computer={cluster.self} />{/if}
+      {#if hasReplicas}
+        <SharedComputer
+          copies={group.agents}
+          computers={cluster.nodes.filter(({ state }) => state === "alive").length}
+          {nodeName}
+          reason={operatorReason()}
+          onconnect={remedies.connect}
+        />
+      {:else}
+        <Survival {agent} {strategy} nodes={cluster.nodes} {nodeName} {reason} actions={remedies} />
+      {/if}
+      <Unprotected places={agent.unprotected ?? []} />
+      {#if !hasReplicas}<AgentBackup {agent} />{/if}
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}

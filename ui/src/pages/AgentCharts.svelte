@@ -47,7 +47,7 @@
   });
 </script>
 
-<Section title="History" card>
+<Section title="Charts" card>
   {#snippet tools()}
     <span class="quiet">Last {range.label}</span>
     <Help about="the charts">

@@ -57,7 +57,6 @@
         label="Copies"
         problems={cluster.problems}
         groups={group.agents.map((copy): AgentGroup => ({ id: copy.id, agents: [copy] }))}
-        now={now()}
         {nodeName}
         onselect={inspect}
       />

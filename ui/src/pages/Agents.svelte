@@ -250,7 +250,6 @@
         groups={matchingGroups}
         problems={cluster.problems}
         selected={lastOpenedId}
-        now={now()}
         {nodeName}
         onselect={(id, isFollowing) => (isFollowing ? (lastOpenedId = id) : inspect(id))}
         onvisible={setVisibleRows}

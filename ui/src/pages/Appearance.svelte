@@ -10,20 +10,6 @@
     { value: "light", label: "Light" },
     { value: "dark", label: "Dark" },
   ] as const;
-  const contrasts = [
-    { value: "system", label: "System" },
-    { value: "more", label: "High" },
-  ] as const;
-  const densities = [
-    { value: "compact", label: "Compact" },
-    { value: "standard", label: "Standard" },
-    { value: "comfortable", label: "Comfortable" },
-  ] as const;
-  const motions = [
-    { value: "system", label: "System" },
-    { value: "full", label: "Full" },
-    { value: "still", label: "Reduced" },
-  ] as const;
 </script>
 
 <Section title="Appearance" card>
@@ -35,35 +21,6 @@
         options={themes}
         value={appearance().theme}
         onchange={(theme) => setAppearance({ theme })}
-      />
-    </div>
-    <div class="row">
-      <span>Contrast</span>
-      <Segments
-        label="Contrast"
-        options={contrasts}
-        value={appearance().contrast}
-        onchange={(contrast) => setAppearance({ contrast })}
-      />
-    </div>
-    <div class="row">
-      <span>Table density</span>
-      <Segments
-        label="Table density"
-        options={densities}
-        value={appearance().density}
-        onchange={(density) => setAppearance({ density })}
-      />
-    </div>
-    <div class="row">
-      <span>
-        Motion<br /><span class="quiet">Reduced turns off animations. You still see all data.</span>
-      </span>
-      <Segments
-        label="Motion"
-        options={motions}
-        value={appearance().motion}
-        onchange={(motion) => setAppearance({ motion })}
       />
     </div>
     <Toggle

@@ -77,7 +77,6 @@
   $effect(() => followUsage(id));
   $effect(() => {
     if (takeIntent("rename")) dialog = "rename";
-    if (node && takeIntent("retirement")) retiring = node;
   });
 </script>
 

@@ -101,7 +101,7 @@
           <Membership />
         {:else}
           <div class="members" style:--local-rows={cluster.nodes.length + 1}>
-            <NodesTable nodes={cluster.nodes} now={now()} {trendOf} onselect={inspect} />
+            <NodesTable nodes={cluster.nodes} {trendOf} onselect={inspect} />
           </div>
           {#if behind !== undefined}
             <Section title="Update Covey" card>

@@ -2,7 +2,6 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
-  import Convergence from "$features/pairing/Convergence.svelte";
   import Invites from "$features/pairing/Invites.svelte";
   import ClusterArchives from "$features/pairing/ClusterArchives.svelte";
   import LostComputer from "$features/pairing/LostComputer.svelte";
@@ -15,7 +14,6 @@
   import { cluster } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
   import { joining } from "$lib/state/joining.svelte";
-  import { followLags, lagOf } from "$lib/state/replication.svelte";
   import { route, setQuery } from "$lib/state/route.svelte";
 
   /** Secret of a lost computer whose new value is being entered. */
@@ -25,7 +23,6 @@
   const lost = $derived(route().query["lost"]);
   const nodeName = (id: string) => cluster.nodeName(id);
 
-  $effect(followLags);
   // Joining or leaving a cluster adds an archive, so reload the list when `clusterId` changes.
   $effect(() => {
     if (clusterId !== undefined) void archives.load();
@@ -56,9 +53,6 @@
     />
   </Section>
 </div>
-<Section title="Sync" card>
-  <Convergence nodes={cluster.nodes} {nodeName} {lagOf} />
-</Section>
 {#if !cluster.alone}
   <Section title="Leave cluster" card>
     <p class="quiet">

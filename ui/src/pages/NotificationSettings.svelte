@@ -8,7 +8,6 @@
   import { describeDuration } from "$lib/format/setting";
   import { operatorReason } from "$lib/state/actions";
   import { appSwitches } from "$lib/state/device.svelte";
-  import { pageHref } from "$lib/state/route.svelte";
   import { settings } from "$lib/state/settings.svelte";
 
   const delay = $derived(settings.get("alerts.after")?.value);
@@ -21,7 +20,6 @@
   Covey sends you the problems from Home, and questions that wait for an answer, even while this
   window is closed. You get one message when a problem begins, and one when it is over.
   {#if delay}For most problems, Covey waits {describeDuration(delay)} before it notifies you.{/if}
-  <a href={pageHref("settings", { tab: "alerts" })}>Change the limits</a>
 </p>
 <NotificationTargets reason={operatorReason()} />
 {#if appSwitches().length > 1}
@@ -41,9 +39,3 @@
     {/if}
   </Section>
 {/if}
-
-<style>
-  a {
-    text-decoration: underline;
-  }
-</style>

@@ -1,19 +1,13 @@
 <!-- @component Settings by topic, with a search across all topics. -->
 <script lang="ts">
   import Field from "$design/Field.svelte";
-  import Folded from "$design/Folded.svelte";
-  import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
   import SnapshotDisk from "$features/data/SnapshotDisk.svelte";
-  import OwnRules from "$features/problems/OwnRules.svelte";
   import Secrets from "$features/secrets/Secrets.svelte";
-  import AccessToken from "$features/settings/AccessToken.svelte";
   import AppSwitches from "$features/settings/AppSwitches.svelte";
-  import MetricsToken from "$features/settings/MetricsToken.svelte";
+  import FoldedPart from "$features/settings/FoldedPart.svelte";
   import Pending from "$features/settings/Pending.svelte";
   import SettingList from "$features/settings/SettingList.svelte";
-  import { operatorReason } from "$lib/state/actions";
-  import { limits } from "$lib/state/problems.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { appSwitches, loadSwitches } from "$lib/state/device.svelte";
@@ -21,49 +15,38 @@
   import { settings } from "$lib/state/settings.svelte";
 
   import AddressSettings from "./AddressSettings.svelte";
+  import AdvancedSettings from "./AdvancedSettings.svelte";
   import Appearance from "./Appearance.svelte";
-  import DeveloperTools from "./DeveloperTools.svelte";
   import DeviceSettings from "./DeviceSettings.svelte";
+  import LimitSettings from "./LimitSettings.svelte";
   import NotificationSettings from "./NotificationSettings.svelte";
-  import SettingsHistory from "./SettingsHistory.svelte";
-  import Shortcuts from "./Shortcuts.svelte";
   import SupportReport from "./SupportReport.svelte";
 
-  const TABS = [
+  /** A link to one of the folded `parts` of a tab opens that tab. */
+  type Tab = { value: string; label: string; parts?: readonly string[] };
+  const TABS: readonly [Tab, ...Tab[]] = [
     { value: "general", label: "General" },
-    { value: "notifications", label: "Notifications" },
-    { value: "alerts", label: "Problems" },
+    { value: "notifications", label: "Notifications", parts: ["alerts"] },
     { value: "secrets", label: "Secrets" },
-    { value: "data", label: "Data and history" },
-    { value: "network", label: "Network" },
+    { value: "data", label: "Storage", parts: ["history"] },
     { value: "address", label: "Address and domain" },
     { value: "devices", label: "Devices" },
-    { value: "keyboard", label: "Keyboard" },
-    { value: "changes", label: "Changes" },
-    { value: "about", label: "About" },
-    { value: "developer", label: "Developer tools" },
-  ] as const;
+    {
+      value: "advanced",
+      label: "Advanced",
+      parts: ["network", "work", "tokens", "changes", "developer"],
+    },
+  ];
 
-  const tab = $derived(TABS.find(({ value }) => value === route().query["tab"]) ?? TABS[0]);
+  const requested = $derived(route().query["tab"] ?? "");
+  const tab = $derived(
+    TABS.find(({ value, parts }) => value === requested || parts?.includes(requested)) ?? TABS[0],
+  );
   const search = $derived(route().query["q"] ?? "");
   const terms = $derived(search.toLowerCase().split(/\s+/u).filter(Boolean));
-  const version = $derived(settings.view?.version);
-
-  /**
-   * Names that an alert rule can refer to. A rule cannot contain a name with a space, so such a
-   * computer is listed by the prefix of its id.
-   */
-  const names = $derived({
-    agent: cluster.agents.map(({ id }) => id),
-    node: cluster.nodes.map(({ id, name }) => (/\s/u.test(name) ? id.slice(0, 8) : name)),
-  });
 
   $effect(() => settings.start());
   $effect(() => void loadSwitches());
-  // An undo or a change on another computer may alter the rules.
-  $effect(() => {
-    if (tab.value === "alerts" && version !== undefined) void limits.loadRules();
-  });
 </script>
 
 <div class="page">
@@ -93,7 +76,7 @@
       {/each}
     </ul>
   </div>
-  <div class={["cards", { wide: tab.value === "developer" }]}>
+  <div class={["cards", { wide: tab.value === "advanced" }]}>
     {#if settings.view && settings.view.pending.length > 0}
       <Section title="Pending changes" card>
         <Pending
@@ -111,54 +94,25 @@
       />
     {:else if tab.value === "notifications"}
       <NotificationSettings />
-    {:else if tab.value === "alerts"}
-      <p class="quiet">
-        When a value passes its limit, Covey shows a problem on Home and notifies you.
-      </p>
-      <Section title="Your own rules" card>
-        <OwnRules
-          rules={limits.rules}
-          {names}
-          reason={operatorReason()}
-          onchange={(edit) => limits.change(edit)}
-        />
-      </Section>
-      <SettingList
-        title="Built-in limits"
-        filter={({ topic, kind }) => topic === "alerts" && kind.kind !== "alert_rules"}
-      />
+      <FoldedPart name="alerts" label="When Covey warns you"><LimitSettings /></FoldedPart>
     {:else if tab.value === "secrets"}
       <Secrets />
     {:else if tab.value === "address"}
       <AddressSettings />
     {:else if tab.value === "devices"}
       <DeviceSettings />
-    {:else if tab.value === "keyboard"}
-      <Shortcuts />
-    {:else if tab.value === "changes"}
-      <SettingsHistory />
-    {:else if tab.value === "about"}
-      <Section title="About" card>
-        <Properties>
-          <dt>Version of Covey</dt>
-          <dd>{cluster.status?.version}</dd>
-          <dt>This computer</dt>
-          <dd>{cluster.status?.name}</dd>
-          <dt>Cluster</dt>
-          <dd>{cluster.status?.cluster_name}</dd>
-          <dt>License</dt>
-          <dd>Apache-2.0 or MIT</dd>
-          <dt>Privacy</dt>
-          <dd>This window connects only to Covey on this computer.</dd>
-        </Properties>
-      </Section>
-      <Section title="Access token" card><AccessToken /></Section>
-      <Section title="Prometheus" card><MetricsToken /></Section>
-      <Section title="Report a problem" card><SupportReport /></Section>
-    {:else if tab.value === "developer"}
-      <DeveloperTools />
-      <SettingList title="Advanced settings" filter={({ topic }) => topic === "developer"} />
-    {:else if tab.value === "general"}
+    {:else if tab.value === "data"}
+      <Section title="Disk for snapshots" card><SnapshotDisk /></Section>
+      <SettingList title="Space" filter={({ key }) => key === "content.quota"} />
+      <FoldedPart name="history" label="Activity and logs">
+        <SettingList
+          title="How much Covey keeps"
+          filter={({ topic, key }) => topic === "data" && key !== "content.quota"}
+        />
+      </FoldedPart>
+    {:else if tab.value === "advanced"}
+      <AdvancedSettings />
+    {:else}
       {#if appSwitches().length > 0}
         <Section title="This app" card>
           <AppSwitches
@@ -169,17 +123,10 @@
       {/if}
       <SettingList title="General" filter={({ key }) => key === "cluster.name"} />
       <Appearance />
-      <Folded label="Advanced">
-        <SettingList
-          title="Distribution of work"
-          filter={({ topic, key }) => topic === "general" && key !== "cluster.name"}
-        />
-      </Folded>
-    {:else}
-      {#if tab.value === "data"}
-        <Section title="Disk for snapshots" card><SnapshotDisk /></Section>
-      {/if}
-      <SettingList title={tab.label} filter={({ topic }) => topic === tab.value} />
+      <Section title="About" card>
+        {#snippet tools()}<SupportReport />{/snippet}
+        <p>Covey {cluster.status?.version}, under the Apache-2.0 or MIT license.</p>
+      </Section>
     {/if}
   </div>
 </div>

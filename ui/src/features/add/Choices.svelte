@@ -1,4 +1,4 @@
-<!-- @component First step of Add: the kinds of things that the cluster can run. -->
+<!-- @component First step of Add: the four common things to run, and the others folded. -->
 <script lang="ts">
   import Brain from "@lucide/svelte/icons/brain";
   import CalendarClock from "@lucide/svelte/icons/calendar-clock";
@@ -13,6 +13,7 @@
   import Workflow from "@lucide/svelte/icons/workflow";
   import Wrench from "@lucide/svelte/icons/wrench";
 
+  import Folded from "$design/Folded.svelte";
   import Modal from "$design/Modal.svelte";
   import { go, type Page } from "$lib/state/route.svelte";
   import { type NewTemplate, openAdd, openCreate } from "$lib/state/ui.svelte";
@@ -33,28 +34,20 @@
     run,
   });
 
+  const COMMON = [
+    choice("Compose stack", Layers, "Paste a compose file, or choose one.", () =>
+      openAdd({ kind: "stack" }),
+    ),
+    choice("Container", Container, "An image, run by Docker or Podman.", form("container")),
+    choice(
+      "Web service",
+      Globe,
+      "A script or site, at one address on every computer.",
+      form("web"),
+    ),
+    choice("Program", SquareTerminal, "A bot, a database, or any other command.", form("program")),
+  ];
   const GROUPS = [
-    {
-      title: "Keep it running",
-      choices: [
-        choice("Compose stack", Layers, "Paste a compose file, or choose one.", () =>
-          openAdd({ kind: "stack" }),
-        ),
-        choice(
-          "Web service",
-          Globe,
-          "A script or site, at one address on every computer.",
-          form("web"),
-        ),
-        choice("Container", Container, "An image, run by Docker or Podman.", form("container")),
-        choice(
-          "Program",
-          SquareTerminal,
-          "A bot, a database, or any other command.",
-          form("program"),
-        ),
-      ],
-    },
     {
       title: "Get work done",
       choices: [
@@ -118,17 +111,24 @@
   </div>
 {/snippet}
 
+{#snippet cards(choices: typeof COMMON)}
+  <div class={["cards", { pairs: choices.length % 2 === 0 }]}>
+    {#each choices as entry (entry.title)}{@render card(entry)}{/each}
+  </div>
+{/snippet}
+
 <Modal title="Add" wide {onclose}>
   <div class="choices" bind:this={body}>
-    {#each GROUPS as { title, choices } (title)}
-      <section aria-label={title}>
-        <h3>{title}</h3>
-        <div class={["cards", { pairs: choices.length % 2 === 0 }]}>
-          {#each choices as entry (entry.title)}{@render card(entry)}{/each}
-        </div>
-      </section>
-    {/each}
-    <div class="import">{@render card(IMPORT)}</div>
+    {@render cards(COMMON)}
+    <Folded label="More: jobs, schedules, models, import">
+      {#each GROUPS as { title, choices } (title)}
+        <section aria-label={title}>
+          <h3>{title}</h3>
+          {@render cards(choices)}
+        </section>
+      {/each}
+      <div class="import">{@render card(IMPORT)}</div>
+    </Folded>
   </div>
 </Modal>
 

@@ -19,7 +19,6 @@
     problems: readonly ProblemView[];
     /** Row that was opened last. */
     selected?: string | null;
-    now: number;
     nodeName: (id: string) => string;
     onselect: (id: string, follow: boolean) => void;
     onvisible?: (rows: readonly string[] | null) => void;
@@ -36,7 +35,6 @@
     groups,
     problems,
     selected = null,
-    now,
     nodeName,
     onselect,
     onvisible,
@@ -61,7 +59,6 @@
       uptime: hasUptime,
     };
     const all = agentColumns({
-      now: () => now,
       problems: () => problems,
       nodeName,
       longestAddress,

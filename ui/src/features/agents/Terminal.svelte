@@ -18,11 +18,11 @@
     nodeName: (id: string) => string;
     /** Reason why this computer may not open a terminal. */
     reason: string | null;
-    /** True while a command runs. */
-    isOpen: boolean;
   };
-  let { agents, nodeName, reason, isOpen = $bindable() }: Props = $props();
+  const { agents, nodeName, reason }: Props = $props();
 
+  /** True while a command runs. */
+  let isOpen = $state(false);
   let chosenCopy = $state("");
   let chosenService = $state("");
   let command = $state("");

@@ -2,7 +2,7 @@
 <script lang="ts">
   import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
-  import { describeTotals, formatUptime, STATES } from "$lib/format/availability";
+  import { describeTotals, formatUptime, recordedPeriods, STATES } from "$lib/format/availability";
   import { formatMinute } from "$lib/format/time";
   import type { AvailabilityTotals } from "$lib/ipc/bindings";
   import {
@@ -22,11 +22,6 @@
 
   /** Polling interval, short enough to watch an outage end. */
   const POLL_MS = 5_000;
-  const PERIODS = [
-    { key: "day", label: "24 hours" },
-    { key: "week", label: "7 days" },
-    { key: "month", label: "30 days" },
-  ] as const;
   const NO_TIME = { up_ms: 0, down_ms: 0, stopped_ms: 0, unknown_ms: 0 };
 
   let result = $state.raw<Awaited<ReturnType<typeof readAvailability>>>();
@@ -85,7 +80,7 @@
   {/if}
   {#if report && agent}
     <dl>
-      {#each PERIODS as { key, label } (key)}
+      {#each recordedPeriods(agent.since ?? report.to, report.to) as { key, label } (key)}
         <div>
           <dt class="quiet">{label}</dt>
           <dd class="share">{formatUptime(agent[key])}</dd>
@@ -113,9 +108,6 @@
     <p class="note quiet">
       {#if agent.outages.length === 0}No outage was seen in this time range.{:else}An outage can be
         shorter than a failover, if a standby copy answered in the meantime.{/if}
-      {#if agent.since !== null && agent.since > report.from}
-        The records begin at {formatMinute(agent.since, report.to)}.
-      {/if}
       {#if agent.month.unknown_ms > 0}
         Time when no computer could check the agent is unknown, and doesn't count as up or down.
       {/if}

@@ -1,13 +1,11 @@
 // Columns of the table of agents, and the widths from which they fit.
 
 import type { Column } from "$design/grid";
-import { addressOf, kindOf, KINDS, STATUSES } from "$lib/format/agent";
-import { formatUptime, uptimeShare } from "$lib/format/availability";
+import { uptimeShare } from "$lib/format/availability";
 import { byName } from "$lib/format/id";
 import { formatMetric } from "$lib/format/metric";
 import { count, pluralize } from "$lib/format/number";
-import { coarseSpan, formatDateTime } from "$lib/format/time";
-import type { AgentView, ProblemView } from "$lib/ipc/bindings";
+import type { ProblemView } from "$lib/ipc/bindings";
 import { weekOf } from "$lib/state/availability.svelte";
 import { usageOf } from "$lib/state/usage.svelte";
 
@@ -16,10 +14,8 @@ import {
   type AgentGroup,
   attentionRank,
   describeNodes,
-  groupFigure,
   isReplicaSet,
   problemsOf,
-  worstStatus,
 } from "./rows";
 
 /** Columns by importance. A narrow table leaves out the last ones, and clips none. */
@@ -30,13 +26,10 @@ const PRIORITY = [
   "node",
   "protection",
   "mark",
-  "kind",
   "address",
   "cpu",
   "memory",
-  "figure",
   "restarts",
-  "since",
 ];
 /** Space between two columns, and at both edges together, in pixels. */
 const [GAP, PADDING] = [12, 32];
@@ -45,7 +38,6 @@ const [LETTER_WIDTH, ADDRESS_MARGIN] = [6.5, 28];
 
 /** Changing values are functions, so that a change updates cells without rebuilding the columns. */
 type Sources = {
-  now: () => number;
   problems: () => readonly ProblemView[];
   nodeName: (id: string) => string;
   /** Number of letters of the longest address. */
@@ -54,11 +46,7 @@ type Sources = {
 
 const restarts = ({ agents }: AgentGroup): number =>
   agents.reduce((sum, agent) => sum + agent.restarts, 0);
-/** Start of the current phase of a single agent. Replicas have no common start. */
-const sinceOf = (group: AgentGroup): AgentView["since"] =>
-  isReplicaSet(group) ? null : group.agents[0].since;
 
-const kindLabel = ({ agents: [first] }: AgentGroup): string => KINDS[kindOf(first)];
 const usageColumn = (key: "cpu" | "memory", unit: "percent" | "bytes") =>
   ({
     key,
@@ -77,7 +65,6 @@ function uptimeRank({ id }: AgentGroup): number {
 }
 
 export function agentColumns({
-  now,
   problems,
   nodeName,
   longestAddress,
@@ -104,29 +91,16 @@ export function agentColumns({
       look: "strong",
     },
     {
-      key: "kind",
-      title: "Kind",
-      width: "80px",
-      order: (a, b) => byName(kindLabel(a), kindLabel(b)) || byName(a.id, b.id),
-      text: kindLabel,
-      look: "quiet",
-    },
-    {
       key: "state",
       title: "State",
       width: "84px",
       order: (a, b) => stateRank(a) - stateRank(b) || byName(a.id, b.id),
-      plain: (group) => STATUSES[worstStatus(group)].label,
     },
     {
       key: "uptime",
       title: "Uptime, 7 d",
       width: "104px",
       order: (a, b) => uptimeRank(a) - uptimeRank(b),
-      plain: ({ id }) => {
-        const week = weekOf(id)?.week;
-        return week ? formatUptime(week) : "–";
-      },
     },
     {
       key: "protection",
@@ -144,19 +118,12 @@ export function agentColumns({
       text: locationOf,
       hint: (group) => describeNodes(group, nodeName),
     },
-    {
-      key: "figure",
-      title: "Activity",
-      width: "minmax(116px, 0.8fr)",
-      text: (group) => groupFigure(group, now()),
-    },
     { ...usageColumn("cpu", "percent"), title: "CPU", width: "48px" },
     { ...usageColumn("memory", "bytes"), title: "Memory", width: "60px" },
     {
       key: "address",
       title: "Address",
       width: `${ADDRESS_MARGIN + LETTER_WIDTH * longestAddress}px`,
-      plain: ({ agents: [first] }) => addressOf(first)?.url ?? "",
     },
     {
       key: "restarts",
@@ -165,21 +132,6 @@ export function agentColumns({
       align: "end",
       order: (a, b) => restarts(a) - restarts(b),
       text: (group) => count(restarts(group)),
-    },
-    {
-      key: "since",
-      title: "Age",
-      width: "56px",
-      align: "end",
-      order: (a, b) => (sinceOf(b) ?? 0) - (sinceOf(a) ?? 0),
-      text: (group) => {
-        const since = sinceOf(group);
-        return since === null ? "–" : coarseSpan(now() - since);
-      },
-      hint: (group) => {
-        const since = sinceOf(group);
-        return since === null ? "" : formatDateTime(since);
-      },
     },
   ];
 }

@@ -6,6 +6,7 @@ import type { Change } from "$lib/format/change";
 import { pluralize } from "$lib/format/number";
 import { standaloneService } from "$lib/format/project";
 import { shellQuote } from "$lib/format/shell";
+import { describeJson } from "$lib/format/text";
 import type { AgentSpec, Program } from "$lib/ipc/bindings";
 
 import { addressDraft } from "./addresses";
@@ -228,7 +229,7 @@ function isList(value: unknown): boolean {
 function formatValue(value: unknown): string {
   if (value === undefined || value === null) return "";
   if (Array.isArray(value) && isList(value)) return value.join(" ");
-  return typeof value === "string" ? value : JSON.stringify(value);
+  return typeof value === "boolean" ? String(value) : describeJson(value);
 }
 
 function clipValue(text: string): string {

@@ -6,7 +6,6 @@ import {
   type AgentAddress,
   type AgentStatus,
   exitCause,
-  keyFigure,
   kindOf,
   KINDS,
   runtimeLabel,
@@ -115,12 +114,6 @@ export function totalTraffic(agents: readonly AgentView[]): AgentTraffic {
     }
   }
   return total;
-}
-
-/** Returns the key figure of an agent, or of all copies of a service. */
-export function groupFigure({ agents }: AgentGroup, now: number): string {
-  const agent = agents.find((agent) => statusOf(agent) === "running") ?? agents[0];
-  return keyFigure({ ...agent, traffic: totalTraffic(agents) }, now);
 }
 
 /** Returns a text such as `2 of 3 running`. */

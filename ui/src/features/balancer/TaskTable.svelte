@@ -5,6 +5,7 @@
   import Table from "$design/Table.svelte";
   import { span } from "$lib/format/time";
   import { TASK_STATUSES, formatPay } from "$lib/format/task";
+  import { describeJson } from "$lib/format/text";
   import type { TaskView } from "$lib/ipc/bindings";
 
   type Props = {
@@ -17,18 +18,16 @@
 
   const hasPaidTasks = $derived(tasks.some((task) => task.pay !== undefined));
   const summary = (task: TaskView) =>
-    task.reason ?? (task.value === undefined ? "" : JSON.stringify(task.value));
+    task.reason ?? (task.value === undefined ? "" : describeJson(task.value));
 </script>
 
 <Table dense label="Recent tasks">
   <thead>
     <tr>
       <th scope="col" class="slim">Task</th>
-      <th scope="col" class="roomy">Skills</th>
       <th scope="col" class="roomy">Method</th>
       <th scope="col">State</th>
       <th scope="col">Agent</th>
-      <th scope="col" class="number slim roomy">Attempt</th>
       <th scope="col" class="number slim">Age</th>
       {#if hasPaidTasks}<th scope="col" class="number roomy">Price</th>{/if}
       <th scope="col" class="wide roomy">Result</th>
@@ -39,11 +38,9 @@
     {#each tasks as task (task.task)}
       <tr data-state={task.state}>
         <th scope="row">{task.task}</th>
-        <td class="roomy" title={task.queue}>{task.queue}</td>
         <td class="roomy" title={task.method}>{task.method}</td>
         <td><StatusMark {...TASK_STATUSES[task.state]} /></td>
         <td title={task.agent}>{task.agent ?? "–"}</td>
-        <td class="number roomy">{task.attempt}</td>
         <td class="number">{span(task.elapsed_ms)}</td>
         {#if hasPaidTasks}<td class="number roomy">{formatPay(task)}</td>{/if}
         <td class="roomy" title={summary(task)}>{summary(task)}</td>

@@ -1,4 +1,4 @@
-<!-- @component Event filters: type, node, severity and trigger. -->
+<!-- @component Event filters: type, node and severity. -->
 <script lang="ts">
   import type { EventView, NodeView } from "$lib/ipc/bindings";
   import { typeLabel } from "$lib/format/event";
@@ -36,14 +36,6 @@
     nodes.map(({ id, name }) => ({ value: id, label: `${name} · ${count(counts.get(id) ?? 0)}` })),
   );
   const severities = Object.entries(EVENT_SEVERITIES).map(([value, label]) => ({ value, label }));
-  const triggers = $derived([
-    { value: "people", label: "People" },
-    { value: "automatic", label: "Automatic" },
-    ...nodes.map(({ id, name, person = "Person" }) => ({
-      value: id,
-      label: `${person} at ${name}`,
-    })),
-  ]);
 </script>
 
 {#snippet choice(label: string, key: string, value: string, options: readonly Option[])}
@@ -62,4 +54,3 @@
 {@render choice("Type", "kind", filter.kind, kinds)}
 {@render choice("Computer", "node", filter.node, nodeOptions)}
 {@render choice("Severity", "severity", severity, severities)}
-{@render choice("Trigger", "by", filter.by, triggers)}

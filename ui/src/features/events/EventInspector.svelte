@@ -1,6 +1,7 @@
 <!-- @component One event: sentence, observers, cause and the stored record. -->
 <script lang="ts">
   import Copy from "$design/Copy.svelte";
+  import Folded from "$design/Folded.svelte";
   import Properties from "$design/Properties.svelte";
   import Inspector from "$design/Inspector.svelte";
   import Section from "$design/Section.svelte";
@@ -53,12 +54,12 @@
           >{ago(event.stamp.wall, now)}</span
         >
       </dd>
-      <dt>Source</dt>
+      <dt>Computer</dt>
       <dd>
         {#if isClusterChange(event)}
-          All computers, log entry {event.seq}
+          All computers
         {:else}
-          <a href={nodeHref(event.origin)}>{nodeName(event.origin)}</a>, event {event.seq}
+          <a href={nodeHref(event.origin)}>{nodeName(event.origin)}</a>
         {/if}
       </dd>
       <dt>Triggered by</dt>
@@ -80,10 +81,6 @@
         <dt>Exit</dt>
         <dd>{exitSentence(event.payload.reason)}</dd>
       {/if}
-      {#if correlation !== undefined}
-        <dt>Correlation</dt>
-        <dd><a href={correlationHref(correlation)}>{correlation}</a></dd>
-      {/if}
       {#if parent !== undefined}
         <dt>Caused by</dt>
         <dd><a href={eventHref(parent)}>Earlier event</a></dd>
@@ -94,12 +91,17 @@
     <Claims payload={event.payload} loser={event.origin} {nodeName} />
   {/if}
   <Section title="Related events">
+    {#snippet tools()}
+      {#if correlation !== undefined}<a href={correlationHref(correlation)}>Show all</a>{/if}
+    {/snippet}
     <RecentEvents folds={related.map(foldOf)} {now} {nodeName} none="No related events." />
   </Section>
-  <Section title="JSON">
-    {#snippet tools()}<Copy text={json} what="the event" />{/snippet}
-    <pre>{json}</pre>
-  </Section>
+  <div class="record">
+    <Folded label="Technical details">
+      <pre>{json}</pre>
+      <Copy text={json} what="the event" />
+    </Folded>
+  </div>
 </Inspector>
 
 <style>
@@ -110,6 +112,10 @@
     margin-bottom: var(--space-3);
     font-size: var(--text-lead);
     line-height: var(--line-lead);
+  }
+
+  .record {
+    margin-top: var(--space-4);
   }
 
   pre {

@@ -3,13 +3,10 @@
   import DataGrid from "$design/DataGrid.svelte";
   import type { Column } from "$design/grid";
   import StatusMark from "$design/StatusMark.svelte";
-  import { eventCategory, eventSource } from "$lib/format/event";
-  import { EVENT_SEVERITIES, severityOf } from "$lib/format/facets";
+  import { eventSource } from "$lib/format/event";
   import { type Fold, foldOf, lineOf } from "$lib/format/fold";
   import { count } from "$lib/format/number";
-  import { sentenceText } from "$lib/format/sentence";
-  import { ago, formatDateTime, formatTime } from "$lib/format/time";
-  import { personName } from "$lib/state/people";
+  import { formatDateTime, formatTime } from "$lib/format/time";
 
   import Sentence from "./Sentence.svelte";
 
@@ -17,34 +14,18 @@
     folds: readonly Fold[];
     selected: string | null;
     now: number;
-    absolute: boolean;
     nodeName: (id: string) => string;
     onselect: (id: string, follow: boolean) => void;
   };
-  const { folds, selected, now, absolute, nodeName, onselect }: Props = $props();
+  const { folds, selected, now, nodeName, onselect }: Props = $props();
 
-  const severity = (fold: Fold) => EVENT_SEVERITIES[severityOf(lineOf(fold).tone)];
-  const group = ({ events: [event] }: Fold) => eventCategory(event);
   const source = ({ events }: Fold) => (events.length > 1 ? "" : eventSource(events[0], nodeName));
 
   const columns: Column<Fold>[] = [
-    { key: "tone", title: "", width: "12px" },
-    {
-      key: "time",
-      title: "Time",
-      width: "92px",
-      align: "end",
-      plain: ({ events: [event] }) => formatDateTime(event.stamp.wall),
-    },
-    {
-      key: "text",
-      title: "Event",
-      width: "minmax(0, 1fr)",
-      plain: (fold) => sentenceText(lineOf(fold).parts, nodeName, personName),
-    },
-    { key: "severity", title: "Severity", width: "64px", from: 900, plain: severity },
-    { key: "group", title: "Category", width: "76px", from: 620, plain: group },
-    { key: "origin", title: "Source", width: "120px", from: 760, plain: source },
+    { key: "tone", title: "Severity", hidesTitle: true, width: "12px" },
+    { key: "time", title: "Time", width: "92px", align: "end" },
+    { key: "text", title: "Event", width: "minmax(0, 1fr)" },
+    { key: "origin", title: "Computer", width: "120px", from: 760 },
   ];
 
   /** Keys of the expanded groups. */
@@ -78,7 +59,7 @@
         <StatusMark {tone} {label} bare />
       {:else if key === "time"}
         <time class="quiet" title={formatDateTime(event.stamp.wall)}>
-          {absolute ? formatTime(event.stamp.wall, now) : ago(event.stamp.wall, now)}
+          {formatTime(event.stamp.wall, now)}
         </time>
       {:else if key === "text"}
         <span class="clip sentence"><Sentence parts={lineOf(fold).parts} {nodeName} plain /></span>
@@ -88,10 +69,6 @@
             {count(fold.events.length)} events
           </span>
         {/if}
-      {:else if key === "severity"}
-        <span class="quiet">{severity(fold)}</span>
-      {:else if key === "group"}
-        <span class="quiet">{group(fold)}</span>
       {:else}
         <span class="clip quiet">{source(fold)}</span>
       {/if}

@@ -12,6 +12,9 @@
   type Props = { parts: Sentence; nodeName: (id: string) => string; plain?: boolean };
   const { parts, nodeName, plain = false }: Props = $props();
 
+  /** Amount of time, such as `36 s`. Splitting at it puts each amount at an odd index. */
+  const DURATION = /(\d+ (?:ms|s|min|h|d)\b)/u;
+
   function hrefOf(part: SentencePart): string | undefined {
     if (typeof part === "string" || "time" in part) return undefined;
     if ("node" in part) return nodeHref(part.node);
@@ -23,14 +26,25 @@
   }
 </script>
 
+{#snippet words(text: string)}
+  {#each text.split(DURATION) as piece, i (i)}
+    {#if i % 2 === 1}<span>{piece}</span>{:else}{piece}{/if}
+  {/each}
+{/snippet}
+
 {#each parts as part, i (i)}
   {@const text = partText(part, i, nodeName, personName)}
   {@const href = hrefOf(part)}
-  {#if href === undefined}{text}{:else if plain}<strong>{text}</strong>{:else}<a {href}>{text}</a
+  {#if href === undefined}{@render words(text)}{:else if plain}<strong>{text}</strong>{:else}<a
+      {href}>{text}</a
     >{/if}
 {/each}
 
 <style>
+  span {
+    white-space: nowrap;
+  }
+
   strong {
     font-weight: var(--weight-medium);
   }

@@ -11,12 +11,10 @@
   import ListChecks from "@lucide/svelte/icons/list-checks";
   import MessagesSquare from "@lucide/svelte/icons/messages-square";
   import Monitor from "@lucide/svelte/icons/monitor";
-  import Pin from "@lucide/svelte/icons/pin";
   import Settings from "@lucide/svelte/icons/settings-2";
 
   import { count, pluralize } from "$lib/format/number";
   import { keysFor } from "$lib/state/actions";
-  import { pins } from "$lib/state/pins.svelte";
   import { type Page, pageHref } from "$lib/state/route.svelte";
 
   import Brand from "./Brand.svelte";
@@ -27,8 +25,10 @@
     page: Page;
     /** Zero is not shown. */
     counts: Partial<Record<Page, number>>;
+    /** Pages that are listed only while they are open. */
+    unused: readonly Page[];
   };
-  const { name, page, counts }: Props = $props();
+  const { name, page, counts, unused }: Props = $props();
 
   const entries = [
     { page: "home", label: "Home", icon: House },
@@ -44,9 +44,13 @@
     { page: "settings", label: "Settings", icon: Settings },
   ] as const;
   /** Pages that a phone offers without the button More. */
-  const PHONE_PAGES: readonly Page[] = ["home", "agents", "jobs", "computers"];
+  const PHONE_PAGES: readonly Page[] = ["home", "agents", "computers", "load"];
   /** Nouns of the counts that do not count the rows of their page. Only problems are red. */
   const NOUNS: Partial<Record<Page, string>> = { home: "problem" };
+
+  const listed = $derived(
+    entries.filter((entry) => entry.page === page || !unused.includes(entry.page)),
+  );
 
   /** True while a phone shows all pages. Each navigation resets it. */
   let isExpanded = $derived.by(() => {
@@ -58,21 +62,11 @@
 <nav aria-label="Pages" class={{ expanded: isExpanded }}>
   <div class="top"><Brand {name} /></div>
   <ul>
-    {#each entries as entry (entry.page)}
+    {#each listed as entry (entry.page)}
       {@const { page: to, label, icon: Icon } = entry}
       {@const total = counts[to] ?? 0}
       {@const noun = NOUNS[to]}
       {@const warning = to === "home"}
-      {#if to === "settings"}
-        {#each pins() as { title, hash } (hash)}
-          <li class="pin">
-            <a href={hash} {title}>
-              <Pin aria-hidden="true" />
-              <span class="label clip">{title}</span>
-            </a>
-          </li>
-        {/each}
-      {/if}
       <li class={{ last: to === "settings", folded: !PHONE_PAGES.includes(to) }}>
         <a
           href={pageHref(to)}
@@ -244,7 +238,6 @@
     }
 
     .top,
-    .pin,
     nav:not(.expanded) .folded {
       display: none;
     }

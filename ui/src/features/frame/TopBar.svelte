@@ -1,6 +1,6 @@
-<!-- @component Tools at the top of each page: join requests, modes, search and Add. -->
+<!-- @component Tools at the top of each page: join requests, modes, search, Add and the guide. -->
 <script lang="ts">
-  import type { Snippet } from "svelte";
+  import CircleQuestionMark from "@lucide/svelte/icons/circle-question-mark";
   import Lock from "@lucide/svelte/icons/lock";
   import Plus from "@lucide/svelte/icons/plus";
   import Search from "@lucide/svelte/icons/search";
@@ -9,7 +9,7 @@
   import Button from "$design/Button.svelte";
   import Keys from "$design/Keys.svelte";
   import { pluralize } from "$lib/format/number";
-  import { keysFor, operatorReason } from "$lib/state/actions";
+  import { keysFor, operatorReason, perform } from "$lib/state/actions";
   import type { Mode } from "$lib/state/modes";
   import { pageHref } from "$lib/state/route.svelte";
   import { openSheet } from "$lib/state/ui.svelte";
@@ -23,10 +23,8 @@
     requests: number;
     /** Active modes. A click turns a mode off. */
     modes: readonly Mode[];
-    /** Menu for the page that is shown. */
-    menu: Snippet;
   };
-  const { name, requests, modes, menu }: Props = $props();
+  const { name, requests, modes }: Props = $props();
 </script>
 
 <div class="phone"><Brand {name} /></div>
@@ -62,7 +60,13 @@
   reason={operatorReason()}
   onclick={() => openSheet("create")}><Plus aria-hidden="true" />Add</Button
 >
-{@render menu()}
+<Button
+  look="icon"
+  aria-label="Help for this page"
+  title="Help for this page"
+  aria-haspopup="dialog"
+  onclick={() => perform("help")}><CircleQuestionMark aria-hidden="true" /></Button
+>
 
 <style>
   .phone {

@@ -62,7 +62,6 @@
       align: "end",
       from: 420,
       order: (a, b) => (runwayMs(b) ?? Infinity) - (runwayMs(a) ?? Infinity),
-      plain: formatRunway,
     },
   ];
 </script>

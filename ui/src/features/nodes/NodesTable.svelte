@@ -5,29 +5,17 @@
   import Meter from "$design/Meter.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import type { NodeView } from "$lib/ipc/bindings";
-  import {
-    freshness,
-    isReachable,
-    nodeStatus,
-    NODE_STATES,
-    osLabel,
-    plainAddresses,
-    ROLES,
-    versionsOf,
-  } from "$lib/format/node";
+  import { freshness, isReachable, nodeStatus, NODE_STATES, versionsOf } from "$lib/format/node";
   import { byName } from "$lib/format/id";
   import { count, pluralize, memory, percent } from "$lib/format/number";
-  import { coarseSpan } from "$lib/format/time";
-  import { nodeHref } from "$lib/state/route.svelte";
   import type { Trend } from "$lib/state/trend.svelte";
 
   type Props = {
     nodes: readonly NodeView[];
-    now: number;
     trendOf: (node: string) => Trend | undefined;
     onselect: (id: string) => void;
   };
-  const { nodes, now, trendOf, onselect }: Props = $props();
+  const { nodes, trendOf, onselect }: Props = $props();
 
   const cpuShare = (node: NodeView): number =>
     node.cpus === 0 ? 0 : node.cpu_percent / node.cpus / 100;
@@ -38,33 +26,13 @@
   const diskText = ({ state, disk_used_mib }: NodeView): string =>
     isReachable(state) && disk_used_mib !== undefined ? memory(disk_used_mib) : "";
   const states = Object.keys(NODE_STATES);
-  const uptimeOf = ({ state, started }: NodeView): string =>
-    started === null || !isReachable(state) ? "–" : coarseSpan(now - started);
 
-  const uptimeColumn: Column<NodeView> = {
-    key: "uptime",
-    title: "Uptime",
-    width: "64px",
-    align: "end",
-    from: 860,
-    order: (a, b) => (b.started ?? now) - (a.started ?? now),
-    plain: (node) => uptimeOf(node),
-  };
   const versionColumn: Column<NodeView> = {
     key: "version",
     title: "Version",
     width: "72px",
     from: 480,
     order: (a, b) => byName(a.version, b.version),
-    plain: (node) => node.version,
-  };
-  const retireColumn: Column<NodeView> = {
-    key: "retire",
-    title: "Actions",
-    hidesTitle: true,
-    width: "60px",
-    align: "end",
-    from: 1_170,
   };
   const columns: Column<NodeView>[] = [
     {
@@ -72,21 +40,18 @@
       title: "Name",
       width: "minmax(110px, 1.6fr)",
       order: (a, b) => byName(a.name, b.name),
-      plain: (node) => node.name,
     },
     {
       key: "state",
       title: "State",
       width: "124px",
       order: (a, b) => states.indexOf(a.state) - states.indexOf(b.state),
-      plain: (node) => nodeStatus(node).label,
     },
     {
       key: "agents",
       title: "Running",
       width: "64px",
       order: (a, b) => a.agents - b.agents,
-      plain: (node) => count(node.agents),
     },
     {
       key: "cpu",
@@ -94,54 +59,26 @@
       width: "124px",
       from: 400,
       order: (a, b) => cpuShare(a) - cpuShare(b),
-      plain: (node) => (isReachable(node.state) ? percent(100 * cpuShare(node)) : ""),
     },
     {
       key: "memory",
       title: "Memory used",
       width: "148px",
-      from: 800,
+      from: 720,
       order: (a, b) => memoryShare(a) - memoryShare(b),
-      plain: (node) => (isReachable(node.state) ? memory(node.used_mib) : ""),
     },
     {
       key: "disk",
       title: "Disk used",
       width: "148px",
-      from: 1_010,
+      from: 880,
       order: (a, b) => diskShare(a) - diskShare(b),
-      plain: (node) => diskText(node),
-    },
-    {
-      key: "address",
-      title: "Address",
-      width: "minmax(112px, 0.8fr)",
-      from: 640,
-      plain: (node) => plainAddresses(node.addresses)[0] ?? "",
-    },
-    {
-      key: "role",
-      title: "Role",
-      width: "72px",
-      from: 1_100,
-      plain: (node) => ROLES[node.role].label,
-    },
-    {
-      key: "system",
-      title: "System",
-      width: "minmax(88px, 0.8fr)",
-      from: 1_280,
-      plain: (node) => `${osLabel(node.os)} ${node.arch}`,
     },
   ];
-  const versionsDiffer = $derived(versionsOf(nodes).length > 1);
-  /** The version column appears only while versions differ, in place of disk and actions. */
-  const visibleColumns = $derived([
-    ...columns.filter(({ key }) => key !== "disk" || !versionsDiffer),
-    ...(versionsDiffer ? [versionColumn] : []),
-    uptimeColumn,
-    ...(nodes.length > 1 && !versionsDiffer ? [retireColumn] : []),
-  ]);
+  /** The version matters only while the computers differ in it. */
+  const visibleColumns = $derived(
+    versionsOf(nodes).length > 1 ? [...columns, versionColumn] : columns,
+  );
 </script>
 
 <DataGrid
@@ -167,21 +104,8 @@
       {/if}
     {:else if key === "agents"}
       {count(node.agents)}
-    {:else if key === "retire"}
-      <!-- Not a tab stop: Enter opens the computer's page, which has the same action. -->
-      <a
-        href={nodeHref(node.id, { do: "retirement" })}
-        tabindex="-1"
-        onclick={(event) => event.stopPropagation()}>Retire…</a
-      >
     {:else if key === "version"}
       {node.version || "–"}
-    {:else if key === "role"}
-      {ROLES[node.role].label}
-    {:else if key === "address"}
-      <span class="clip quiet">{plainAddresses(node.addresses)[0] ?? "–"}</span>
-    {:else if key === "system"}
-      <span class="clip quiet">{osLabel(node.os)} {node.arch}</span>
     {:else if !isReachable(node.state)}
       <span class="quiet" title="No data while the computer is unreachable">–</span>
     {:else if key === "cpu"}
@@ -199,8 +123,6 @@
         label="Memory"
         aging={freshness(node.state) === "aging"}
       />
-    {:else if key === "uptime"}
-      {uptimeOf(node)}
     {:else if diskText(node) === ""}
       <span class="quiet" title="Not measured">–</span>
     {:else}

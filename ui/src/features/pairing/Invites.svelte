@@ -118,17 +118,17 @@
 {#if invites.length > 0}
   <ul>
     {#each invites as invite (invite.id)}
+      {@const role = ROLES[invite.role].label.toLowerCase()}
+      {@const label = invite.reusable
+        ? `Join key for any number of ${role}s`
+        : `Invite for one ${role}`}
       <li>
-        <span>
-          <code>{invite.id.slice(0, 8)}</code>
-          {invite.reusable ? "join key for any number of" : "for one"}
-          {ROLES[invite.role].label.toLowerCase()}{invite.reusable ? "s" : ""}
-        </span>
+        <span>{label}</span>
         <span class="number quiet">{timeLeft(invite.expires)} left</span>
         <Button
           small
           look="ghost"
-          aria-label="Revoke invite {invite.id.slice(0, 8)}"
+          aria-label="Revoke {label.toLowerCase()}"
           {reason}
           onclick={() => onrevoke(invite.id)}>Revoke</Button
         >

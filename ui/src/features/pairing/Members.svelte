@@ -1,16 +1,11 @@
-<!--
-  @component
-  Members with role, last contact, version, address and admission, and the action to remove
-  one.
--->
+<!-- @component Members with role, last contact and admission, and the action to remove one. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Danger from "$design/Danger.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
   import type { NodeView, Role } from "$lib/ipc/bindings";
-  import { fingerprint } from "$lib/format/id";
-  import { lastSeenAt, addressHost, nodeStatus, ROLE_ORDER, ROLES } from "$lib/format/node";
+  import { lastSeenAt, nodeStatus, ROLE_ORDER, ROLES } from "$lib/format/node";
   import { pluralize } from "$lib/format/number";
   import { ago, formatDateTime } from "$lib/format/time";
   import { nodeHref, setQuery } from "$lib/state/route.svelte";
@@ -31,9 +26,7 @@
     <tr>
       <th scope="col">Name</th>
       <th scope="col" class="role">Role</th>
-      <th scope="col" class="spare seen">Last seen</th>
-      <th scope="col" class="roomy version">Version</th>
-      <th scope="col" class="roomy address">Address</th>
+      <th scope="col" class="spare">Last seen</th>
       <th scope="col" class="roomy">Role granted</th>
       <th scope="col" class="act"><span class="unseen">Actions</span></th>
     </tr>
@@ -45,9 +38,7 @@
         <th scope="row">
           <span class="name">
             <StatusMark {...nodeStatus(node)} bare />
-            <a class="clip" href={nodeHref(node.id)} title="Fingerprint {fingerprint(node.id)}"
-              >{node.name}</a
-            >
+            <a class="clip" href={nodeHref(node.id)}>{node.name}</a>
           </span>
         </th>
         <td>
@@ -68,8 +59,6 @@
         <td class="spare" title={lastSeen === null ? undefined : formatDateTime(lastSeen)}>
           {lastSeen === null ? "–" : ago(lastSeen, now)}
         </td>
-        <td class="roomy">{node.version || "–"}</td>
-        <td class="roomy" title={node.addresses.join("\n")}>{addressHost(node.addresses)}</td>
         <td
           class="roomy"
           title={node.certified === null ? undefined : formatDateTime(node.certified)}
@@ -116,15 +105,6 @@
   .role,
   .act {
     width: calc(0.75 * var(--size-label));
-  }
-
-  .seen,
-  .version {
-    width: 10%;
-  }
-
-  .address {
-    width: 14%;
   }
 
   select {

@@ -7,8 +7,8 @@
   import type { Snippet } from "svelte";
 
   import Button from "$design/Button.svelte";
-  import { formatAnswer, describeAsker, describeDeadline } from "$lib/format/question";
-  import { toTitle } from "$lib/format/text";
+  import { describeAsker, describeDeadline } from "$lib/format/question";
+  import { describeJson, toTitle } from "$lib/format/text";
   import { formatDateTime } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
   import { personName } from "$lib/state/people";
@@ -41,7 +41,7 @@
 
 {#snippet choice(value: unknown)}
   <Button reason={disabledReason} onclick={() => answer(value)}>
-    {formatAnswer(value).replace(/^(yes|no|approve|neutral|reject)$/u, toTitle)}
+    {describeJson(value).replace(/^(yes|no|approve|neutral|reject)$/u, toTitle)}
   </Button>
 {/snippet}
 

@@ -1,4 +1,4 @@
-<!-- @component One problem with its remedies as buttons, and its consequences folded inside. -->
+<!-- @component One problem with its guide, its remedies as buttons, and its consequences folded inside. -->
 <script lang="ts">
   import Info from "@lucide/svelte/icons/info";
   import OctagonAlert from "@lucide/svelte/icons/octagon-alert";
@@ -14,6 +14,7 @@
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { applyRemedy } from "$lib/state/commands";
+  import { guideHref, PROBLEM_GUIDES } from "$lib/state/guides";
   import { dismissProblem, restoreProblem } from "$lib/state/problems.svelte";
   import { route } from "$lib/state/route.svelte";
 
@@ -31,10 +32,11 @@
   const reason = $derived(operatorReason());
   const consequences = $derived(problem.consequences ?? []);
 
-  /** Returns `false` for a remedy that opens the shown agent, or repeats its button Restart. */
+  /** Returns `false` for a remedy that opens the shown agent or tab, or repeats its button Restart. */
   function isNewHere({ action }: Remedy): boolean {
     const shown = route().id ?? "";
-    if (action?.command === "open") return action.arguments.place !== `#/agents/${shown}`;
+    const here = [`#/agents/${shown}`, `#/agents/${shown}?tab=${route().query["tab"] ?? ""}`];
+    if (action?.command === "open") return !here.includes(action.arguments.place);
     return action?.command !== "agent.restart" || action.arguments.name !== shown;
   }
 </script>
@@ -91,6 +93,7 @@
     <strong class={isNotice(shown) ? "aside" : "what"}>{shown.text}</strong>
     {#if shown.detail !== ""}<span class="quiet detail">{shown.detail.replaceAll("`", "")}</span
       >{/if}
+    <a href={guideHref(PROBLEM_GUIDES[shown.kind])} aria-haspopup="dialog">Guide</a>
     {#if shown.next}<span class="next">{nextSentence(shown.next, now())}</span>{/if}
   </p>
   <div class="remedies">
@@ -189,6 +192,10 @@
     max-width: 100%;
     min-height: var(--size-control-small);
     margin-left: auto;
+  }
+
+  a {
+    text-decoration: underline;
   }
 
   time {

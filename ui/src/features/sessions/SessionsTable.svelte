@@ -46,7 +46,6 @@
       title: "State",
       width: "132px",
       order: (a, b) => stateOrder.indexOf(a.state) - stateOrder.indexOf(b.state),
-      plain: (row) => stateMark(row).label,
     },
     {
       key: "answered",

@@ -24,14 +24,12 @@
       title: "Agent",
       width: "minmax(90px, 1.2fr)",
       order: (a, b) => byName(a.agent, b.agent) || a.from - b.from,
-      plain: (instance) => instance.agent,
     },
     {
       key: "node",
       title: "Computer",
       width: "minmax(80px, 1fr)",
       order: (a, b) => byName(nodeName(a.node), nodeName(b.node)) || a.from - b.from,
-      plain: (instance) => nodeName(instance.node),
     },
     {
       key: "from",
@@ -39,7 +37,6 @@
       width: "96px",
       align: "end",
       order: (a, b) => a.from - b.from,
-      plain: (instance) => (instance.isStartKnown ? formatDateTime(instance.from) : "earlier"),
     },
     {
       key: "lasted",
@@ -48,7 +45,6 @@
       align: "end",
       from: 420,
       order: (a, b) => durationOf(a) - durationOf(b),
-      plain: (instance) => (instance.isStartKnown ? span(durationOf(instance)) : ""),
     },
     {
       key: "restarts",
@@ -57,21 +53,18 @@
       align: "end",
       from: 560,
       order: (a, b) => a.restarts.length - b.restarts.length,
-      plain: (instance) => count(instance.restarts.length),
     },
     {
       key: "came",
       title: "Moved from",
       width: "minmax(120px, 2fr)",
       from: 640,
-      plain: ({ cameFrom }) => (cameFrom === null ? "" : nodeName(cameFrom.node)),
     },
     {
       key: "how",
       title: "Ended",
       width: "minmax(120px, 1.6fr)",
       from: 640,
-      plain: (instance) => (instance.until === null ? "running" : instance.endDescription),
     },
   ];
 </script>

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { describeData, describeTotals, formatUptime } from "./availability";
+import { describeData, describeTotals, formatUptime, recordedPeriods } from "./availability";
 
 const NONE = { up_ms: 0, down_ms: 0, stopped_ms: 0, unknown_ms: 0 };
 
@@ -21,4 +21,13 @@ test("a failover names a time only if changes may be missing", () => {
 
   expect(describeData(data, 0)).toBe("It lost nothing.");
   expect(describeData({ ...data, after: 0 }, 0)).toMatch(/everything up to \d/);
+});
+
+test("uptime is labelled with no period that is longer than its records", () => {
+  const labelsAfter = (days: number) =>
+    recordedPeriods(0, days * 86_400_000).map(({ label }) => label.replace(/^Since .*/u, "Since"));
+
+  expect(labelsAfter(0.001)).toEqual(["Since"]);
+  expect(labelsAfter(3)).toEqual(["24 hours", "Since"]);
+  expect(labelsAfter(30)).toEqual(["24 hours", "7 days", "30 days"]);
 });

@@ -2,13 +2,26 @@
 
 import type { AvailabilityTotals, Outage, OutageData } from "$lib/ipc/bindings";
 
-import { coarseSpan, formatTime, span } from "./time";
+import { coarseSpan, formatMinute, formatTime, span } from "./time";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
 /** States in the order in which a cell of the strip stacks them, from the top. */
 export const STATES = ["down", "unknown", "stopped", "up"] as const;
+
+const PERIODS = [
+  { key: "day", label: "24 hours", ms: DAY_MS },
+  { key: "week", label: "7 days", ms: 7 * DAY_MS },
+  { key: "month", label: "30 days", ms: 30 * DAY_MS },
+] as const;
+
+/** Returns the periods that the records cover, and then the time since their beginning. */
+export function recordedPeriods(since: number, now: number) {
+  const covered = PERIODS.filter(({ ms }) => now - since >= ms);
+  const next = PERIODS[covered.length];
+  return next ? [...covered, { ...next, label: `Since ${formatMinute(since, now)}` }] : covered;
+}
 
 /** Returns the share of the time up among the time up or down; undefined without such time. */
 export function uptimeShare({ up_ms, down_ms }: AvailabilityTotals): number | undefined {

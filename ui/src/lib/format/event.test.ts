@@ -20,7 +20,10 @@ test("sentence is followed by its repeats, or by the body of an application even
     eventSentence(event({ kind: "reported", type: "shop.paid", body }, ["shop.paid"]));
 
   expect(eventSentence({ ...started, repeats: "9 times" })).toEqual(["web runs", " (9 times)"]);
-  expect(paidSentence({ total: 3 })).toEqual(["shop.paid", '  {"total":3}']);
+  expect(paidSentence({ total: 3, is_paid: true, items: ["tea", { cups: 2 }] })).toEqual([
+    "shop.paid",
+    " (total: 3, is paid: yes, items: (tea, (cups: 2)))",
+  ]);
   expect(paidSentence({})).toEqual(["shop.paid"]);
 });
 

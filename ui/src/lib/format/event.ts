@@ -3,7 +3,7 @@
 import type { EventKind, EventRecord, EventView, Sentence } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { truncate, withSpaces } from "./text";
+import { describeJson, truncate, withSpaces } from "./text";
 
 const CATEGORIES = {
   agents: "Agents",
@@ -26,6 +26,8 @@ const APPEARANCES = {
   node_started: { category: "nodes", tone: "ok" },
   node_renamed: { category: "nodes", tone: "idle" },
   programs_allowed: { category: "nodes", tone: "idle" },
+  management_allowed: { category: "nodes", tone: "idle" },
+  admin_requested: { category: "nodes", tone: "idle" },
   labels_set: { category: "nodes", tone: "idle" },
   member_up: { category: "nodes", tone: "ok" },
   member_suspected: { category: "nodes", tone: "warn" },
@@ -243,8 +245,8 @@ export function eventSource(event: EventRecord, nodeName: (id: string) => string
  */
 export function eventSentence({ payload, sentence, repeats }: EventView): Sentence {
   if (repeats !== undefined) return [...sentence, ` (${repeats})`];
-  const body = payload.kind === "reported" ? JSON.stringify(payload.body) : "{}";
-  return body === "{}" ? sentence : [...sentence, `  ${truncate(body)}`];
+  const body = payload.kind === "reported" ? describeJson(payload.body) : "";
+  return body === "" ? sentence : [...sentence, ` (${truncate(body)})`];
 }
 
 /** Returns an event as it is stored, without its description. */

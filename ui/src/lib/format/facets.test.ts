@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 
 import type { EventRecord, EventKind } from "$lib/ipc/bindings";
 
-import { csvOf, jsonOf, toCsv, toNdjson } from "./export";
 import { eventTone } from "./event";
 import { histogram, kindFacets, severityOf } from "./facets";
 
@@ -29,25 +28,6 @@ test("histogram counts the events of its time axis, including the last", () => {
   const bars = histogram(events, 10, [10, 110]);
 
   expect(bars.map((bar) => bar.count)).toEqual([2, 0, 0, 0, 1, 0, 0, 0, 0, 2]);
-});
-
-test("exports have one event on each line, quoted where needed", () => {
-  const record = event(0, { ...reported("shop.order"), body: { text: 'a "b", c' } });
-
-  expect(JSON.parse(toNdjson([record]))).toEqual(record);
-  const [head, row] = toCsv([record]).split("\r\n");
-  expect(head).toBe("origin,seq,time,kind,type,correlation,parent,payload");
-  expect(row).toContain('n1,1,1970-01-01T00:00:00.000Z,reported,shop.order,,,"{""kind""');
-});
-
-test("table exports as CSV and JSON, and CSV escapes formulas but not negative numbers", () => {
-  const cells = [
-    ["Account", "Change"],
-    ["=cmd()", "-85"],
-  ];
-
-  expect(csvOf(cells)).toBe("Account,Change\r\n'=cmd(),-85\r\n");
-  expect(JSON.parse(jsonOf(cells))).toEqual([{ Account: "=cmd()", Change: "-85" }]);
 });
 
 function reported(type: string): Extract<EventKind, { kind: "reported" }> {

@@ -3,7 +3,7 @@
 import type { QuestionView } from "$lib/ipc/bindings";
 
 import type { PersonName } from "./people";
-import { toTitle } from "./text";
+import { describeJson, toTitle } from "./text";
 import { span } from "./time";
 
 /** Field of a form. */
@@ -54,13 +54,6 @@ export function formAnswer(
   return Object.fromEntries(entries);
 }
 
-/** Formats an answer. */
-export function formatAnswer(answer: unknown): string {
-  if (typeof answer === "string") return answer;
-  if (typeof answer === "boolean") return answer ? "yes" : "no";
-  return JSON.stringify(answer);
-}
-
 /** Names the agent that asks, or else the person. */
 export function describeAsker({ agent, by }: QuestionView, personName: PersonName): string {
   return `Asked by ${agent ?? personName(by)}.`;
@@ -74,5 +67,5 @@ export function describeDeadline(
   const left = span(deadline - now);
   return answer === null
     ? `Expires in ${left}.`
-    : `Without an answer in ${left}: ${formatAnswer(answer)}.`;
+    : `Without an answer in ${left}: ${describeJson(answer)}.`;
 }

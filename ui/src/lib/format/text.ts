@@ -27,6 +27,21 @@ export function truncate(text: string): string {
   return text.length > MAX_CHARACTERS ? `${text.slice(0, MAX_CHARACTERS)}…` : text;
 }
 
+/** Formats a JSON value for reading: `{"paid":true,"items":[1,2]}` → `paid: yes, items: (1, 2)`. */
+export function describeJson(value: unknown): string {
+  if (typeof value === "string") return value;
+  if (typeof value === "number") return String(value);
+  if (typeof value === "boolean") return value ? "yes" : "no";
+  if (typeof value !== "object" || value === null) return "none";
+
+  const describePart = (part: unknown) =>
+    typeof part === "object" && part !== null ? `(${describeJson(part)})` : describeJson(part);
+  if (Array.isArray(value)) return value.map(describePart).join(", ");
+  return Object.entries(value)
+    .map(([key, part]) => `${withSpaces(key)}: ${describePart(part)}`)
+    .join(", ");
+}
+
 /** Inserts the separators of a list between `items`: `a`, `a and b`, `a, b and c`. */
 export function joinList<T>(items: readonly T[]): (T | string)[] {
   return items.flatMap((item, i): (T | string)[] => {

@@ -4,12 +4,15 @@ import { expect, test } from "vitest";
 import { COMMANDS } from "$lib/ipc/bindings";
 
 import { ACTIONS, keyedActions } from "./actions";
-import { conflicts } from "./keys";
 import { OFFERS, STEPS, WITHOUT_SCREEN } from "./offers";
 import { paletteEntries } from "./palette";
 
 test("no shortcut hides another", () => {
-  expect(conflicts(keyedActions())).toEqual([]);
+  const shortcuts = keyedActions().map(({ keys }) => `${keys} `);
+  const isHidden = (keys: string, index: number) =>
+    shortcuts.some((other, otherIndex) => otherIndex !== index && keys.startsWith(other));
+
+  expect(shortcuts.filter(isHidden)).toEqual([]);
 });
 
 test("every action has a unique id and a unique title", () => {

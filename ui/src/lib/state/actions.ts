@@ -6,11 +6,11 @@ import { hasRole, ROLES } from "$lib/format/node";
 import { appearance, setAppearance, toggleTheme } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
 import { demoReason, endDemo, startDemo } from "./demo.svelte";
+import { ALL_GUIDES, guideOf, openGuide } from "./guides";
 import { exportCluster } from "./import";
 import { type Binding } from "./keys";
 import { freezePlacement, isFrozen } from "./modes";
 import { type Group, OFFERS } from "./offers";
-import { togglePin } from "./pins.svelte";
 import { steerReason, steerRebalance } from "./rebalance.svelte";
 import { timeRangeOf, adjacentTimeRange } from "./range";
 import { go, inspect, type Page, route, setQuery } from "./route.svelte";
@@ -174,7 +174,7 @@ const OWN_ACTIONS: readonly Action[] = [
     group: "Agents",
     keywords: "add docker yaml containers",
     reason: operatorReason,
-    run: () => openSheet("create"),
+    run: () => openAdd({ kind: "import" }),
   },
   openForm("jobs", "map", "Process many files", "map batch convert parallel jobs"),
   openForm("models", "share", "Share a model server", "add ollama lm studio llama.cpp vllm"),
@@ -269,20 +269,6 @@ const OWN_ACTIONS: readonly Action[] = [
     run: () => setAppearance({ theme: "system" }),
   },
   {
-    id: "view.contrast",
-    title: "Switch high contrast",
-    group: "View",
-    keywords: "theme accessible",
-    run: () => setAppearance({ contrast: appearance().contrast === "more" ? "system" : "more" }),
-  },
-  {
-    id: "view.pin",
-    title: "Pin this page, or remove its pin",
-    group: "View",
-    keywords: "save view favourite bookmark star",
-    run: togglePin,
-  },
-  {
     id: "view.window",
     title: "Open this page in a new window",
     group: "View",
@@ -326,6 +312,27 @@ const OWN_ACTIONS: readonly Action[] = [
     },
   },
   {
+    id: "help",
+    title: "Help for this page",
+    group: "Help",
+    keywords: "guide manual documentation docs",
+    run: () => openGuide(guideOf(route())),
+  },
+  {
+    id: "help.all",
+    title: "Help: all guides",
+    group: "Help",
+    keywords: "manual documentation docs tutorials",
+    run: () => openGuide(ALL_GUIDES),
+  },
+  {
+    id: "help.trouble",
+    title: "Help: something doesn't work",
+    group: "Help",
+    keywords: "troubleshooting",
+    run: () => openGuide("troubleshooting.md"),
+  },
+  {
     id: "palette",
     title: "Search or command",
     group: "Help",
@@ -344,7 +351,7 @@ const OWN_ACTIONS: readonly Action[] = [
     title: "Save a support report",
     group: "Help",
     keywords: "bug bundle diagnostics export",
-    run: () => go({ page: "settings", query: { tab: "about", do: "report" } }),
+    run: () => go({ page: "settings", query: { do: "report" } }),
   },
   {
     id: "keys",
@@ -365,14 +372,11 @@ export const ACTIONS: readonly Action[] = [
   ),
 ];
 
-/** Returns the actions that have a shortcut, with the user's bindings applied. */
-export function keyedActions(): readonly (Binding & Pick<Action, "title" | "group">)[] {
-  const customKeys = appearance().keys;
-  return ACTIONS.flatMap(({ id, title, group, keys: fallback }) => {
-    const keys = customKeys[id] ?? fallback;
-    return keys === undefined ? [] : [{ id, title, group, keys }];
-  });
-}
+/** Returns the actions that have a shortcut. */
+export const keyedActions = (): readonly (Binding & Pick<Action, "title" | "group">)[] =>
+  ACTIONS.flatMap(({ id, title, group, keys }) =>
+    keys === undefined ? [] : [{ id, title, group, keys }],
+  );
 
 /** Shortcut of an action. */
 export const keysFor = (id: string): string | undefined =>

@@ -28,20 +28,15 @@ export type Filter = {
   kind: string;
   node: string;
   correlation: string;
-  /** Filter by actor: `people`, `automatic`, or the id of a person's node. */
-  by: string;
 };
 
 export function matchesFilter(
   event: EventView,
-  { text, kind, node, correlation, by }: Filter,
+  { text, kind, node, correlation }: Filter,
   nodeName: (id: string) => string,
 ): boolean {
   if (kind !== "" && eventType(event) !== kind) return false;
   if (correlation !== "" && correlationOf(event) !== correlation) return false;
-  if (by !== "" && by !== event.actor && by !== (event.actor === null ? "automatic" : "people")) {
-    return false;
-  }
   if (node !== "" && !mentions(event).nodes.includes(node)) return false;
   return text === "" || plainText(event, nodeName).includes(text);
 }

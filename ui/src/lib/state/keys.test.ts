@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { conflicts, KeyReader, formatKeyPress } from "./keys";
+import { KeyReader, formatKeyPress } from "./keys";
 
 const BINDINGS = [
   { id: "home", keys: "g h" },
@@ -37,14 +37,4 @@ test("command key and Ctrl both map to mod", () => {
     "mod+shift+k",
   );
   expect(formatKeyPress({ ...noModifiers, key: "T", shiftKey: true })).toBe("T");
-});
-
-test("binding that hides another is a conflict", () => {
-  const shadowedBindings = [
-    { id: "go", keys: "g" },
-    { id: "home", keys: "g h" },
-  ];
-
-  expect(conflicts(shadowedBindings)).toHaveLength(1);
-  expect(conflicts(BINDINGS)).toHaveLength(0);
 });

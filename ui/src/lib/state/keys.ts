@@ -51,16 +51,3 @@ export class KeyReader {
     return hadPrefix ? this.read(press, at, bindings) : undefined;
   }
 }
-
-/** Returns the pairs of bindings in which one shadows the other. */
-export function conflicts(bindings: readonly Binding[]): [Binding, Binding][] {
-  return bindings.flatMap((a, i) =>
-    bindings
-      .slice(i + 1)
-      .filter(
-        (b) =>
-          a.keys === b.keys || a.keys.startsWith(`${b.keys} `) || b.keys.startsWith(`${a.keys} `),
-      )
-      .map((b): [Binding, Binding] => [a, b]),
-  );
-}

@@ -68,7 +68,7 @@ const PLACES: readonly Place[] = [
     commands: ["address.status", "domain.check"],
   },
   { group: "Cluster", page: "settings", query: { tab: "data" }, commands: ["data.set_disk"] },
-  { group: "Cluster", page: "settings", query: { tab: "about" }, subjects: ["token"] },
+  { group: "Cluster", page: "settings", query: { tab: "tokens" }, subjects: ["token"] },
   {
     group: "Cluster",
     page: "settings",

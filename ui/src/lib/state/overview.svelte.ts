@@ -4,6 +4,7 @@ import { untrack } from "svelte";
 
 import type { AuctionView, ScheduleView, SessionRow, WorkflowRow } from "$lib/ipc/bindings";
 
+import type { Page } from "./address";
 import { maps, isUnderWay } from "./maps.svelte";
 import { cluster } from "./cluster.svelte";
 import { type Result, tryCommand } from "./commands";
@@ -18,6 +19,7 @@ const POLL_MS = {
   workflows: 4_300,
   schedules: 4_700,
   models: 9_700,
+  tasks: 10_300,
 } as const;
 
 const valueOf = <T>(result: Result<T>): T | undefined => (result.ok ? result.value : undefined);
@@ -31,6 +33,14 @@ class Overview {
   /** Number of distinct models. */
   models = $state(0);
 
+  #hasTasks = $state(false);
+  /** Pages that were seen in use. They stay in the menu while their lists cannot be read. */
+  readonly #usedPages = $state({ jobs: false, models: false });
+
+  /** Pages for which the cluster has nothing to show yet. */
+  unusedPages: readonly Page[] = $derived(
+    (["jobs", "models"] as const).filter((page) => !this.#usedPages[page]),
+  );
   maps = $derived(maps.rows.filter(isUnderWay));
   sessions = $derived(this.#sessions?.filter(({ state }) => state === "running") ?? []);
   auctions = $derived(this.#auctions?.filter(({ remaining_ms }) => remaining_ms !== null) ?? []);
@@ -47,6 +57,17 @@ class Overview {
   follow(): (() => void) | undefined {
     // Reading the id restarts the polls when this computer joins or leaves a cluster.
     if (!this.#isLive || this.#clusterId === undefined) return undefined;
+
+    $effect(() => {
+      const lists = [maps.rows, this.schedules, this.#workflows];
+      if (this.#hasTasks || lists.some((list) => list?.length)) this.#usedPages.jobs = true;
+    });
+    $effect(() => {
+      if (this.#usedPages.models) return;
+      const hasServer = cluster.agents.some(({ kind }) => kind === "model" || kind === "mcp");
+      if (hasServer || this.models > 0) this.#usedPages.models = true;
+    });
+
     const stops = untrack(() => [
       maps.start("underWay"),
       reservations.start(),
@@ -69,6 +90,11 @@ class Overview {
         POLL_MS.schedules,
         () => tryCommand("schedule.list", {}),
         (result) => (this.schedules = valueOf(result)),
+      ),
+      repeat(
+        POLL_MS.tasks,
+        () => tryCommand("task.list", { limit: 1 }),
+        (result) => (this.#hasTasks = Boolean(valueOf(result)?.tasks.length)),
       ),
       repeat(
         POLL_MS.models,

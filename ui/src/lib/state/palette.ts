@@ -1,6 +1,7 @@
-// Entries of the palette: actions first, then objects.
+// Entries of the palette: actions first, then objects and guides.
 
 import { statusOf, STATUSES } from "$lib/format/agent";
+import { sectionTitles, splitTitle } from "$lib/format/guide";
 import { nodeStatus } from "$lib/format/node";
 import { sessionTitle } from "$lib/format/session";
 import { actionLine } from "$lib/format/shell";
@@ -8,14 +9,23 @@ import { actionLine } from "$lib/format/shell";
 import { ACTIONS, keyedActions, perform } from "./actions";
 import { cluster } from "./cluster.svelte";
 import { tryCommand, readSettings } from "./commands";
+import { loadGuides, openGuide } from "./guides";
 import { link } from "./link.svelte";
-import { pins } from "./pins.svelte";
 import { go } from "./route.svelte";
 import { VERBS } from "./verbs";
 
 export type PaletteEntry = {
   id: string;
-  kind: "action" | "node" | "agent" | "setting" | "session" | "auction" | "schedule" | "secret";
+  kind:
+    | "action"
+    | "node"
+    | "agent"
+    | "setting"
+    | "session"
+    | "auction"
+    | "schedule"
+    | "secret"
+    | "guide";
   title: string;
   note: string;
   keywords: string;
@@ -94,17 +104,20 @@ export function paletteEntries(): PaletteEntry[] {
       run: () => go({ page: "agents", id: agent.id }),
     };
   });
-  const pinEntries = pins().map(({ title, hash }): PaletteEntry => ({
-    id: `pin-${hash}`,
-    kind: "action",
-    title,
-    note: "Pinned",
-    keywords: "pin",
-    run: () => {
-      location.hash = hash;
-    },
+  return [...actions, ...verbEntries, ...nodes, ...agents];
+}
+
+/** Loads an entry for each guide. The prefix of its title ranks it below an action of that name. */
+export async function guideEntries(): Promise<PaletteEntry[]> {
+  const files = await loadGuides();
+  return [...(files?.GUIDES ?? [])].map(([path, markdown]) => ({
+    id: `guide-${path}`,
+    kind: "guide",
+    title: `Guide: ${splitTitle(markdown).title}`,
+    note: "",
+    keywords: sectionTitles(markdown).join(" "),
+    run: () => openGuide(path),
   }));
-  return [...actions, ...verbEntries, ...pinEntries, ...nodes, ...agents];
 }
 
 /** Loads the entries that have no live topic: settings, sessions, auctions, schedules and secrets. */
@@ -126,8 +139,8 @@ export async function readEntries(): Promise<PaletteEntry[]> {
     run: () => void,
   ): PaletteEntry => ({ id: `${kind}-${id}`, kind, title, note, keywords, run });
   return [
-    ...(settings.ok ? settings.value.settings : []).map(({ key, title, description }) =>
-      entry("setting", key, title, "Setting", `${key} ${description}`, () =>
+    ...(settings.ok ? settings.value.settings : []).map(({ key, title }) =>
+      entry("setting", key, title, "Setting", key, () =>
         go({ page: "settings", query: { q: title } }),
       ),
     ),
