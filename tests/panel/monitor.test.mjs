@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { dropHistoryCopies } from "./replay/generate.mjs";
+import { dropHistoryCopies, generateContainers } from "./replay/generate.mjs";
 import { eventually, expect } from "./support/expect.mjs";
 import { setUpPanel, waitUntilSettled } from "./support/harness.mjs";
 
@@ -67,6 +67,39 @@ test("computer that is off keeps its charts, and says where they end", async () 
         .getByRole("table", { name: `What kept ${computer.name} busy` })
         .waitFor();
     }
+  });
+});
+
+test("containers that Covey doesn't run have names and load, however small they are", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const computer = generateContainers(node, 14);
+    const stack = { name: "immich", node: computer.node, file: null };
+    node.stub("stack.list", {
+      stacks: [{ ...stack, containers: 3, running: 3 }],
+      error: null,
+    });
+
+    await go("#/load");
+    const column = page.getByRole("region", { name: computer.name });
+    const row = (name) => column.getByRole("row").filter({ hasText: name });
+    await expect(row("immich")).toContainText(/stack\s*2 %\s*800\sMiB/);
+    await column.getByRole("button", { name: "Show 3 more" }).click();
+    await expect(row("old-blog")).toHaveText(/container, stopped\s*$/);
+
+    await column.getByRole("button", { name: "Chart only app-13" }).click();
+    await column
+      .getByRole("img", { name: /^Memory used: last 4\sMiB/ })
+      .waitFor();
+
+    await go(`#/computers/${computer.node}`);
+    const card = page.getByRole("region", { name: /^Containers that/ });
+    await expect(card).toContainText(/immich\s*3 of 3 running\s*2 % CPU/);
+    await card.getByRole("button", { name: "Show 5 more" }).click();
+    await expect(card).toContainText(/old-blog\s*Stopped/);
+    await card.getByText("7 more are not listed.").waitFor();
+
+    await go("#/");
+    await page.getByText("2 % CPU, 800 MiB").first().waitFor();
   });
 });
 

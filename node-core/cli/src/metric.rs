@@ -7,10 +7,14 @@
 use std::time::Duration;
 
 use covey_node::control::{
-    ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, GetMetricsToken, ListMetrics,
-    MetricRow, MetricsNow, MetricsRead, SeriesView, WorkloadKind,
+    ComputerContainers, ComputerLoad, ContainerGroup, ExportMetrics, GetLoad, GetMetrics,
+    GetMetricsNow, GetMetricsToken, ListContainers, ListMetrics, ListNodes, MetricRow, MetricsNow,
+    MetricsRead, SeriesView, WorkloadKind,
 };
-use covey_node_logic::metrics::{Metric, MetricUnit};
+use covey_node_logic::{
+    metrics::{Metric, MetricUnit},
+    node::NodeView,
+};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId, Wall,
@@ -21,7 +25,7 @@ use super::{
     CliResult,
     args::{MetricVerb, WindowArgs, export_format},
     client::Client,
-    find_node, node,
+    find_node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
@@ -132,8 +136,8 @@ fn load_tables(computers: &[ComputerLoad]) -> String {
     format!("{load_table}\n\n{disk_table}")
 }
 
-/// Returns a row for a whole computer, and one for each agent, job or other program on it. In all
-/// rows, 100 % CPU means the whole machine, not one core.
+/// Returns a row for a whole computer, and one for each of its workloads. In all rows, 100 % CPU
+/// means the whole machine, not one core.
 fn load_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
     let cpu = series_of(computer, Metric::Cpu);
     let mean_cpu = cpu.and_then(|series| series.summary).map(|summary| summary.mean);
@@ -154,6 +158,9 @@ fn load_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
             WorkloadKind::Agent => "agent",
             WorkloadKind::Job => "job",
             WorkloadKind::Program => "program",
+            WorkloadKind::Stack => "stack",
+            WorkloadKind::Container => "container",
+            WorkloadKind::Rest => "and",
         };
         rows.push(vec![
             computer.name.clone(),
@@ -231,12 +238,16 @@ fn note_unanswered(out: &Out, silent: &[NodeId]) {
     }
 }
 
-/// Prints the nodes and agents of the cluster, the busiest first.
+/// Prints the nodes, agents and other containers of the cluster, the busiest first.
 pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
     let rows = client.request(&GetMetricsNow::default()).await?;
-    let names = node::names_for(client, out).await?;
+    let containers = client.request(&ListContainers::default()).await?;
+    let nodes = client.request(&ListNodes {}).await?;
 
     out.result(&rows, || {
+        let rows = with_cpu_of_whole_computer(rows.clone(), &nodes);
+        let names = NodeNameTable::new(nodes.clone());
+
         let mut node_metrics = NODE_METRICS.to_vec();
         for metric in SENSOR_METRICS {
             if rows.iter().any(|row| value_of(row, metric).is_some()) {
@@ -246,9 +257,63 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
 
         let node_table = top_table(&rows, &node_metrics, &names);
         let agent_table = top_table(&rows, &AGENT_METRICS, &names);
-        format!("{node_table}\n\n{agent_table}")
+        let mut tables = vec![node_table, agent_table];
+        if containers.iter().any(|computer| !computer.groups.is_empty()) {
+            tables.push(container_table(&containers, &names));
+        }
+        tables.join("\n\n")
     });
     Ok(())
+}
+
+/// Converts the CPU usage of agents from percent of one CPU to percent of their computer, so that
+/// it can be compared with the other tables.
+fn with_cpu_of_whole_computer(mut rows: Vec<MetricsNow>, nodes: &[NodeView]) -> Vec<MetricsNow> {
+    for row in &mut rows {
+        let cpus = nodes
+            .iter()
+            .find(|node| node.id == row.node)
+            .map_or(1, |node| node.cpus);
+        for sample in row
+            .values
+            .iter_mut()
+            .filter(|sample| sample.metric == Metric::AgentCpu)
+        {
+            sample.value /= f32::from(cpus.max(1));
+        }
+    }
+    rows
+}
+
+/// Formats the Compose projects and single containers that Covey does not run.
+fn container_table(computers: &[ComputerContainers], names: &NodeNameTable) -> String {
+    let mut groups: Vec<(NodeId, &ContainerGroup)> = computers
+        .iter()
+        .flat_map(|computer| computer.groups.iter().map(|group| (computer.node, group)))
+        .collect();
+    let load = |group: &ContainerGroup| group.cpu_percent.unwrap_or(-1.0);
+    groups.sort_by(|(_, a), (_, b)| load(b).total_cmp(&load(a)));
+
+    let mut rows = Vec::new();
+    for (node, group) in groups {
+        let state = match (group.running, group.is_stack) {
+            (0, _) => "stopped".to_owned(),
+            (_, false) => "running".to_owned(),
+            (running, true) => format!("{running} of {} running", group.containers),
+        };
+        rows.push(vec![
+            group.name.clone(),
+            names.of(node),
+            format_value(Metric::Cpu, group.cpu_percent),
+            format_value(Metric::AgentMemory, group.memory_bytes),
+            state,
+        ]);
+    }
+    for computer in computers.iter().filter(|computer| computer.omitted > 0) {
+        rows.push(vec![format!("{} more", computer.omitted), names.of(computer.node)]);
+    }
+
+    table(&["NOT RUN BY COVEY", "COMPUTER", ">CPU", ">MEMORY", "STATE"], &rows)
 }
 
 /// Formats the table of nodes if `metrics` are node metrics, and the table of agents otherwise.

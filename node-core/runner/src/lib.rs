@@ -92,6 +92,7 @@ pub use runtime::container::mount_survey::{
 };
 pub use runtime::container::{
     compose::{ComposeEngine, ComposeProject, OldContainer},
+    foreign::{ForeignContainer, ForeignMeter},
     project::network::preparation::bridge_networks,
     writers::{WriterScope, other_writer},
 };

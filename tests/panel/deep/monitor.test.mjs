@@ -113,6 +113,7 @@ test("last night is requested from 22:00, and what is not measured has no chart"
   await replay("three", {}, async ({ page, node, go }) => {
     const [computer] = node.replyTo("metrics.load").computers;
     computer.series = computer.series.filter(({ metric }) => metric === "cpu");
+    computer.workloads = [];
     await go("#/load");
     const column = page.getByRole("region", { name: computer.name });
     await column.getByRole("img", { name: /^CPU: last/ }).waitFor();

@@ -75,6 +75,43 @@ export function dropHistoryCopies(node) {
     if (!computer.answered) Object.assign(computer, none);
 }
 
+/**
+ * Gives the first computer the stack `immich`, ever smaller containers up to `count`, and a stopped
+ * one. Returns that computer.
+ */
+export function generateContainers(node, count) {
+  const { computers, steps } = node.replyTo("metrics.load");
+  const [computer] = computers;
+  const running = Array.from({ length: count }, (_, index) => ({
+    name: index === 0 ? "immich" : `app-${index}`,
+    is_stack: index === 0,
+    containers: index === 0 ? 3 : 1,
+    running: index === 0 ? 3 : 1,
+    cpu_percent: 2 / (index + 1) ** 2,
+    memory_bytes: (800 * 2 ** 20) / (index + 1) ** 2,
+  }));
+  const stopped = {
+    ...{ name: "old-blog", is_stack: false, containers: 1, running: 0 },
+    ...{ cpu_percent: null, memory_bytes: null },
+  };
+
+  computer.workloads = running.map(
+    ({ name, is_stack, cpu_percent, memory_bytes }, index) => ({
+      kind: is_stack ? "stack" : "container",
+      ...{ name, cpu_percent, memory_bytes },
+      cpu: Array.from(
+        { length: steps },
+        (_, step) => cpu_percent * (1 + Math.sin(index + step / 5) / 2),
+      ),
+      memory: Array(steps).fill(memory_bytes),
+    }),
+  );
+  node.stub("metrics.containers", [
+    { node: computer.node, groups: [...running, stopped], omitted: 7 },
+  ]);
+  return computer;
+}
+
 /** Fills the trends and charts with a quarter of an hour of load. A recording has only some seconds. */
 export function generateHeat(node) {
   node.replyTo("metrics.heat").rows.forEach((row, index) => {

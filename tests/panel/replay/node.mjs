@@ -92,7 +92,9 @@ export class ReplayNode {
     if (reply !== undefined) return { reply };
     if (command === "agent.unsent_edits") return { reply: null };
     if (command === "leftover.list") return { reply: [] };
-    if (command === "stack.list") return { reply: { stacks: [], error: null } };
+    if (command === "stack.list")
+      return { reply: { stacks: [], error: null, engines: [] } };
+    if (command === "metrics.containers") return { reply: [] };
     if (command === "stack.progress") return { reply: [] };
     if (command === "agent.locks") return { reply: [] };
     if (command === "agent.calls") return { reply: NO_CALLS };

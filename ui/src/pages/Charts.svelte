@@ -91,7 +91,10 @@
         that the computer was off or asleep.
       </p>
       <p>The busiest computer has the highest CPU load, summed over the whole range.</p>
-      <p>Colours show who used the CPU and the memory. Grey is everything else.</p>
+      <p>
+        Agents and containers have charts on their own scale, where 100 % is still the whole
+        computer. Click a colour in the table to chart one of them alone.
+      </p>
     </Help>
     <Segments
       label="View"

@@ -8,6 +8,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import ComputerCharts from "$features/load/ComputerCharts.svelte";
+  import Containers from "$features/load/Containers.svelte";
   import Reservations from "$features/market/Reservations.svelte";
   import Reserve from "$features/market/Reserve.svelte";
   import Draining from "$features/nodes/Draining.svelte";
@@ -153,6 +154,7 @@
     <div class="columns">
       <div class="column">
         <ComputerAgents node={id} />
+        <Containers node={id} />
         {#if hostedAgents.length > 0 || node.drill}
           <Section title="If {node.name} were lost" card>
             <WhatIf node={id} {basis} {nodeName} />

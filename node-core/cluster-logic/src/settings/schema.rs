@@ -117,7 +117,7 @@ schema! {
     alert_cpu: u32 = 85, "alerts.cpu" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "High CPU"
-        "Report a problem if a computer's CPU usage is above this. 0 turns it off.";
+        "Report a problem if CPU usage, without jobs, is above this for 15 minutes. 0 turns it off.";
     alert_disk: u32 = 90, "alerts.disk" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Disk almost full"

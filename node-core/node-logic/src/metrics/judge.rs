@@ -19,7 +19,7 @@ use crate::records::Breach;
 /// Measurements of a node and its agents in one second; `None` if a measurement failed.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Vitals {
-    /// CPU usage in percent of all CPUs.
+    /// CPU usage of everything but jobs, in percent of all CPUs.
     pub cpu: Option<f32>,
     /// Memory usage in percent.
     pub memory: Option<f32>,

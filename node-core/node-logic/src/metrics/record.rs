@@ -23,6 +23,12 @@ pub enum MetricSource {
     Program(String),
     /// Disk that does not hold the data folder, by its mount point.
     Disk(String),
+    /// All containers of a Compose project that Covey does not run; measured like agents.
+    Stack(String),
+    /// Container that belongs to no agent and no Compose project; measured like agents.
+    Container(String),
+    /// Sum of this many sources that a response does not list one by one. It is never stored.
+    Rest(u32),
 }
 
 /// Metrics of one node in a time span.
@@ -50,7 +56,12 @@ impl MetricSource {
         match self {
             Self::Node => Some(Subject::Node(node)),
             Self::Agent(name) => Some(Subject::Agent(name.clone())),
-            Self::Job(_) | Self::Program(_) | Self::Disk(_) => None,
+            Self::Job(_)
+            | Self::Program(_)
+            | Self::Disk(_)
+            | Self::Stack(_)
+            | Self::Container(_)
+            | Self::Rest(_) => None,
         }
     }
 }

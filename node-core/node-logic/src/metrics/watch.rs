@@ -27,6 +27,10 @@ pub struct AlertThresholds {
 }
 
 impl AlertThresholds {
+    /// Shortest time for which the CPU load must be high. An update, a backup or the conversion of
+    /// a video keeps all CPUs busy for minutes, and needs no attention.
+    const MIN_CPU_DURATION: Duration = Duration::from_mins(15);
+
     /// Returns the thresholds of a rule; `None` if the settings disable the rule, or if the rule
     /// uses no measurement. The unit is percent, except for restarts (a count) and clocks
     /// (milliseconds).
@@ -51,13 +55,14 @@ impl AlertThresholds {
         // Restarts are already counted over a window of minutes, so no further delay is needed. The
         // alert is cleared once the window has no restart, that is, when the count is below 1.
         let is_restart_count = rule == AlertRule::Restarts;
+        let raise_after = match rule {
+            AlertRule::Restarts => Duration::ZERO,
+            AlertRule::Cpu => settings.alert_after.max(Self::MIN_CPU_DURATION),
+            _ => settings.alert_after,
+        };
         Some(Self {
             raise: narrow(limit),
-            raise_after: if is_restart_count {
-                Duration::ZERO
-            } else {
-                settings.alert_after
-            },
+            raise_after,
             clear: if is_restart_count {
                 1.0
             } else {

@@ -746,6 +746,9 @@ crate::commands! {
     "metrics.load" metrics::compare: GetLoad => LoadView,
         Observer Read "Compare the load" "Show the load of every computer in a time range, with its \
         busiest agents and jobs." ["busy", "night", "history", "gpu", "temperature"];
+    "metrics.containers" metrics::list_containers: ListContainers => Vec<ComputerContainers>,
+        Observer Read "List containers" "Show the containers that Covey does not run, with their \
+        load." ["docker", "podman", "compose", "stats"];
     "metrics.now" metrics::read_latest: GetMetricsNow => Vec<MetricsNow>,
         Observer Read "Show current metrics" "Show the latest value of every metric."
         ["top", "busy", "ps"];

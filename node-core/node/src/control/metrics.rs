@@ -4,6 +4,7 @@
 //! and combines the responses. The requested time range is called a *window*, and is divided into
 //! *steps* of equal length. A series has one value for each step.
 
+mod containers;
 mod export;
 mod history;
 mod latest;
@@ -29,6 +30,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+pub use containers::*;
 pub use export::*;
 pub use latest::*;
 pub use links::*;

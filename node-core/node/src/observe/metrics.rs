@@ -16,6 +16,7 @@
 //! Alert rules are in `covey_node_logic::metrics`, and `covey_runner` reads the system's counters.
 
 mod clocks;
+mod containers;
 mod copies;
 mod disks;
 mod gather;
@@ -30,6 +31,8 @@ mod store;
 mod tests;
 mod traffic;
 
+pub(crate) use containers::is_plain_name;
+pub use containers::{ContainerGroup, ContainerList};
 pub(crate) use copies::may_keep_copies;
 pub use history::MAX_LEN;
 pub(crate) use history::{MirrorQuery, RETAINED_DAYS, resolution_s};
@@ -38,4 +41,4 @@ pub(crate) use query::replica_number;
 pub use query::{
     MetricQuery, MetricResponse, MetricValue, MetricsWindow, SeriesQuery, SeriesSources,
 };
-pub(crate) use store::MetricStore;
+pub(crate) use store::{MAX_WORKLOADS, MetricStore};

@@ -11,6 +11,7 @@ mod cpu_limit;
 pub(crate) mod detached;
 mod engine;
 mod exec;
+pub(crate) mod foreign;
 mod hooks;
 pub(crate) mod image;
 mod inspection;

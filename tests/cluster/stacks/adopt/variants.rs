@@ -1,10 +1,11 @@
 //! Failed adoptions, stacks that are down, Compose by habit, and the kinds of release.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use covey_cluster::{
-    EngineKind, Household, Image,
-    api::{DataHistory, ListFoundStacks, ProblemKind},
+    Computer, EngineKind, Household, Image,
+    api::{DataHistory, GetLoad, ListContainers, ListFoundStacks, ProblemKind, WorkloadKind},
+    until,
 };
 
 use super::{
@@ -79,10 +80,54 @@ fn old_containers_block_neither_a_new_subnet_nor_the_forwarded_port(engine: Engi
     desk.engine.run(&["cp", &format!("{}:/written", parked.trim()), "-"]);
 
     let attic = home.pair_second(&desk);
+    start_foreign_containers(&home, &attic);
     desk.node.await_cli(&["move", "notes", "attic"]);
     desk.node.await_running_on("notes", &attic.node);
     let row = desk.site(8080).add_row();
     assert!(attic.site(8080).rows().contains(&row));
+
+    assert_load_of_foreign_containers(&desk, &attic);
+}
+
+/// Starts the Compose project `blog` with two containers, and the single container `pihole`.
+fn start_foreign_containers(home: &Household, attic: &Computer) {
+    let image = format!("{}/web:1", home.registry.address());
+    let project = "com.docker.compose.project=blog";
+    for (name, label) in [("blog-web-1", project), ("blog-db-1", project), ("pihole", "a=b")] {
+        let options = ["run", "-d", "--network=none", "--name", name, "--label", label];
+        attic.engine.run(&[&options[..], &[&image, "sleep", "600"]].concat());
+    }
+}
+
+/// Checks what `desk` shows of those containers, and that no container of `notes` counts twice.
+fn assert_load_of_foreign_containers(desk: &Computer, attic: &Computer) {
+    let groups = || {
+        let computers = desk.node.request(&ListContainers::default());
+        let mut groups: Vec<_> = computers
+            .into_iter()
+            .flat_map(|computer| computer.groups)
+            .map(|group| {
+                let is_measured = group.cpu_percent.is_some() && group.memory_bytes > Some(0.0);
+                (group.name, group.running, is_measured)
+            })
+            .collect();
+        groups.sort();
+        groups
+    };
+    let blog = ("blog".to_owned(), 2, true);
+    until("both are measured", || groups() == [blog.clone(), ("pihole".to_owned(), 1, true)]);
+
+    let request = GetLoad { node: Some(attic.node.id()), span_s: None, until: None };
+    until("both have a history", || {
+        let workloads = desk.node.request(&request).computers.remove(0).workloads;
+        let has = |kind, name| workloads.iter().any(|it| it.kind == kind && it.name == name);
+        has(WorkloadKind::Stack, "blog") && has(WorkloadKind::Container, "pihole")
+    });
+
+    attic.engine.run(&["kill", "pihole"]);
+    until("one has stopped", || groups() == [blog.clone(), ("pihole".to_owned(), 0, false)]);
+    let (_, top) = desk.node.shell(Path::new("/"), "covey top");
+    assert!(top.contains("2 of 2 running") && top.contains("stopped"), "{top}");
 }
 
 #[test]
@@ -164,7 +209,7 @@ fn stack_that_is_down_is_adopted_with_its_volumes_and_removed_without_them() {
     run_in_web(&desk, "cp /uploads/first /uploads/second");
     assert!(desk.node.request(&ListFoundStacks {}).stacks.is_empty());
     desk.node.cli_ok(&["rm", "notes"]);
-    covey_cluster::until("its container is gone", || {
+    until("its container is gone", || {
         desk.engine.run(&["ps", "-aq", "-f", "label=covey.agent"]).is_empty()
     });
     desk.engine.compose(&file, &["up", "-d"]);
@@ -201,4 +246,43 @@ fn release_brings_a_new_stack_home_with_its_volumes_and_its_text() {
     assert_eq!(fs::read_to_string(&file).unwrap(), text);
     writes.assert_kept(&desk.site(8080));
     assert_private_files(&desk, "first");
+}
+
+#[test]
+fn window_of_another_computer_adopts_and_releases() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    let file = start_notes(&home, &desk, NOTES);
+    let attic = home.pair_second(&desk);
+    super::remote::agree(&desk, &attic, "on");
+
+    press_in_browser(&attic, "adopt", "notes");
+    attic.node.await_running_on("notes", &desk.node);
+    press_in_browser(&attic, "release", "notes");
+
+    desk.engine.compose(&file, &["up", "-d"]);
+    assert_private_files(&desk, "first");
+}
+
+#[test]
+fn new_stack_gets_its_folders_on_the_chosen_computer() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    home.registry.publish("web:1", Image::Busybox);
+    let attic = home.pair_second(&desk);
+    super::remote::agree(&desk, &attic, "on");
+    let text = NOTES.replace("REGISTRY/", &format!("{}/", home.registry.address()));
+
+    let script = format!("echo '{text}' | covey stack add notes /dev/stdin --on desk --yes");
+    super::remote::run_ok(&attic, &script);
+    super::remote::run_ok(&attic, "covey node rename server --on desk");
+
+    attic.node.await_running_on("notes", &desk.node);
+    let (_, output) = attic
+        .node
+        .shell(Path::new("/"), "covey stack cat notes --json; covey status");
+    assert!(output.contains(&desk.node.id().to_string()), "{output}");
+    assert!(!output.contains("out of date"), "{output}");
 }

@@ -16,7 +16,7 @@
   import { appearance } from "$lib/state/appearance.svelte";
   import type { Interval } from "$lib/state/period";
 
-  import { LAYER_ORDER, optionsOf, sizeOf } from "./chart";
+  import { optionsOf, sizeOf } from "./chart";
   import { cursor } from "./cursor.svelte";
   import { stepAt } from "./heat";
   import { type ChartDetails, describePeak, formatOverall, nameOverall } from "./summary";
@@ -67,12 +67,15 @@
     top: details?.top ?? scaleMax(unit, series.max),
   });
   const blank = $derived(series.mean.map(() => null));
-  const isStacked = $derived(details?.layers !== undefined);
+  /** Layers in the order of drawing: each covers the lower part of the previous one. */
+  const layers = $derived(details?.layers?.toReversed() ?? []);
+  /** The shades as a text, so that new values alone do not create the plot again. */
+  const shadesKey = $derived(JSON.stringify(layers.map(({ shade }) => shade)));
   const columns = $derived<uPlot.AlignedData>([
     series.mean.map((_, step) => timeOfStep(step + 0.5)),
     series.max,
     series.mean,
-    ...LAYER_ORDER.map((layer) => details?.layers?.[layer] ?? blank),
+    ...layers.map(({ edge }) => edge),
     second?.series.mean ?? blank,
   ]);
   const marked = $derived(stepAt({ from, step_s: stepS, steps }, cursor.time ?? moment));
@@ -91,10 +94,11 @@
   }
 
   $effect(() => {
-    void [appearance(), schemes.map((scheme) => scheme.current)];
+    void [appearance(), shadesKey, schemes.map((scheme) => scheme.current)];
     if (!area || !probe || !hasWidth) return;
     const onselect = canZoom ? (from: number, to: number) => onzoom?.({ from, to }) : null;
-    const look = { probe, unit, isStacked, onselect, bounds: () => untrack(() => bounds) };
+    const shades = untrack(() => layers.map(({ shade }) => shade));
+    const look = { probe, unit, shades, onselect, bounds: () => untrack(() => bounds) };
     const parent = area;
     const created = untrack(() => new uPlot(optionsOf({ ...look, width }), columns, parent));
     const timeAt = ({ clientX }: MouseEvent) =>
@@ -128,7 +132,7 @@
   <figcaption>
     {#each lines as line, index (index)}
       <span class="line">
-        {#if second}<i class={{ second: index > 0, stacked: isStacked }}></i>{/if}
+        {#if second}<i class={{ second: index > 0 }}></i>{/if}
         {line.label}
         <strong class="number">
           {marked === null
@@ -181,10 +185,6 @@
     width: var(--size-dot);
     border-top: var(--border-focus) solid var(--color-series-first);
     vertical-align: middle;
-  }
-
-  i.stacked {
-    border-color: var(--color-status-idle);
   }
 
   i.second {

@@ -5,7 +5,7 @@
 
   import Chart from "./Chart.svelte";
   import PeriodPicker from "./PeriodPicker.svelte";
-  import { chartsOf, describeCopy } from "./summary";
+  import { chartsOf, describeCopy, isMainChart } from "./summary";
   import Workloads from "./Workloads.svelte";
 
   type Props = { node: string };
@@ -18,6 +18,8 @@
   const nodeId = $derived(node);
   const view = $derived(history.view);
   const computer = $derived(view?.computers.find((computer) => computer.node === nodeId));
+  const charts = $derived(computer ? chartsOf(computer, [computer]) : []);
+  const lastMainChart = $derived(charts.findLastIndex(({ series }) => isMainChart(series)));
   const copyNote = $derived(computer && describeCopy(computer, Date.now()));
 
   $effect(() => history.follow(period, nodeId));
@@ -39,16 +41,16 @@
     <p class="quiet">No data in this time range.</p>
   {:else}
     <div class="charts">
-      {#each chartsOf(computer, [computer]) as { series, details }, index (details.label)}
+      {#each charts as { series, details }, index (details.label)}
         <Chart
           {series}
           {details}
           from={view.from}
           stepS={view.step_s}
           {onzoom}
-          showsPeak={details.layers !== undefined}
+          showsPeak={isMainChart(series)}
         />
-        {#if index === 0}<Workloads {computer} />{/if}
+        {#if index === lastMainChart}<Workloads {computer} {view} {onzoom} />{/if}
       {/each}
     </div>
   {/if}

@@ -1,12 +1,20 @@
 <!-- @component One computer among several side by side: its charts, and what kept it busy. -->
 <script lang="ts">
   import type { ComputerLoad, LoadView } from "$lib/ipc/bindings";
+  import { containersOf, followContainers } from "$lib/state/containers.svelte";
   import { StepLoad } from "$lib/state/load.svelte";
   import type { Interval } from "$lib/state/period";
   import { nodeHref } from "$lib/state/route.svelte";
 
   import Chart from "./Chart.svelte";
-  import { chartsOf, describeCopy, describePeak, type LoadChart, seriesOf } from "./summary";
+  import {
+    chartsOf,
+    describeCopy,
+    describePeak,
+    isMainChart,
+    type LoadChart,
+    seriesOf,
+  } from "./summary";
   import { causeOf } from "./shares";
   import Workloads from "./Workloads.svelte";
 
@@ -45,14 +53,19 @@
     return cause ? `, busy with ${cause.name}` : "";
   });
 
+  $effect(() => followContainers());
   $effect(() => {
     void isPeakFresh;
     return peakTime === undefined ? undefined : peakLoad.read(peakTime, 1, node, CAUSE_SECONDS);
   });
 </script>
 
-{#snippet chart({ series, details }: LoadChart)}
-  <Chart {series} {details} from={view.from} stepS={view.step_s} {moment} {onzoom} {onpick} />
+{#snippet group(entries: LoadChart[])}
+  <div class="charts">
+    {#each entries as { series, details } (details.label)}
+      <Chart {series} {details} from={view.from} stepS={view.step_s} {moment} {onzoom} {onpick} />
+    {/each}
+  </div>
 {/snippet}
 
 <section aria-labelledby={id}>
@@ -66,16 +79,17 @@
       >
     {/if}
   </header>
-  {#if charts[0]}
-    {@render chart(charts[0])}
-    <Workloads
-      {computer}
-      moment={momentLoad && moment !== null ? { at: moment, load: momentLoad } : null}
-    />
-    <div class="charts">
-      {#each charts.slice(1) as entry (entry.details.label)}{@render chart(entry)}{/each}
-    </div>
-  {/if}
+  {@render group(charts.filter(({ series }) => isMainChart(series)))}
+  <Workloads
+    {computer}
+    {view}
+    containers={containersOf(node).groups}
+    {moment}
+    {momentLoad}
+    {onzoom}
+    {onpick}
+  />
+  {@render group(charts.filter(({ series }) => !isMainChart(series)))}
 </section>
 
 <style>

@@ -5,7 +5,6 @@
   import { formatMetric, METRICS } from "$lib/format/metric";
 
   import { CHART_LINES, formatOverall, seriesOf } from "./summary";
-  import { notableWorkloads } from "./shares";
 
   type Props = { computers: readonly ComputerLoad[] };
   const { computers }: Props = $props();
@@ -20,7 +19,7 @@
 
   function busyWith(computer: ComputerLoad): string {
     if (!computer.answered && computer.copy_until === null) return "Cannot be reached";
-    const rows = notableWorkloads(computer).slice(0, MAX_WORKLOADS);
+    const rows = computer.workloads.filter(({ kind }) => kind !== "rest").slice(0, MAX_WORKLOADS);
     return rows.map(({ name }) => name).join(", ") || "–";
   }
 </script>

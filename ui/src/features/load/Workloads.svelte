@@ -1,70 +1,177 @@
-<!-- @component What kept a computer busy in a period. The table is the legend of its charts. -->
+<!--
+  @component
+  Agents, containers and jobs of a computer in a period: two charts on their own scale, and a table
+  that is their legend.
+-->
 <script lang="ts">
-  import type { ComputerLoad, Workload } from "$lib/ipc/bindings";
-  import { formatMetric } from "$lib/format/metric";
+  import Button from "$design/Button.svelte";
+  import type { ComputerLoad, ContainerGroup, LoadView, Workload } from "$lib/ipc/bindings";
+  import { formatCpuShare, formatMetric } from "$lib/format/metric";
   import { formatTime } from "$lib/format/time";
-  import { agentHref, pageHref } from "$lib/state/route.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import type { Interval } from "$lib/state/period";
+  import { agentHref, pageHref } from "$lib/state/route.svelte";
 
-  import { MIN_PERCENT, notableWorkloads, remainingCpu } from "./shares";
+  import Chart from "./Chart.svelte";
+  import { keyOf, rankedWorkloads, shadedWorkloads } from "./shares";
+  import { workloadCharts } from "./summary";
 
   type Props = {
     computer: ComputerLoad;
-    /** Selected time, whose load replaces the averages of the period. */
-    moment?: { at: number; load: ComputerLoad } | null;
+    view: LoadView;
+    /** Containers that exist now. The stopped ones are marked, or added to the table. */
+    containers?: readonly ContainerGroup[];
+    /** Selected time. Once its load is read, that replaces the averages of the period. */
+    moment?: number | null;
+    momentLoad?: ComputerLoad | undefined;
+    onzoom: (interval: Interval) => void;
+    onpick?: (time: number) => void;
   };
-  const { computer, moment = null }: Props = $props();
+  const {
+    computer,
+    view,
+    containers = [],
+    moment = null,
+    momentLoad,
+    onzoom,
+    onpick,
+  }: Props = $props();
 
-  const shown = $derived(moment?.load ?? computer);
-  const rest = $derived(remainingCpu(shown));
-  const keyOf = ({ kind, name }: Workload) => `${kind} ${name}`;
-  const layers = $derived(notableWorkloads(computer).map(keyOf));
+  /** Number of rows that are shown at first; as many as there are different shades. */
+  const OPEN_ROWS = 12;
+  const MAX_PROGRAMS = 3;
+  const UNUSED = { cpu_percent: null, memory_bytes: null, cpu: [], memory: [] };
+
+  let isUnfolded = $state(false);
+  let chosenKey = $state<string>();
+
+  const shaded = $derived(shadedWorkloads(computer));
+  const chosen = $derived(shaded.find(({ workload }) => keyOf(workload) === chosenKey));
+  const charts = $derived(workloadCharts(chosen ? [chosen] : shaded, view));
+
+  const shownAt = $derived(momentLoad ? moment : null);
+  const shown = $derived(shownAt === null ? computer : (momentLoad ?? computer));
+  const stopped = $derived(
+    containers
+      .filter(({ running }) => running === 0 && shownAt === null)
+      .map(({ name, is_stack }): Workload => {
+        return { kind: is_stack ? "stack" : "container", name, ...UNUSED };
+      }),
+  );
+  const rows = $derived.by(() => {
+    const measured = rankedWorkloads(shown);
+    const keys = measured.map(keyOf);
+    return [...measured, ...stopped.filter((workload) => !keys.includes(keyOf(workload)))];
+  });
+  const programs = $derived(
+    shown.workloads.filter(({ kind }) => kind === "program").slice(0, MAX_PROGRAMS),
+  );
 
   const exists = (name: string) => cluster.agents.some(({ id }) => id === name);
-  const formatShare = (cpu: number) =>
-    cpu < MIN_PERCENT ? "" : formatMetric("percent", Number(cpu.toFixed(1)));
 </script>
 
-<table aria-label="What kept {computer.name} busy">
-  <thead>
-    <tr>
-      <th scope="col">Usage {moment ? `at ${formatTime(moment.at, Date.now())}` : "on average"}</th>
-      <th scope="col" class="number" title="Average share of the whole computer">CPU</th>
-      <th scope="col" class="number memory" title="Highest use">Memory</th>
-    </tr>
-  </thead>
-  <tbody>
-    {#each notableWorkloads(shown) as workload (keyOf(workload))}
-      {@const { kind, name, cpu_percent: cpu, memory_bytes: memory } = workload}
-      {@const layer = layers.indexOf(keyOf(workload))}
-      <tr>
-        <th scope="row" title={name}>
-          <i style:background={layer < 0 ? null : `var(--color-layer-${layer})`}></i>
-          {#if kind === "agent" && exists(name)}<a href={agentHref(name)}>{name}</a
-            >{:else if kind === "job"}<a href={pageHref("jobs")}>{name}</a>{:else}{name}{/if}
-          {#if kind !== "agent"}<span class="quiet">{kind}</span>{/if}
-        </th>
-        <td class="number">{cpu === null ? "–" : formatShare(cpu)}</td>
-        <td class="number quiet">{memory === null ? "–" : formatMetric("bytes", memory)}</td>
-      </tr>
-    {/each}
-    {#if rest >= MIN_PERCENT}
-      <tr>
-        <th scope="row" class="quiet"><i></i> Everything else</th>
-        <td class="number">{formatShare(rest)}</td>
-        <td class="number quiet">–</td>
-      </tr>
+{#snippet row(workload: Workload)}
+  {@const { kind, name, cpu_percent: cpu, memory_bytes: memory } = workload}
+  {@const key = keyOf(workload)}
+  {@const shade = shaded.find((other) => keyOf(other.workload) === key)?.shade}
+  {@const isChosen = chosen !== undefined && key === chosenKey}
+  <tr>
+    <th scope="row" title={name}>
+      {#if shade}
+        <button
+          class="swatch"
+          aria-label="Chart only {name}"
+          title="Chart only {name}"
+          aria-pressed={isChosen}
+          onclick={() => (chosenKey = isChosen ? undefined : key)}
+          ><i style:background="var(--color-{shade.role})" style:opacity={shade.strength}
+          ></i></button
+        >
+      {:else}<span class="swatch"></span>{/if}
+      {#if kind === "agent" && exists(name)}<a href={agentHref(name)}>{name}</a
+        >{:else if kind === "job"}<a href={pageHref("jobs")}>{name}</a>{:else}{name}{/if}
+      {#if kind !== "agent" && kind !== "rest"}
+        <span class="quiet">
+          {kind}{stopped.some((other) => keyOf(other) === key) ? ", stopped" : ""}
+        </span>
+      {/if}
+    </th>
+    <td class="number">{cpu === null ? "" : formatCpuShare(cpu)}</td>
+    <td class="number">{memory === null ? "" : formatMetric("bytes", memory)}</td>
+  </tr>
+{/snippet}
+
+<div class="workloads">
+  {#if rows.length > 0 || charts.length > 0}
+    <h3>{chosen ? `Only ${chosen.workload.name}` : "Agents and containers"}</h3>
+    <div class="charts">
+      {#each charts as { series, details } (series.metric)}
+        <Chart {series} {details} from={view.from} stepS={view.step_s} {moment} {onzoom} {onpick} />
+      {/each}
+    </div>
+    <table aria-label="What kept {computer.name} busy">
+      <thead>
+        <tr>
+          <th scope="col">
+            Usage {shownAt === null ? "on average" : `at ${formatTime(shownAt, Date.now())}`}
+          </th>
+          <th scope="col" class="number" title="Share of the whole computer">CPU</th>
+          <th scope="col" class="number memory">Peak memory</th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each isUnfolded ? rows : rows.slice(0, OPEN_ROWS) as workload (keyOf(workload))}
+          {@render row(workload)}
+        {/each}
+      </tbody>
+    </table>
+    {#if rows.length > OPEN_ROWS}
+      <div>
+        <Button small onclick={() => (isUnfolded = !isUnfolded)}>
+          {isUnfolded ? "Show fewer" : `Show ${rows.length - OPEN_ROWS} more`}
+        </Button>
+      </div>
     {/if}
-  </tbody>
-</table>
+  {/if}
+  {#if programs.length > 0}
+    <p class="quiet">
+      Other busy programs: {programs
+        .map(({ name, cpu_percent }) => `${name} (${formatCpuShare(cpu_percent ?? 0)})`)
+        .join(", ")}
+    </p>
+  {/if}
+</div>
 
 <style>
+  .workloads {
+    display: grid;
+    grid-column: 1 / -1;
+    grid-template-columns: minmax(0, 1fr);
+    align-content: start;
+    gap: var(--space-2);
+    font-size: var(--text-small);
+  }
+
+  h3,
+  p {
+    overflow-wrap: anywhere;
+  }
+
+  h3 {
+    font-size: var(--text-small);
+    font-weight: var(--weight-strong);
+  }
+
+  .charts {
+    display: grid;
+    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--size-chart)), 1fr));
+    gap: var(--space-3) var(--space-6);
+  }
+
   table {
     width: 100%;
-    height: fit-content;
     border-collapse: collapse;
     table-layout: fixed;
-    font-size: var(--text-small);
   }
 
   th {
@@ -73,10 +180,6 @@
     text-align: left;
     text-overflow: ellipsis;
     white-space: nowrap;
-  }
-
-  tbody th {
-    height: var(--size-control-small);
   }
 
   thead th {
@@ -91,18 +194,37 @@
   }
 
   .memory {
-    width: calc(var(--size-scale) + var(--space-3));
+    width: calc(var(--size-scale) + var(--space-6));
   }
 
   a {
     text-decoration: none;
   }
 
+  .swatch {
+    display: inline-grid;
+    place-items: center;
+    width: var(--size-control-small);
+    height: var(--size-control-small);
+    padding: 0;
+    border: 0;
+    border-radius: var(--radius-round);
+    background: none;
+    vertical-align: middle;
+    outline-offset: calc(-1 * var(--border-focus));
+  }
+
+  button {
+    cursor: pointer;
+  }
+
+  button:hover,
+  button[aria-pressed="true"] {
+    background: var(--color-soft-active);
+  }
+
   i {
-    display: inline-block;
     width: var(--size-dot);
     height: var(--size-dot);
-    margin-right: var(--space-1);
-    background: var(--color-line-strong);
   }
 </style>

@@ -6,7 +6,7 @@ import type { MetricUnit } from "$lib/ipc/bindings";
 import { formatMetric } from "$lib/format/metric";
 import { dayOfYear, minuteOfDay, timeOfDay } from "$lib/format/time";
 
-import { MAX_LAYERS } from "./shares";
+import type { Shade } from "./shares";
 
 type Values = readonly (number | null | undefined)[];
 
@@ -45,12 +45,20 @@ function paletteOf(probe: HTMLElement): (role: string, opacity?: number) => stri
   };
 }
 
+/** Resolves a shade. A layer hides those behind it, so a pale one cannot be translucent. */
+function opaqueColour(probe: HTMLElement, { role, strength }: Shade): string {
+  const parts = `var(--color-${role}) ${100 * strength}%, var(--color-surface)`;
+  probe.style.color = `color-mix(in srgb, ${parts})`;
+  return getComputedStyle(probe).color;
+}
+
 type ChartLook = {
   /** Element without content, from which colours and the font are read. */
   probe: HTMLElement;
   width: number;
   unit: MetricUnit;
-  isStacked: boolean;
+  /** Colours of the stacked layers, in the order of drawing. */
+  shades: readonly Shade[];
   /** Returns the ends of the time axis, and the top of the scale. */
   bounds: () => { from: number; to: number; top: number };
   /** Receives a dragged time span; without it, dragging selects nothing. */
@@ -59,15 +67,12 @@ type ChartLook = {
 
 export const sizeOf = (width: number) => ({ width, height: HEIGHT });
 
-/** Layers in the order of drawing: each covers the lower part of the previous one. */
-export const LAYER_ORDER = [...Array(MAX_LAYERS).keys()].reverse();
-
 /** Returns the options for the columns time, maximum, mean, the layers, and mean of the second series. */
 export function optionsOf({
   probe,
   width,
   unit,
-  isStacked,
+  shades,
   bounds,
   onselect,
 }: ChartLook): uPlot.Options {
@@ -88,7 +93,7 @@ export function optionsOf({
       filter: (plot, column) => isolatedSteps(Array.from(plot.data[column] ?? [])),
     },
   });
-  const main = isStacked ? "status-idle" : "series-first";
+  const main = shades.length > 0 ? "status-idle" : "series-first";
   const area = (fill: string): uPlot.Series => ({ width: 0, fill, points: { show: false } });
   const select = (plot: uPlot) => {
     const { left, width } = plot.select;
@@ -134,8 +139,8 @@ export function optionsOf({
     series: [
       {},
       area(colour(main, 0.1)),
-      { ...line(main), fill: colour(main, isStacked ? 0.3 : 0.14) },
-      ...LAYER_ORDER.map((layer) => area(colour(`layer-${layer}`))),
+      { ...line(main), fill: colour(main, 0.14) },
+      ...shades.map((shade) => area(opaqueColour(probe, shade))),
       { ...line("series-second"), dash: [5 * devicePixelRatio, 2 * devicePixelRatio] },
     ],
     hooks: { setSelect: [select] },

@@ -5,8 +5,8 @@ import { scaleMax, formatMetric } from "$lib/format/metric";
 
 import { isolatedSteps, ticksOf } from "./chart";
 import { gaps, stopOf } from "./heat";
-import { causeOf, notableWorkloads, remainingCpu } from "./shares";
-import { byLoad, chartsOf, describePeak, formatOverall } from "./summary";
+import { causeOf, rankedWorkloads, shadedWorkloads } from "./shares";
+import { byLoad, chartsOf, describePeak, formatOverall, workloadCharts } from "./summary";
 
 const series = (metric: Metric, mean: (number | null)[]): SeriesView => ({
   metric,
@@ -70,18 +70,32 @@ test("only measured metrics get a chart, on the scale of all computers", () => {
   ]);
 });
 
-test("notable workloads are stacked, and the rest completes the load of the computer", () => {
+test("small workloads are stacked on their own scale, without other programs", () => {
   const load = computer({
-    series: [series("cpu", [60, null]), series("memory_share", [30])],
-    workloads: [job("film", 50, 5), job("idle", 0.01), job("large", 0, 40)],
+    series: [series("cpu", [90, null])],
+    workloads: [
+      { ...job("browser", 80), kind: "program" },
+      { ...job("wiki", 0.25, 3_000), kind: "stack", cpu: [0.25, null] },
+      { ...job("dns", 0.5, 500), kind: "container", cpu: [0.5, null] },
+    ],
   });
 
-  const [cpu, memory] = chartsOf(load, [load]).map(({ details }) => details.layers);
+  const [cpu, memory] = workloadCharts(shadedWorkloads(load), { from: 0, step_s: 10 });
 
-  expect(notableWorkloads(load).map(({ name }) => name)).toEqual(["film", "large"]);
-  expect(remainingCpu(load)).toBe(10);
-  expect(cpu?.[1]).toEqual([50, null]);
-  expect(memory).toEqual([[5], [30]]);
+  expect(cpu?.details.layers?.map(({ edge }) => edge)).toEqual([
+    [0.25, null],
+    [0.75, null],
+  ]);
+  expect([cpu?.details.top, memory?.details.top]).toEqual([0.8, 4_096]);
+});
+
+test("workload with much CPU time or much memory comes first, and the rest last", () => {
+  const rest: Workload = { ...job("40 more", 9, 900), kind: "rest" };
+  const workloads = [rest, job("idle", 0, 1), job("film", 5, 1), job("large", 0, 800)];
+
+  const names = rankedWorkloads(computer({ workloads })).map(({ name }) => name);
+
+  expect(names).toEqual(["large", "film", "idle", "40 more"]);
 });
 
 test("only steps without data are hatched", () => {

@@ -1,57 +1,69 @@
-// What kept a computer busy: the rows of its table, which are also the layers of its charts.
+// What kept a computer busy: the rows of its table, which are also the layers of two charts.
 
 import type { ComputerLoad, Workload } from "$lib/ipc/bindings";
 
 type Values = (number | null)[];
 
-/** Number of colours for layers. */
-export const MAX_LAYERS = 6;
-/** Layers that are chosen by their CPU time. The others are chosen by their memory. */
-const CPU_LAYERS = 4;
-/** Layers for programs that Covey did not start, which must not crowd out the agents. */
-const PROGRAM_LAYERS = 2;
-/** Smallest share of the CPUs or of the memory that is shown, in percent. */
-export const MIN_PERCENT = 0.1;
+/** Colour of a layer: the name of a token, and how strongly it covers the surface. */
+export type Shade = { role: string; strength: number };
+/** Part of a stacked chart, with its upper edge. */
+export type Layer = { edge: Values; shade: Shade };
+
+/** Number of colours for layers. Each is used in full and in pale, and then they repeat. */
+const COLOURS = 6;
+const PALE = 0.5;
+const REST_SHADE: Shade = { role: "line-strong", strength: 1 };
 /** Part of the load of a computer from which a workload is named as its cause. */
 const MIN_CAUSE_SHARE = 0.25;
+
+export const keyOf = ({ kind, name }: Pick<Workload, "kind" | "name">) => `${kind} ${name}`;
 
 export const meanCpu = ({ series }: ComputerLoad): number | null =>
   series.find(({ metric }) => metric === "cpu")?.summary?.mean ?? null;
 
-/** Returns the workloads that used much CPU time, followed by those with much memory. */
-export function notableWorkloads({ workloads }: ComputerLoad): Workload[] {
-  const minor = workloads.filter(({ kind }) => kind === "program").slice(PROGRAM_LAYERS);
-  const busy = workloads
-    .filter((workload) => (workload.cpu_percent ?? 0) >= MIN_PERCENT && !minor.includes(workload))
-    .slice(0, CPU_LAYERS);
+const restLast = (a: Workload, b: Workload) =>
+  Number(a.kind === "rest") - Number(b.kind === "rest");
 
-  const large = workloads
-    .filter(({ memory }) => memory.some((percent) => (percent ?? 0) >= MIN_PERCENT))
-    .sort((a, b) => (b.memory_bytes ?? 0) - (a.memory_bytes ?? 0));
-  return [...new Set([...busy, ...large])].slice(0, MAX_LAYERS);
+/**
+ * Returns the agents, containers and jobs, by the sum of their shares of the CPU time and of the
+ * memory that they all use. Other programs are left out: they are measured only while they are busy.
+ */
+export function rankedWorkloads({ workloads }: ComputerLoad): Workload[] {
+  const listed = workloads.filter(({ kind }) => kind !== "program");
+  const shareOf = (field: "cpu_percent" | "memory_bytes") => {
+    const total = listed.reduce((sum, workload) => sum + (workload[field] ?? 0), 0);
+    return (workload: Workload) => (total > 0 ? (workload[field] ?? 0) / total : 0);
+  };
+  const [cpu, memory] = [shareOf("cpu_percent"), shareOf("memory_bytes")];
+
+  return listed.sort((a, b) => restLast(a, b) || cpu(b) + memory(b) - cpu(a) - memory(a));
 }
 
-/** Returns the share of the CPUs that the notable workloads leave unexplained, in percent. */
-export const remainingCpu = (computer: ComputerLoad): number =>
-  notableWorkloads(computer).reduce(
-    (left, { cpu_percent }) => left - (cpu_percent ?? 0),
-    meanCpu(computer) ?? 0,
-  );
+/** Returns the same workloads with their colours, by their memory, whose order rarely changes. */
+export const shadedWorkloads = (computer: ComputerLoad): { workload: Workload; shade: Shade }[] =>
+  rankedWorkloads(computer)
+    .sort((a, b) => restLast(a, b) || (b.memory_bytes ?? 0) - (a.memory_bytes ?? 0))
+    .map((workload, index) => {
+      const strength = index % (2 * COLOURS) < COLOURS ? 1 : PALE;
+      const shade = { role: `layer-${index % COLOURS}`, strength };
+      return { workload, shade: workload.kind === "rest" ? REST_SHADE : shade };
+    });
 
-/** Returns the upper edge of each layer. Shared memory counts twice, so `total` is the limit. */
-export function stack(layers: readonly Values[], total: Values): Values[] {
-  let edge: Values = [];
-  return layers.map((layer) => {
-    edge = total.map((limit, step) =>
-      limit === null ? null : Math.min(limit, (edge[step] ?? 0) + (layer[step] ?? 0)),
-    );
-    return edge;
+/** Stacks parts, lowest first. A step in which none of them was measured stays a gap. */
+export function stack(parts: readonly { values: Values; shade: Shade }[]): Layer[] {
+  const steps = parts[0]?.values ?? [];
+  let edge: Values = steps.map((_, step) =>
+    parts.some(({ values }) => (values[step] ?? null) !== null) ? 0 : null,
+  );
+  return parts.map(({ values, shade }) => {
+    edge = edge.map((below, step) => (below === null ? null : below + (values[step] ?? 0)));
+    return { edge, shade };
   });
 }
 
 /** Names the busiest workload, with its share of the CPUs, if it explains much of the load. */
 export function causeOf(computer: ComputerLoad): { name: string; percent: number } | null {
-  const [first] = computer.workloads;
+  const first = computer.workloads.find(({ kind }) => kind !== "rest");
   const percent = first?.cpu_percent ?? 0;
   if (!first || percent < Math.max(1, MIN_CAUSE_SHARE * (meanCpu(computer) ?? 0))) return null;
 

@@ -4,7 +4,7 @@ import type { ComputerLoad, HeatView, LoadView, Metric, SeriesView } from "$lib/
 import { formatMetric, metricDisplay, scaleMax } from "$lib/format/metric";
 import { formatTime } from "$lib/format/time";
 
-import { notableWorkloads, stack } from "./shares";
+import { type Layer, type shadedWorkloads, stack } from "./shares";
 
 export type ChartDetails = {
   label: string;
@@ -12,8 +12,8 @@ export type ChartDetails = {
   top: number;
   /** Second line with the same unit. */
   second?: { label: string; series: SeriesView } | undefined;
-  /** Upper edges of the stacked parts of the first line, lowest first. */
-  layers?: (number | null)[][] | undefined;
+  /** Stacked parts of the first line, lowest first. */
+  layers?: Layer[];
 };
 export type LoadChart = { series: SeriesView; details: ChartDetails };
 
@@ -41,6 +41,12 @@ export const CHART_LINES = [
     ["gpu_temperature", "GPU"],
   ],
 ] as const satisfies readonly (readonly (readonly [Metric, string])[])[];
+
+/** Charts of workloads. Their CPU usage gets the scale of a count, which need not end at 100. */
+const WORKLOAD_CHARTS = [
+  { field: "cpu", metric: "agent_cpu", label: "CPU used", unit: "count" },
+  { field: "memory", metric: "agent_memory", label: "Memory used", unit: "bytes" },
+] as const;
 
 export const seriesOf = (computer: ComputerLoad, metric: Metric): SeriesView | undefined =>
   computer.series.find((series) => series.metric === metric);
@@ -75,16 +81,41 @@ export function describePeak({ metric, summary }: SeriesView, now: number): stri
 export const describeCopy = ({ copy_until }: ComputerLoad, now: number): string | null =>
   copy_until === null ? null : `Offline. History until ${formatTime(copy_until, now)}.`;
 
-function layersOf(computer: ComputerLoad, { metric, mean }: SeriesView): ChartDetails["layers"] {
-  if (metric !== "cpu" && metric !== "memory_share") return undefined;
-  const parts = notableWorkloads(computer).map(({ cpu, memory }) =>
-    metric === "cpu" ? cpu : memory,
-  );
-  return stack(parts, mean);
+/** Returns true for the CPU and the memory of a computer, whose charts come first. */
+export const isMainChart = ({ metric }: SeriesView): boolean =>
+  metric === "cpu" || metric === "memory_share";
+
+/** Returns the charts of the CPU and the memory of workloads, on scales that fit just these. */
+export function workloadCharts(
+  shaded: ReturnType<typeof shadedWorkloads>,
+  { from, step_s }: Pick<LoadView, "from" | "step_s">,
+): LoadChart[] {
+  return WORKLOAD_CHARTS.flatMap(({ field, metric, label, unit }) => {
+    const layers = stack(shaded.map(({ workload, shade }) => ({ values: workload[field], shade })));
+    const total = layers.at(-1)?.edge ?? [];
+    const measured = total.filter((value) => value !== null);
+    if (measured.length === 0) return [];
+
+    const highest = Math.max(...measured);
+    const at = from + total.indexOf(highest) * step_s * 1_000;
+    // As in the table, the CPU usage is averaged over the steps without a workload too.
+    const mean =
+      field === "cpu"
+        ? shaded.reduce((sum, { workload }) => sum + (workload.cpu_percent ?? 0), 0)
+        : measured.reduce((sum, value) => sum + value, 0) / measured.length;
+    const summary = {
+      mean,
+      seconds: measured.length * step_s,
+      total: null,
+      peak: { value: highest, at, is_of_one_replica: false },
+    };
+    const series = { metric, mean: total, max: total, summary };
+    return [{ series, details: { label, top: scaleMax(unit, total), layers } }];
+  });
 }
 
-/** Returns the top of a scale in percent on which the layers of a quiet computer stay visible. */
-function stackedTop(series: readonly SeriesView[]): number {
+/** Returns the top of a scale in percent on which the load of a quiet computer stays visible. */
+function shareTop(series: readonly SeriesView[]): number {
   const highest = Math.max(...series.map(({ summary }) => summary?.peak?.value ?? 100));
   return [10, 20, 50].find((top) => highest <= top) ?? 100;
 }
@@ -109,14 +140,13 @@ export function chartsOf(computer: ComputerLoad, neighbours: readonly ComputerLo
     );
     const label = first.isMain ? first.label : display.label;
     const { series } = first;
-    const layers = layersOf(computer, series);
-    const top = layers
-      ? stackedTop(compared)
+    const top = isMainChart(series)
+      ? shareTop(compared)
       : scaleMax(
           display.unit,
           compared.flatMap(({ mean }) => mean),
         );
-    const details = { label, top, second, layers };
+    const details = { label, top, second };
     return [{ series, details }, ...(series.metric === "disk_share" ? disks : [])];
   });
 }

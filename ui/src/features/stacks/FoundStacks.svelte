@@ -4,11 +4,14 @@
   import Folded from "$design/Folded.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
+  import { describeUsage } from "$lib/format/container";
   import { pluralize } from "$lib/format/number";
   import type { FoundStack } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { listFoundStacks } from "$lib/state/adoption";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { containersOf, followContainers } from "$lib/state/containers.svelte";
+  import { manageFault } from "$lib/state/management";
   import { repeat } from "$lib/state/repeat";
 
   import AdoptAll from "./AdoptAll.svelte";
@@ -41,6 +44,12 @@
     return running === 0 ? "Stopped" : `${running} of ${containers} running`;
   };
 
+  function loadOf({ node, name }: FoundStack): string {
+    const group = containersOf(node).groups.find((other) => other.is_stack && other.name === name);
+    return group && group.running > 0 ? describeUsage(group) : "";
+  }
+
+  $effect(() => followContainers());
   $effect(() => {
     if (!isPolling) return undefined;
     return repeat(POLL_MS, listFoundStacks, (result) => {
@@ -56,6 +65,7 @@
       <li>
         <strong>{stack.name}</strong>
         <StatusMark tone={stack.running > 0 ? "ok" : "idle"} label={stateOf(stack)} />
+        <span class="number quiet">{loadOf(stack)}</span>
         <code class="quiet">{stack.file ?? ""}</code>
         {#if stack.node === cluster.self?.id}
           <Button

@@ -20,7 +20,7 @@ export const METRICS = {
   gpu_load: { label: "GPU", unit: "percent" },
   gpu_memory_share: { label: "GPU memory used", unit: "percent" },
   gpu_temperature: { label: "GPU temperature", unit: "celsius" },
-  process_cpu: { label: "CPU of Covey", unit: "percent" },
+  process_cpu: { label: "CPU of Covey (of one core)", unit: "percent" },
   process_memory: { label: "Memory of Covey", unit: "bytes" },
   agents: { label: "Agents", unit: "count" },
   messages: { label: "Messages", unit: "per_second" },
@@ -29,7 +29,7 @@ export const METRICS = {
   latency_p50: { label: "Latency p50", unit: "milliseconds" },
   latency_p95: { label: "Latency p95", unit: "milliseconds" },
   latency_p99: { label: "Latency p99", unit: "milliseconds" },
-  agent_cpu: { label: "CPU", unit: "percent" },
+  agent_cpu: { label: "CPU (of one core)", unit: "percent" },
   agent_memory: { label: "Memory", unit: "bytes" },
   agent_mailbox: { label: "Queued messages", unit: "count" },
   agent_messages: { label: "Messages", unit: "per_second" },
@@ -78,6 +78,13 @@ export function formatMetric(unit: MetricUnit, value: number | null | undefined)
     case "celsius":
       return `${count(Math.round(value))} °C`;
   }
+}
+
+/** Formats a share of a computer's CPUs, which is often tiny. */
+export function formatCpuShare(percent: number): string {
+  return percent > 0 && percent < 0.01
+    ? "< 0.01 %"
+    : formatMetric("percent", Number(percent.toFixed(2)));
 }
 
 /** Returns the top of a scale: 100 for percentages and temperatures, or a round number above all values. */

@@ -2448,6 +2448,19 @@ export type CompareStackVersions = { name: string, from: number,
 to?: number, };
 
 /**
+ * Containers of a member that has replied. A member without a container engine has none.
+ */
+export type ComputerContainers = { node: string, 
+/**
+ * Groups that run, by falling memory, followed by the stopped ones.
+ */
+groups: Array<ContainerGroup>, 
+/**
+ * Number of further groups.
+ */
+omitted: number, };
+
+/**
  * Load of one member.
  */
 export type ComputerLoad = { node: string, name: string, 
@@ -2522,6 +2535,31 @@ by: string,
  * Time of the write, by the hybrid clock of that node.
  */
 at: number, };
+
+/**
+ * Compose project or single container that Covey does not run.
+ */
+export type ContainerGroup = { name: string, 
+/**
+ * `true` for a Compose project.
+ */
+is_stack: boolean, 
+/**
+ * Number of containers, stopped ones included.
+ */
+containers: number, 
+/**
+ * Number of containers that run.
+ */
+running: number, 
+/**
+ * Percent of all CPUs; `None` if stopped or not measured.
+ */
+cpu_percent: number | null, 
+/**
+ * Memory in bytes; `None` if stopped or not measured.
+ */
+memory_bytes: number | null, };
 
 /**
  * Error of a coordination command; nothing changed. For replicated state, every node returns the
@@ -5767,6 +5805,15 @@ snapshot: string,
  * File or folder in the snapshot; empty for everything.
  */
 path: string, };
+
+/**
+ * Reads the Compose projects and single containers that Covey does not run.
+ */
+export type ListContainers = { 
+/**
+ * Member to read; default: all members that are up.
+ */
+node?: string, };
 
 /**
  * Lists the agents that have data, even removed ones, with the newest snapshot and conflicts.
@@ -12932,7 +12979,7 @@ export type WorkflowView = { workflow: WorkflowRow,
 steps: Array<StepView>, };
 
 /**
- * Usage of an agent, or of all jobs or other programs of one name, in a time range.
+ * Usage of a workload in a time range.
  */
 export type Workload = { kind: WorkloadKind, 
 /**
@@ -12952,14 +12999,14 @@ memory_bytes: number | null,
  */
 cpu: Array<number | null>, 
 /**
- * Percent of the computer's memory in each step.
+ * Mean memory in each step, in bytes.
  */
 memory: Array<number | null>, };
 
 /**
  * Kind of a workload.
  */
-export type WorkloadKind = "agent" | "job" | "program";
+export type WorkloadKind = "agent" | "job" | "program" | "stack" | "container" | "rest";
 
 /**
  * Sends input to a command. If its input buffer is full, waits up to ten seconds.
@@ -13248,6 +13295,7 @@ export type Commands = {
   "metrics.get": { args: GetMetrics; reply: MetricsRead };
   "metrics.heat": { args: GetHeat; reply: HeatView };
   "metrics.load": { args: GetLoad; reply: LoadView };
+  "metrics.containers": { args: ListContainers; reply: Array<ComputerContainers> };
   "metrics.now": { args: GetMetricsNow; reply: Array<MetricsNow> };
   "metrics.export": { args: ExportMetrics; reply: MetricsExport };
   "metrics.token": { args: GetMetricsToken; reply: MetricsToken };
@@ -13586,6 +13634,7 @@ export const COMMANDS = [
   {"description":"Read time series of a computer or an agent: 15 minutes by the second, and a month in longer steps.","keywords":["chart","history","latency","cpu","memory"],"name":"metrics.get","role":"observer","tier":"read","title":"Read metrics"},
   {"description":"Show one metric of every computer over time.","keywords":["heat","map","busy"],"name":"metrics.heat","role":"observer","tier":"read","title":"Show the load"},
   {"description":"Show the load of every computer in a time range, with its busiest agents and jobs.","keywords":["busy","night","history","gpu","temperature"],"name":"metrics.load","role":"observer","tier":"read","title":"Compare the load"},
+  {"description":"Show the containers that Covey does not run, with their load.","keywords":["docker","podman","compose","stats"],"name":"metrics.containers","role":"observer","tier":"read","title":"List containers"},
   {"description":"Show the latest value of every metric.","keywords":["top","busy","ps"],"name":"metrics.now","role":"observer","tier":"read","title":"Show current metrics"},
   {"description":"Export the metrics of every computer as CSV or JSON.","keywords":["csv","json","download"],"name":"metrics.export","role":"observer","tier":"read","title":"Export metrics"},
   {"description":"Show a token that reads only the metrics of the cluster.","keywords":["prometheus","grafana","scrape"],"name":"metrics.token","role":"observer","tier":"read","title":"Show the token for Prometheus"},

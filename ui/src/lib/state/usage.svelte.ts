@@ -2,6 +2,7 @@
 
 import type { AgentView, MetricValue } from "$lib/ipc/bindings";
 
+import { cluster } from "./cluster.svelte";
 import { tryCommand } from "./commands";
 import { Expiry } from "./expiry";
 import { repeat } from "./repeat";
@@ -37,14 +38,26 @@ export function followUsage(node: string): () => void {
 let agentValues = $state.raw<ReadonlyMap<string, readonly MetricValue[]>>(new Map());
 const agentExpiry = new Expiry(() => (agentValues = new Map()));
 
-/** Returns the CPU in percent and the memory in bytes of `agents`; undefined: not measured. */
+/**
+ * Returns the CPU usage of `agents` in percent of their computers, and their memory in bytes;
+ * undefined: not measured.
+ */
 export function usageOf(agents: readonly Pick<AgentView, "id" | "node">[]) {
   const values = agents.flatMap(({ id, node }) => agentValues.get(`${node ?? ""} ${id}`) ?? []);
   const sumOf = (name: MetricValue["metric"]) => {
     const measured = values.filter(({ metric }) => metric === name);
     return measured.length === 0 ? undefined : measured.reduce((sum, { value }) => sum + value, 0);
   };
-  return { cpu: sumOf("agent_cpu"), memory: sumOf("agent_memory") };
+
+  // The metric is in percent of one core.
+  const cpu = sumOf("agent_cpu");
+  const cores = cluster.nodes
+    .filter(({ id }) => agents.some(({ node }) => node === id))
+    .reduce((sum, { cpus }) => sum + cpus, 0);
+  return {
+    cpu: cpu === undefined || cores === 0 ? undefined : cpu / cores,
+    memory: sumOf("agent_memory"),
+  };
 }
 
 /** Polls the agents of `node`, or of all computers. Returns a function that stops polling. */

@@ -15,11 +15,11 @@ use crate::{
 const ME: NodeId = NodeId([1; 32]);
 
 #[test]
-fn high_cpu_raises_and_clears() {
+fn high_cpu_raises_only_after_a_quarter_of_an_hour_and_clears() {
     let high = || node_vitals(|v| v.cpu = Some(97.0));
     let low = || node_vitals(|v| v.cpu = Some(20.0));
 
-    assert_eq!(raise_and_clear_delays(AlertRule::Cpu, high, low), (30, 30));
+    assert_eq!(raise_and_clear_delays(AlertRule::Cpu, high, low), (900, 30));
 }
 
 #[test]
@@ -140,12 +140,12 @@ fn breach_of_a_moved_agent_is_cleared() {
 fn disabled_rule_reports_no_breach() {
     let mut judge = AlertEvaluator::new(ME);
     let mut values = Values::default();
-    for second in 0..60 {
+    for second in 0..1_000 {
         judge.judge(at(second), &node_vitals(|v| v.cpu = Some(99.0)), &values);
     }
     values.alert_cpu = 0;
 
-    assert_eq!(judge.judge(at(60), &node_vitals(|v| v.cpu = Some(99.0)), &values), []);
+    assert_eq!(judge.judge(at(1_000), &node_vitals(|v| v.cpu = Some(99.0)), &values), []);
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn raise_and_clear_delays(
     let mut judge = AlertEvaluator::new(ME);
     let values = Values::default();
     let has_breach = |breaches: &[Breach]| breaches.iter().any(|breach| breach.rule == rule);
-    let raised = (0..300).find(|second| has_breach(&judge.judge(at(*second), &high(), &values)));
+    let raised = (0..1_000).find(|second| has_breach(&judge.judge(at(*second), &high(), &values)));
     let begin = raised.unwrap() + 1;
     let cleared =
         (begin..begin + 300).find(|second| !has_breach(&judge.judge(at(*second), &low(), &values)));

@@ -1,7 +1,8 @@
 //! Compares the load of computers in a time range, and names its causes.
 //!
 //! For each computer the reply has the series of its hardware, and its busiest *workloads*. A
-//! workload is an agent, all jobs of one name, or a program that Covey did not start.
+//! workload is an agent, all jobs of one name, or a Compose project, container or program that
+//! Covey did not start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, HistoryRequest, MemberHistory, SeriesSum, SeriesView, window};
-use crate::observe::metrics::{MetricsWindow, SeriesSources};
+use crate::observe::metrics::{MAX_WORKLOADS, MetricsWindow, SeriesSources, is_plain_name};
 
 /// Metrics from which the shares of workloads are computed.
 const WORKLOAD_METRICS: [Metric; 3] = [Metric::AgentCpu, Metric::AgentMemory, Metric::Memory];
@@ -81,7 +82,7 @@ pub struct DiskLoad {
     pub used: SeriesView,
 }
 
-/// Usage of an agent, or of all jobs or other programs of one name, in a time range.
+/// Usage of a workload in a time range.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 pub struct Workload {
     pub kind: WorkloadKind,
@@ -93,7 +94,7 @@ pub struct Workload {
     pub memory_bytes: Option<f32>,
     /// Percent of all CPUs in each step.
     pub cpu: Vec<Option<f32>>,
-    /// Percent of the computer's memory in each step.
+    /// Mean memory in each step, in bytes.
     pub memory: Vec<Option<f32>>,
 }
 
@@ -107,6 +108,12 @@ pub enum WorkloadKind {
     Job,
     /// Processes of one name that Covey did not start, while they were busy.
     Program,
+    /// Compose project that Covey does not run.
+    Stack,
+    /// Container that belongs to no agent and no Compose project.
+    Container,
+    /// Sum of the workloads that are too small to be listed. Its name has their number.
+    Rest,
 }
 
 pub(crate) async fn compare(control: &Control, request: GetLoad) -> ApiResult<LoadView> {
@@ -179,8 +186,21 @@ pub(super) fn workloads(window: MetricsWindow, records: &[MetricRecord]) -> Vec<
             MetricSource::Agent(name) => (WorkloadKind::Agent, name.to_string()),
             MetricSource::Job(name) => (WorkloadKind::Job, name.to_string()),
             MetricSource::Program(name) => (WorkloadKind::Program, name.clone()),
-            MetricSource::Node | MetricSource::Disk(_) => continue,
+            MetricSource::Stack(name) if is_plain_name(name) => (WorkloadKind::Stack, name.clone()),
+            MetricSource::Container(name) if is_plain_name(name) => {
+                (WorkloadKind::Container, name.clone())
+            }
+            MetricSource::Rest(count) => (WorkloadKind::Rest, format!("{count} more")),
+            MetricSource::Node
+            | MetricSource::Disk(_)
+            | MetricSource::Stack(_)
+            | MetricSource::Container(_) => continue,
         };
+
+        // Only a lying member sends more, or names that are not plain.
+        if workloads.len() == MAX_WORKLOADS {
+            break;
+        }
 
         workloads.push(Workload {
             kind,
@@ -190,7 +210,7 @@ pub(super) fn workloads(window: MetricsWindow, records: &[MetricRecord]) -> Vec<
             cpu: window.steps().map(|at| cpu_share(steps.get(&at)?, source)).collect(),
             memory: window
                 .steps()
-                .map(|at| memory_share(steps.get(&at)?, source))
+                .map(|at| mean_memory(steps.get(&at)?, source))
                 .collect(),
         });
     }
@@ -214,13 +234,10 @@ fn cpu_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
     Some(narrow(used / capacity))
 }
 
-/// Returns how much of the computer's memory `source` used in `record`, in percent.
-fn memory_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
-    let used = record.point(&MetricSource::Node, Metric::Memory)?.sum;
-    let used_percent = record.point(&MetricSource::Node, Metric::MemoryShare)?.mean();
-    let used_by_source = record.point(source, Metric::AgentMemory)?.sum;
-
-    // For example, if 50 % of the memory is in use and the source accounts for a fifth of that, its
-    // share is 10 %. The `max` avoids a division by zero.
-    Some(narrow(used_by_source / used.max(1.0)) * used_percent)
+/// Returns the memory of `source` in bytes, averaged over the seconds of `record` in which the node
+/// took measurements.
+fn mean_memory(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
+    let seconds = record.point(&MetricSource::Node, Metric::Memory)?.seconds;
+    let used = record.point(source, Metric::AgentMemory)?.sum;
+    Some(narrow(used / f64::from(seconds.max(1))))
 }

@@ -103,6 +103,36 @@ fn workloads_have_the_same_shares_in_every_range() {
     }
 }
 
+#[test]
+fn containers_beyond_the_largest_are_summed_up_and_counted() {
+    let node = MeasuringNode::new(1);
+    let of = |source, values: &[_]| Sample { source, values: values.into(), latency: None };
+    for second in 0..20 {
+        let mut samples =
+            vec![of(MetricSource::Node, &[(Metric::Cpu, 50.0), (Metric::Memory, 1e6)])];
+        for size in 1..=36_u8 {
+            let values = [(Metric::AgentCpu, size.into()), (Metric::AgentMemory, size.into())];
+            samples.push(of(MetricSource::Container(format!("app{size}")), &values));
+        }
+        samples.push(of(
+            MetricSource::Stack("\u{1b}[2J".to_owned()),
+            &[(Metric::AgentCpu, 99.0), (Metric::AgentMemory, 99.0)],
+        ));
+        node.store.record(NOW - 20 + second, samples);
+    }
+    let window = window::until_now(Wall(NOW * 1_000), Some(900), None).unwrap();
+
+    let workloads = load::workloads(window, &node.read(&load::load_request(window)));
+
+    // The stack takes one of the 32 places, and is then dropped for its name.
+    let (rest, named): (Vec<_>, Vec<_>) = workloads
+        .iter()
+        .partition(|workload| workload.kind == WorkloadKind::Rest);
+    assert_eq!((named.len(), named[0].name.as_str()), (31, "app36"));
+    assert_eq!((rest[0].name.as_str(), rest[0].cpu_percent), ("5 more", Some(7.5)));
+    assert_eq!(rest[0].memory.iter().flatten().next(), Some(&15.0));
+}
+
 /// Runs the agent for short stays on random nodes, and returns the seconds that must have survived.
 /// The gaps shrink towards the present, so that every range has many stays.
 fn generate_month(nodes: &mut [MeasuringNode; 3]) -> Vec<RawSecond> {

@@ -116,6 +116,7 @@ impl MetricsCollector {
         }
 
         let load = machine.load;
+        let job_share = cpu_percent(&jobs) / to_f32(machine.cpus.max(1) as u64);
         let network = span.and_then(|span| network_rate(&values, span));
         let sensors = sensor_readings(&machine, &self.host, network);
 
@@ -127,7 +128,7 @@ impl MetricsCollector {
         self.previous = Some(PreviousCounters { at: now, machine, agents: counters });
         agents.retain(|agent| !excluded.has(&agent.name));
 
-        let vitals = node_vitals(&values, &agents);
+        let vitals = node_vitals(&values, job_share, &agents);
         let latency = if totals.latency.is_empty() {
             None
         } else {
@@ -147,10 +148,11 @@ impl PreviousCounters {
     }
 }
 
-/// Selects the figures that the alert rules check.
-fn node_vitals(values: &[(Metric, f32)], agents: &[AgentMeasure]) -> Vitals {
+/// Selects the figures that the alert rules check. Jobs are meant to use the CPUs fully, so their
+/// `job_share` of all CPUs does not count.
+fn node_vitals(values: &[(Metric, f32)], job_share: f32, agents: &[AgentMeasure]) -> Vitals {
     Vitals {
-        cpu: value_of(values, Metric::Cpu),
+        cpu: value_of(values, Metric::Cpu).map(|percent| percent - job_share),
         memory: value_of(values, Metric::MemoryShare),
         disk: value_of(values, Metric::DiskShare),
         clock_offset: value_of(values, Metric::ClockOffset),
@@ -173,8 +175,8 @@ fn value_of(values: &[(Metric, f32)], wanted: Metric) -> Option<f32> {
         .map(|(_, value)| *value)
 }
 
-/// Sums the CPU usage of agents or jobs.
-fn cpu_percent(samples: &[Sample]) -> f32 {
+/// Sums the CPU usage of agents, jobs or containers.
+pub(super) fn cpu_percent(samples: &[Sample]) -> f32 {
     samples
         .iter()
         .filter_map(|sample| value_of(&sample.values, Metric::AgentCpu))
@@ -387,4 +389,14 @@ pub(super) fn to_f32(value: u64) -> f32 {
 #[expect(clippy::cast_precision_loss, reason = "samples are stored with seven significant digits")]
 fn signed_to_f32(value: i64) -> f32 {
     value as f32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cpu_time_of_jobs_raises_no_alert() {
+        assert_eq!(node_vitals(&[(Metric::Cpu, 100.0)], 90.0, &[]).cpu, Some(10.0));
+    }
 }

@@ -38,9 +38,10 @@ use tokio::sync::watch;
 use super::{
     MetricQuery, MetricResponse, MetricStore, MetricValue, MirrorQuery,
     clocks::{self, ClockQuery},
+    containers::ContainerLoads,
     copies,
     disks::UsedDisks,
-    gather::{CollectedMetrics, MetricsCollector},
+    gather::{CollectedMetrics, MetricsCollector, cpu_percent},
     programs::ProgramMeter,
     prometheus,
     reported::{ReportedMetrics, TooManyMetrics},
@@ -66,6 +67,7 @@ struct MonitorInner {
     store: MetricStore,
     traffic: TrafficTable,
     disks: UsedDisks,
+    containers: ContainerLoads,
     programs: Mutex<ProgramMeter>,
     /// Median offset of the other clocks in milliseconds, or [`UNKNOWN`].
     clock_offset: AtomicI64,
@@ -114,6 +116,7 @@ impl Monitor {
             me,
             store: MetricStore::new(me, cpus, folder),
             disks: UsedDisks::default(),
+            containers: ContainerLoads::new(cpus),
             programs: Mutex::default(),
             traffic: TrafficTable::new(me),
             clock_offset: AtomicI64::new(UNKNOWN),
@@ -178,6 +181,7 @@ impl Monitor {
             }
             MetricQuery::Series(query) => store.read(&query)?,
             MetricQuery::CopyEnd(node) => MetricResponse::CopyEnd(store.copies.of(node).end()),
+            MetricQuery::Containers => MetricResponse::Containers(self.0.containers.list()),
         })
     }
 
@@ -206,8 +210,11 @@ impl Monitor {
         }
         drop(state);
 
+        let containers = self.0.containers.samples();
+        let other_percent = other_percent - cpu_percent(&containers);
+
         let second = now.wall.0 / 1_000;
-        samples.extend(jobs.into_iter().chain(self.0.disks.samples()));
+        samples.extend(jobs.into_iter().chain(containers).chain(self.0.disks.samples()));
         self.0.store.record_elapsed(second, elapsed_s, samples);
 
         // Also record which other programs keep the machine busy.
@@ -256,8 +263,8 @@ impl Monitor {
 }
 
 /// Starts the tasks that collect metrics, copy the histories of other members, measure disks and
-/// compare clocks. Also registers the handlers for the members' queries. The history is stored
-/// under `data_dir`.
+/// containers, and compare clocks. Also registers the handlers for the members' queries. The
+/// history is stored under `data_dir`.
 pub(crate) fn start(
     base: &Base,
     rpc: &NodeRpc,
@@ -290,6 +297,9 @@ pub(crate) fn start(
 
     let state = (monitor.0.disks.clone(), data_dir.clone());
     base.supervise_with("disk space", state, |base, (disks, data_dir)| disks.watch(base, data_dir));
+
+    let containers = monitor.0.containers.clone();
+    base.supervise_with("container load", containers, |base, containers| containers.watch(base));
 
     let collector = MetricsCollector::new(sampler, data_dir, base.host.clone());
     let collector = Arc::new(Mutex::new(collector));

@@ -1,4 +1,4 @@
-//! Names of the busy programs that are neither agents nor jobs, from `/proc` on Linux.
+//! Names of the busy programs that are neither agents, jobs nor containers, from `/proc` on Linux.
 //!
 //! These names tell a user what else keeps a computer busy. Reading the process table is costly, so
 //! it is read only while such programs cause load. Their arguments are never read.
@@ -53,8 +53,8 @@ struct ProcessStat {
 
 impl ProgramMeter {
     /// Called every second. Returns the busiest programs at the end of each interval, and an empty
-    /// list otherwise. `other_percent` is the load that agents and jobs do not explain, in percent
-    /// of one CPU.
+    /// list otherwise. `other_percent` is the load that agents, jobs and containers do not explain,
+    /// in percent of one CPU.
     pub(super) fn measure(&mut self, second: u64, other_percent: f32) -> Vec<ProgramLoad> {
         let is_busy = other_percent >= MIN_PERCENT;
         let stays_busy = self.was_busy && is_busy;
@@ -97,8 +97,7 @@ impl ProgramMeter {
 }
 
 /// Sums the CPU time between two readings by program name. `node` is our own process id. Our
-/// descendants and processes in containers are left out, because they may be counted for an agent
-/// already.
+/// descendants and processes in containers are left out, because they are counted already.
 fn ticks_by_name(
     before: &ProcessStats,
     after: &ProcessStats,
@@ -133,9 +132,10 @@ fn descends_from(processes: &ProcessStats, id: u32, ancestor: u32) -> bool {
 
 fn is_in_container(id: u32) -> bool {
     let groups = fs::read_to_string(format!("/proc/{id}/cgroup")).unwrap_or_default();
-    ["/docker-", "/docker/", "/libpod"]
-        .iter()
-        .any(|part| groups.contains(part))
+    // Under a parent group of the user's choice, Docker names a group by the container's id alone.
+    let is_id = |name: &str| name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
+    groups.split(['/', '\n']).any(is_id)
+        || ["/docker-", "/libpod"].iter().any(|part| groups.contains(part))
 }
 
 /// Reads the process table, which is empty on a system without `/proc`.

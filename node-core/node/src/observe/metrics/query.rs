@@ -11,6 +11,7 @@ use covey_types::{Name, NodeId, Wall, alert::Subject, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use super::ContainerList;
 use crate::rpc::PeerQuery;
 
 /// Query for metrics.
@@ -24,6 +25,8 @@ pub enum MetricQuery {
     Averages(u32),
     /// Time up to which the responding node has copied this member's history.
     CopyEnd(NodeId),
+    /// Containers that Covey does not run.
+    Containers,
 }
 
 impl PeerQuery for MetricQuery {
@@ -90,13 +93,13 @@ pub enum SeriesSources {
     Agent(Name),
     /// All agents that ran on the node.
     Agents,
-    /// The node, its disks, and its busiest agents, jobs and programs.
+    /// The node, its disks, and its busiest workloads, and the sum of the other workloads.
     Load,
 }
 
 impl SeriesSources {
-    /// Returns `true` if `source` is always selected. For `Load`, the store adds the busiest
-    /// agents, jobs and programs separately.
+    /// Returns `true` if `source` is always selected. For `Load`, the store adds the workloads
+    /// separately.
     pub(super) fn has(&self, source: &MetricSource) -> bool {
         match self {
             Self::Node => *source == MetricSource::Node,
@@ -139,6 +142,8 @@ pub enum MetricResponse {
     Averages(Vec<(Subject, Vec<MetricValue>)>),
     /// End of a copy, in seconds since the Unix epoch; `None` without a copy.
     CopyEnd(Option<u64>),
+    /// Containers that Covey does not run.
+    Containers(ContainerList),
 }
 
 /// Value of a metric.

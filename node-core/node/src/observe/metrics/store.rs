@@ -14,7 +14,7 @@ use std::{
 };
 
 use covey_node_logic::metrics::{
-    Histogram, Metric, MetricKind, MetricRecord, MetricSource, Recorder, Sample,
+    Histogram, Metric, MetricKind, MetricRecord, MetricSource, Point, Recorder, Sample, narrow,
 };
 use covey_types::{NodeId, wire};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
@@ -35,9 +35,11 @@ const IDLE_CPU_PERCENT: f64 = 25.0;
 const BUSY_SECONDS: u64 = 300;
 /// Bytes of records after which a response ends.
 const PAGE_LEN: usize = MAX_BODY_LEN / 2;
-/// A `Load` query includes this many workloads (agents, jobs and programs) with the most CPU time,
-/// and as many with the most memory.
-const TOP_WORKLOADS: usize = 8;
+/// A `Load` query includes this many workloads (agents, containers, jobs and programs) with the
+/// most CPU time, and as many with the most memory.
+const TOP_WORKLOADS: usize = 32;
+/// Maximum number of workloads in the response to a `Load` query, with the sum of the rest.
+pub(crate) const MAX_WORKLOADS: usize = 2 * TOP_WORKLOADS + 1;
 
 /// Metrics in memory and on disk. All methods may block.
 #[derive(Debug)]
@@ -59,6 +61,15 @@ struct RecentMetrics {
     requested_at: Option<u64>,
     /// Whether the latest write has failed.
     is_failing: bool,
+}
+
+/// Workloads of a `Load` query.
+#[derive(Debug, Default)]
+struct WorkloadRanking {
+    /// Workloads that are returned one by one.
+    top: BTreeSet<MetricSource>,
+    /// Workloads that are returned as a sum.
+    rest: BTreeSet<MetricSource>,
 }
 
 impl RecentMetrics {
@@ -160,12 +171,14 @@ impl MetricStore {
     ///
     /// I/O errors.
     pub(crate) fn read(&self, query: &SeriesQuery) -> io::Result<MetricResponse> {
-        let top = if query.sources == SeriesSources::Load {
-            self.top_workloads(query)?
+        let WorkloadRanking { top, rest } = if query.sources == SeriesSources::Load {
+            self.rank_workloads(query)?
         } else {
-            BTreeSet::new()
+            WorkloadRanking::default()
         };
-        let is_selected = |source: &MetricSource| query.sources.has(source) || top.contains(source);
+        let is_selected = |source: &MetricSource| {
+            query.sources.has(source) || top.contains(source) || rest.contains(source)
+        };
         let points_per_source = u64::from(query.window.count) * query.metrics.len().max(1) as u64;
 
         // Once the query exceeds `MAX_POINTS`, we stop collecting but keep counting, so that the
@@ -173,7 +186,8 @@ impl MetricStore {
         let mut sources = BTreeSet::new();
         let mut points = 0;
         let mut steps = BTreeMap::new();
-        self.visit(query, is_selected, |record| {
+        self.visit(query, is_selected, |mut record| {
+            sum_up(&mut record, &rest);
             sources.extend(record.sources.keys().cloned());
             points = points_per_source.saturating_mul(sources.len() as u64);
             if points <= MetricResponse::MAX_POINTS {
@@ -191,8 +205,8 @@ impl MetricStore {
         page(steps, query.page_from)
     }
 
-    /// Returns the agents, jobs and programs that used the most CPU time or memory in the window.
-    fn top_workloads(&self, query: &SeriesQuery) -> io::Result<BTreeSet<MetricSource>> {
+    /// Finds the workloads that used the most CPU time or memory in the window.
+    fn rank_workloads(&self, query: &SeriesQuery) -> io::Result<WorkloadRanking> {
         // The workloads are all sources that a `Load` query does not select anyway.
         let mut whole = MetricRecord::new(query.window.from);
         self.visit(query, |source| !query.sources.has(source), |record| whole.add(&record))?;
@@ -213,7 +227,13 @@ impl MetricStore {
             );
         }
 
-        Ok(top)
+        // Programs are named only while they are busy, so a sum of them would mean nothing.
+        let rest = whole
+            .sources
+            .into_keys()
+            .filter(|source| !top.contains(source) && !matches!(source, MetricSource::Program(_)))
+            .collect();
+        Ok(WorkloadRanking { top, rest })
     }
 
     /// Calls `visit` with the records in the query's window, from memory and from disk. A
@@ -270,6 +290,31 @@ impl MetricStore {
                 visit_selected(record);
             }
         })
+    }
+}
+
+/// Replaces the sources `rest` of a record by their sum. Their peaks may lie in different seconds,
+/// so the sum has only a mean.
+fn sum_up(record: &mut MetricRecord, rest: &BTreeSet<MetricSource>) {
+    let mut totals = BTreeMap::<Metric, (f64, u32)>::new();
+    for (_, summary) in record.sources.extract_if(.., |source, _| rest.contains(source)) {
+        for (metric, point) in summary.points {
+            let (sum, seconds) = totals.entry(metric).or_default();
+            *sum += point.sum;
+            *seconds = point.seconds.max(*seconds);
+        }
+    }
+
+    let source = MetricSource::Rest(u32::try_from(rest.len()).unwrap_or(u32::MAX));
+    for (metric, (sum, seconds)) in totals {
+        let mean = narrow(sum / f64::from(seconds.max(1)));
+        let point = Point { sum, seconds, ..Point::of(mean) };
+        record
+            .sources
+            .entry(source.clone())
+            .or_default()
+            .points
+            .insert(metric, point);
     }
 }
 

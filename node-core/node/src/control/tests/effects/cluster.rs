@@ -120,6 +120,9 @@ pub(super) async fn metrics(person: &Person<'_>) {
     person
         .await_value(("metrics.load", load), "/computers/0/series/0/metric", "cpu")
         .await;
+    person
+        .await_value(("metrics.containers", json!({})), "/0/node", json!(person.id()))
+        .await;
     let csv = person
         .run("metrics.export", json!({ "format": "csv", "span_s": 60 }))
         .await;
