@@ -20,9 +20,9 @@ const FOLDED: &[(&str, &[&str])] = &[
         "node",
         &[
             "--lobby-port --fabric-port --control-port --listen --no-mdns --no-same-machine",
-            "--peer --dns --join-key-file --label --weight --max-agents",
+            "--peer --dns --join-key-file --programs --label --weight --max-agents",
             "nearby requests ask withdraw refuse uninvite exposure successor replace-token",
-            "portable home person label cordon uncordon freeze unfreeze rebalance store",
+            "portable home person label wake cordon uncordon freeze unfreeze rebalance store",
         ],
     ),
     ("run", &[RARE_FOR_JOBS, "--no-input"]),
