@@ -288,6 +288,14 @@ test("container with an external volume is promised no failover", async () => {
     const agent = node.row("agents", "counter-1");
     const other = node.rows("nodes").find(({ id }) => id !== agent.node);
     node.stub("node.what_if", [{ agent: agent.id, to: other.id, waiting: [] }]);
+    node.stub("data.mounts", []);
+    node.stub("agent.images", {
+      services: [],
+      mode: "off",
+      checked: null,
+      error: null,
+      updater: null,
+    });
     await go("#/agents/counter-1");
     await page.getByText(`is lost: continues on ${other.name}`).waitFor();
 

@@ -421,7 +421,7 @@ test("invite is shown once with its link, and revoked", async () => {
     await link.waitFor();
     await page.getByLabel("Admits").selectOption("Any number (join key)");
     await page.getByRole("button", { name: "Create join key" }).click();
-    const keyRow = page.getByText(/join key for any number of\s+workers/);
+    const keyRow = page.getByText(/Join key for any number of\s+workers/);
     await keyRow.waitFor();
     await review(
       page,
