@@ -1,9 +1,11 @@
-//! Fuzz targets for the parsers that read the output of programs, MCP servers and `nvidia-smi`.
+//! Fuzz targets for the parsers that read the output of programs, MCP servers and `nvidia-smi`,
+//! and the icons of apps.
 
 use covey_simulator::fuzz::{Parser, consume, must, seeds_of};
 use futures::FutureExt as _;
 
 use crate::{
+    icon::{Icon, icon_links},
     machine_load::gpu,
     runtime::{json_rpc, lines::Lines, mcp::http::ResponseMessages},
 };
@@ -15,6 +17,7 @@ pub const PARSERS: &[Parser] = &[
         seeds_of(&[": hello\r\n\r\nevent: message\r\ndata: {\"a\":\r\ndata: 1}\n\n"])
     }),
     Parser::new("nvidia-smi", check_gpus, || seeds_of(&["0, RTX 3060, 41, 512, 12288, [N/A]\n"])),
+    Parser::new("icon", check_icon, || ICONS.iter().map(|file| file.to_vec()).collect()),
 ];
 
 /// Limit of a line in bytes; short, so that inputs exceed it.
@@ -26,6 +29,22 @@ const OUTPUTS: &[&str] = &[
     r#"{"id":"a","method":"call","params":[1]}"#,
     "plain text\r\n{\"method\":\"log\",\"params\":{\"message\":\"a\"}}\n",
 ];
+
+/// Seed inputs for icons: a PNG file, an ICO file with a bitmap, and a page.
+const ICONS: &[&[u8]] = &[
+    b"\x89PNG\r\n\x1a\n\0\0\0\x08IHDR\0\0\0\x10\0\0\0\x10....\0\0\0\0IEND....",
+    b"\0\0\x01\0\x01\0........\x14\0\0\0\x16\0\0\0(\0\0\0\x10\0\0\0 \0\0\0....\0\0\0\0",
+    b"<base href=/a/><link rel='icon' sizes=\"32x32\" href=b.png>",
+];
+
+/// Checks that the node that receives an icon accepts what the sender has accepted.
+fn check_icon(bytes: &[u8]) {
+    consume(icon_links(&String::from_utf8_lossy(bytes)));
+
+    if let Some(icon) = Icon::parse(bytes) {
+        assert_eq!(Icon::parse(&icon.clone().into_bytes()), Some(icon));
+    }
+}
 
 fn check_output(bytes: &[u8]) {
     let mut lines = Lines::new(bytes, MAX_LINE_LEN);

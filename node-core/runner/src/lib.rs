@@ -37,6 +37,7 @@ mod exec;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 pub mod http_client;
+mod icon;
 mod identity;
 mod job;
 mod leftovers;
@@ -72,6 +73,7 @@ pub use container_network::{ContainerNetwork, ContainerNetworks};
 pub use covey_blobs::{CopyProgress, PathKind, PathProbe};
 pub use event::HostEvent;
 pub use exec::ExecStreams;
+pub use icon::Icon;
 pub use identity::{JobIdentity, ProgramIdentity};
 pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
 pub use leftovers::{HeldFiles, Leftover, LeftoverOrigin, Leftovers};

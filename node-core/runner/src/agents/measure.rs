@@ -18,7 +18,7 @@ use covey_types::{
 
 use super::{Host, InstanceRuntime};
 use crate::{
-    job::JobMeasure, method_counters::MethodMeasure, probe::LatestResponses,
+    icon::Icon, job::JobMeasure, method_counters::MethodMeasure, probe::LatestResponses,
     runtime::instance::Instance, wait_meter::MeasuredWait,
 };
 
@@ -228,6 +228,14 @@ impl Host {
         }
 
         reports
+    }
+
+    /// Returns the icon of an agent on this node, which may first have to be fetched from its web
+    /// port. That takes at most [`Icon::FETCH_TIMEOUT`].
+    pub async fn icon(&self, name: &Name) -> Option<Icon> {
+        let agent = self.table.latest(name)?;
+        let servers = agent.prober.as_ref()?.lock().web_servers();
+        agent.icon.get(&servers).await
     }
 
     /// Returns the status of each service of a stack on this node; empty until its containers

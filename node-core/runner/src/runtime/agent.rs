@@ -13,7 +13,7 @@ use super::{
     builtin::Builtins, data::InstanceFolder, hosted_api::HostedApi, instance::Instance,
     local_port::LocalPort, mailbox::Mailbox, mcp::McpServer, prober::Prober,
 };
-use crate::node_api::NodeApi;
+use crate::{icon::IconCache, node_api::NodeApi};
 
 /// Owner of an instance and of its runtime. The runtimes know only the [`Instance`].
 #[derive(Debug)]
@@ -26,6 +26,7 @@ pub(crate) struct RunningAgent {
     pub(crate) folder: Option<InstanceFolder>,
     /// `None` if the agent has nothing to probe.
     pub(crate) prober: Option<Box<Mutex<Prober>>>,
+    pub(crate) icon: IconCache,
     /// See [`AgentSpec::host_network_numbers`].
     pub(crate) host_network_ports: Box<[u16]>,
 }
@@ -62,6 +63,7 @@ impl RunningAgent {
             mcp,
             folder: InstanceFolder::new(spec),
             prober,
+            icon: IconCache::default(),
             host_network_ports,
         }
     }

@@ -88,6 +88,22 @@ impl Prober {
         trackers.map(|tracker| tracker.status.clone()).collect()
     }
 
+    /// Returns the addresses of each port whose latest probe got a page or a redirect. The port at
+    /// which people open the agent comes first.
+    pub(crate) fn web_servers(&self) -> Vec<Vec<SocketAddr>> {
+        let served =
+            Port::first_http(&self.spec.ports).map(|port| ProbeTarget::of_port(&self.spec, port));
+
+        let mut trackers: Vec<&PortTracker> = self
+            .services
+            .values()
+            .flat_map(|(service, _)| service.trackers.values())
+            .filter(|it| it.status.answer.and_then(ProbeAnswer::kind) == Some(AnswerKind::Page))
+            .collect();
+        trackers.sort_by_key(|tracker| served.as_ref() != Some(&tracker.status.target));
+        trackers.iter().map(|tracker| tracker.addresses.clone()).collect()
+    }
+
     /// Collects the finished rounds, and starts those that are due.
     pub(crate) fn poll(
         &mut self,
@@ -362,6 +378,7 @@ async fn probe(
         tracing::debug!(port = %target, ?paused, "ignoring a probe that failed during a pause or a stall");
         return;
     }
+    tracker.addresses = addresses;
     tracker.record(ProbeResult { answer, is_listening: is_listening == Some(true), at, wall });
 }
 

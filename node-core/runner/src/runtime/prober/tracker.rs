@@ -1,6 +1,9 @@
 //! Verdict and schedule of the probes of one port. The module does no I/O and reads no clock.
 
-use std::time::{Duration, Instant};
+use std::{
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 
 use covey_types::{
     Wall,
@@ -45,6 +48,8 @@ pub(super) struct ProbeResult {
 #[derive(Clone, Debug)]
 pub(super) struct PortTracker {
     pub(super) status: ProbeStatus,
+    /// Addresses of the port at the latest probe.
+    pub(super) addresses: Vec<SocketAddr>,
     /// `true` if only its number suggests that the port speaks HTTP.
     pub(super) is_guess: bool,
     pub(super) has_passed: bool,
@@ -63,6 +68,7 @@ impl PortTracker {
     pub(super) fn new(status: ProbeStatus, is_guess: bool, start_timeout: Duration) -> Self {
         Self {
             status,
+            addresses: Vec::new(),
             is_guess,
             has_passed: false,
             may_ban: false,
