@@ -52,8 +52,8 @@ fn overview(agents: &[AgentAvailability], now: Wall) -> String {
         rows.push(vec![
             agent.name.to_string(),
             percent(agent.day),
-            percent(agent.week),
-            percent(agent.month),
+            percent(if_longer(agent.week, agent.day).unwrap_or_default()),
+            percent(if_longer(agent.month, agent.week).unwrap_or_default()),
             duration(agent.strip.iter().map(|cell| cell.unknown_ms).sum()),
             agent.outage_count.to_string(),
             last_outage,
@@ -65,11 +65,9 @@ fn overview(agents: &[AgentAvailability], now: Wall) -> String {
 
 /// Formats the report about one agent. `range` is the length of the strip, such as `30d`.
 fn details(agent: &AgentAvailability, range: &str) -> String {
-    let rows = [
-        totals_row("24 hours", agent.day),
-        totals_row("7 days", agent.week),
-        totals_row("30 days", agent.month),
-    ];
+    let mut rows = vec![totals_row("24 hours", agent.day)];
+    rows.extend(if_longer(agent.week, agent.day).map(|week| totals_row("7 days", week)));
+    rows.extend(if_longer(agent.month, agent.week).map(|month| totals_row("30 days", month)));
     let totals = table(&["LAST", ">UPTIME", ">UP", ">DOWN", ">STOPPED", ">UNKNOWN"], &rows);
     let strip: String = agent.strip.iter().copied().map(symbol).collect();
 
@@ -82,6 +80,14 @@ fn details(agent: &AgentAvailability, range: &str) -> String {
     }
 
     parts.join("\n\n")
+}
+
+/// Returns the totals of a period; `None` if the records don't reach beyond the `shorter` period.
+fn if_longer(
+    totals: AvailabilityTotals,
+    shorter: AvailabilityTotals,
+) -> Option<AvailabilityTotals> {
+    (totals != shorter).then_some(totals)
 }
 
 fn totals_row(label: &str, totals: AvailabilityTotals) -> Vec<String> {
