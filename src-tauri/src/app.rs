@@ -27,7 +27,7 @@ use crate::{
 /// Errors of the window system; nothing was started.
 pub(crate) fn run(arguments: &Arguments) -> tauri::Result<()> {
     let mut context = context();
-    let identifier = identifier(&context.config().identifier, arguments);
+    let identifier = covey_os::desktop::app_id(&arguments.profile);
     context.config_mut().identifier.clone_from(&identifier);
 
     let setup_arguments = arguments.clone();
@@ -82,17 +82,6 @@ fn on_event(app: &AppHandle, event: RunEvent) {
         api.prevent_exit();
     } else if let RunEvent::Exit = event {
         core.stop();
-    }
-}
-
-/// Returns the app identifier. Each profile has its own, so that a second start activates the
-/// window of the same profile.
-fn identifier(base: &str, arguments: &Arguments) -> String {
-    if arguments.is_default_profile() {
-        base.to_owned()
-    } else {
-        // D-Bus allows no name part that begins with a digit.
-        format!("{base}.profile-{}", arguments.profile)
     }
 }
 

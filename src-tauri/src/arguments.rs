@@ -28,11 +28,6 @@ impl Arguments {
     pub(crate) fn read() -> Self {
         Self::parse()
     }
-
-    /// Returns `true` for the default profile.
-    pub(crate) fn is_default_profile(&self) -> bool {
-        self.profile == DEFAULT_PROFILE
-    }
 }
 
 #[cfg(test)]

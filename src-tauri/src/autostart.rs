@@ -11,7 +11,7 @@ use crate::arguments::Arguments;
 
 /// Returns `true` if the system starts the app at login.
 pub(crate) fn is_on(app: &AppHandle) -> bool {
-    system::is_on(app)
+    covey_os::desktop::starts_at_login(&app.config().identifier)
 }
 
 /// Enables or disables the start of the app at login.
@@ -39,11 +39,7 @@ fn command(app: &AppHandle) -> io::Result<Vec<String>> {
 mod system {
     use std::{fs, io, path::PathBuf};
 
-    use tauri::{AppHandle, Manager as _};
-
-    pub(super) fn is_on(app: &AppHandle) -> bool {
-        file(app).is_ok_and(|file| file.exists())
-    }
+    use tauri::AppHandle;
 
     pub(super) fn add(app: &AppHandle, command: &[String]) -> io::Result<()> {
         let file = file(app)?;
@@ -65,19 +61,8 @@ mod system {
 
     /// Returns the path of the file whose presence makes the system start the app.
     fn file(app: &AppHandle) -> io::Result<PathBuf> {
-        let paths = app.path();
-        let identifier = &app.config().identifier;
-
-        let file = if cfg!(target_os = "macos") {
-            paths
-                .home_dir()
-                .map(|home| home.join(format!("Library/LaunchAgents/{identifier}.plist")))
-        } else {
-            paths
-                .config_dir()
-                .map(|folder| folder.join(format!("autostart/{identifier}.desktop")))
-        };
-        file.map_err(|error| io::Error::other(error.to_string()))
+        covey_os::desktop::login_file(&app.config().identifier)
+            .ok_or_else(|| io::Error::other("this user has no home folder"))
     }
 
     /// Desktop entry (Desktop Application Autostart Specification).
@@ -138,15 +123,8 @@ mod system {
 mod system {
     use std::{io, os::windows::process::CommandExt as _, process::Command};
 
+    use covey_os::desktop::{CREATE_NO_WINDOW, RUN_KEY};
     use tauri::AppHandle;
-
-    const RUN_KEY: &str = r"HKCU\Software\Microsoft\Windows\CurrentVersion\Run";
-    /// Flag for process creation that suppresses the console window.
-    const CREATE_NO_WINDOW: u32 = 0x0800_0000;
-
-    pub(super) fn is_on(app: &AppHandle) -> bool {
-        run_reg(&["query", RUN_KEY, "/v", &app.config().identifier]).is_ok()
-    }
 
     pub(super) fn add(app: &AppHandle, command: &[String]) -> io::Result<()> {
         let words: Vec<String> = command.iter().map(|word| format!("\"{word}\"")).collect();

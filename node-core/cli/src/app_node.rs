@@ -13,7 +13,7 @@ use covey_node::{
 };
 use covey_os::logging;
 
-use crate::{CliError, CliResult, node::termination_signal};
+use crate::{CliError, CliResult, autostart::NodeOrigin, node::termination_signal};
 
 /// Runs the node of `profile` until it stops, and tells the app why it did.
 pub(super) async fn run(profile: &str) -> CliResult<()> {
@@ -40,6 +40,7 @@ async fn serve(profile: &str, pipe: &mut PipeEndpoint) -> Result<End, StartFailu
         .map_err(|error| StartFailure::new(failure_kind(&error), &error))?;
 
     let node = control.node().clone();
+    node.set_autostart(Box::new(NodeOrigin::App(profile.to_owned())));
     let control = control.with_demo(env::current_exe().ok());
     let opened = HttpEndpoint::open_in(control.clone(), address, &folder).await;
     let (http, control_file) = match opened {

@@ -5,6 +5,7 @@
 //! they find any node. Each operating system has its own `Launcher`, and all launchers compile on
 //! every system.
 
+mod entry;
 mod launchd;
 mod systemd;
 mod windows;
@@ -21,6 +22,7 @@ use covey_os::profile::DEFAULT_PROFILE;
 use serde::Serialize;
 use tokio::time::{sleep, timeout};
 
+pub(crate) use self::entry::NodeOrigin;
 use super::{
     CliError, CliResult,
     args::{AutostartVerb, NodeSelector},

@@ -40,10 +40,14 @@ pub(super) fn data_folder() -> CliResult<PathBuf> {
     Ok(folder)
 }
 
+/// Returns `true` if `folder` is the data folder of the package's node.
+pub(super) fn owns(folder: &Path) -> bool {
+    folder == Path::new(HOME).join(DATA_FOLDER)
+}
+
 /// Returns the command that starts the node of the data folder `folder`.
 pub(super) fn start_command(folder: &Path) -> &'static str {
-    let is_package_folder = folder == Path::new(HOME).join(DATA_FOLDER);
-    if is_package_folder {
+    if owns(folder) {
         "sudo systemctl start covey"
     } else {
         "covey node"

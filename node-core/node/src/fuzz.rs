@@ -25,9 +25,11 @@ use crate::{
     jobs::output::JobOutputRequest,
     maps::MapCommand,
     observe::{
+        autostart::AutostartQuery,
         calls::CallsQuery,
         inspect::{
-            LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery, StateQuery,
+            IconQuery, LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery,
+            StateQuery,
         },
         metrics::{MetricQuery, MirrorQuery},
         traces::{SpansQuery, TracesQuery},
@@ -56,8 +58,10 @@ pub const PARSERS: &[Parser] = &[
     Parser::wire::<JobOutputRequest>("output-request"),
     Parser::wire::<SnapshotCopy>("snapshot-copy"),
     Parser::wire::<StoredSettings>("stored-settings"),
+    query::<AutostartQuery>(),
     query::<CallsQuery>(),
     query::<ConnectQuery>(),
+    query::<IconQuery>(),
     query::<ImageQuery>(),
     query::<LinksQuery>(),
     query::<MethodsQuery>(),

@@ -1,5 +1,6 @@
 //! Observation of the cluster: metrics, traces, calls, traffic, log replication, and diagnosis.
 
+pub mod autostart;
 pub(crate) mod availability;
 pub mod calls;
 pub(crate) mod change_events;

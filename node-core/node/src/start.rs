@@ -43,8 +43,8 @@ use crate::{
     messages::Messages,
     notifications,
     observe::{
-        availability, calls, change_events, doctor::DoctorConfig, inspect, log_copies, metrics,
-        traces,
+        autostart, availability, calls, change_events, doctor::DoctorConfig, inspect, log_copies,
+        metrics, traces,
     },
     paths, power, preflight, questions, retirement,
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
@@ -301,6 +301,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         net,
         store,
         host,
+        autostart: autostart::start(&rpc),
         rpc,
         consensus,
         supervisor,

@@ -8,11 +8,11 @@ use std::{
     process::{Command, Stdio},
 };
 
+use covey_os::desktop::RUN_KEY;
+
 use super::{Launcher, Service, Trigger, run_tool};
 use crate::{CliError, CliResult, out::Out};
 
-/// Registry key with the commands that run at login.
-const RUN_KEY: &str = r"HKCU\Software\Microsoft\Windows\CurrentVersion\Run";
 /// Flag for process creation: a separate console without a window.
 #[cfg(windows)]
 const CREATE_NO_WINDOW: u32 = 0x0800_0000;

@@ -14,7 +14,7 @@ use covey_node::{
 };
 use covey_os::logging;
 
-use crate::{CliError, CliResult, args::NodeArgs, out::Out};
+use crate::{CliError, CliResult, args::NodeArgs, autostart::NodeOrigin, out::Out};
 
 /// Environment variable with the join key, a reusable invite to a cluster. The key is secret, and a
 /// command-line argument would appear in process lists.
@@ -29,9 +29,11 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     apply_arguments(&mut options, args)?;
     let data = options.data_dir.clone();
     let address = options.control;
+    let origin = NodeOrigin::of_headless(&options);
 
     let control = covey_extensions::start(options).await?;
     let handle = control.node().clone();
+    handle.set_autostart(Box::new(origin));
     let control = control.with_demo(env::current_exe().ok());
     let result = HttpEndpoint::open_in(control.clone(), address, &data).await;
     let (endpoint, control_file) = match result {

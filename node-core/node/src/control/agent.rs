@@ -12,7 +12,7 @@ use covey_node_logic::{
     problems::Operation,
 };
 use covey_raft::{AgentLeaseView, Freshness};
-use covey_runner::StartOccasion;
+use covey_runner::{Icon, StartOccasion};
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass, Placement},
@@ -32,7 +32,8 @@ use super::{
 };
 use crate::{
     observe::inspect::{
-        AgentStateText, MethodProfile, MethodsQuery, ServiceView, ServicesQuery, StateQuery,
+        AgentStateText, IconQuery, MethodProfile, MethodsQuery, ServiceView, ServicesQuery,
+        StateQuery,
     },
     operations::retire::precondition,
     preflight::PreflightQuery,
@@ -95,6 +96,8 @@ requests_with! {
     GetAgentMethods
     /// Reads the status of each service of a project.
     GetAgentServices
+    /// Reads the icon of an app as a `data:` URL of a PNG or ICO image; `null` if it has none.
+    GetAgentIcon
     /// Reads the exported state of an agent.
     GetAgentState
 }
@@ -377,6 +380,15 @@ pub(super) async fn services(
     request: GetAgentServices,
 ) -> ApiResult<Vec<ServiceView>> {
     query_host(control, &request.name, &ServicesQuery { agent: request.name.clone() }).await
+}
+
+pub(super) async fn icon(control: &Control, request: GetAgentIcon) -> ApiResult<Option<String>> {
+    let query = IconQuery { agent: request.name.clone() };
+    // Windows ask by themselves, so an agent that has just stopped or moved is no error.
+    let file = query_host(control, &request.name, &query).await.ok().flatten();
+
+    // The agent's computer has checked the file, but that computer may lie.
+    Ok(file.and_then(|file| Icon::parse(&file)).map(|icon| icon.data_url()))
 }
 
 pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResult<AgentStateText> {

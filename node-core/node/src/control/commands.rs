@@ -148,6 +148,9 @@ crate::commands! {
     "agent.services" agent::services: GetAgentServices => Vec<ServiceView>,
         Observer Read "Show a stack's services" "Show the state, restarts and memory of each \
         service of a stack." ["compose", "containers", "stack", "health"];
+    "agent.icon" agent::icon: GetAgentIcon => Option<String>,
+        Observer Read "Show an app's icon" "Return the icon that the web page of an agent names."
+        ["favicon", "logo"];
     "stack.service" stack_service::act: ActOnService => (),
         Operator T1 "Restart one service" "Start, stop or restart one service of a stack, while the \
         others keep running." ["compose", "container"];
@@ -366,6 +369,12 @@ crate::commands! {
     "node.links" metrics::links: ListLinks => Vec<NodeLinks>,
         Observer Read "List links" "List the links between all members, as each of them measures its \
         own." ["latency", "round trip", "network", "wifi"];
+    "node.autostart" autostart::list: ListAutostart => Vec<AutostartView>,
+        Observer Read "Show how Covey starts" "List the computers on which Covey starts by itself \
+        after a reboot." ["boot", "login", "service"];
+    "node.enable_autostart" autostart::enable: EnableAutostart => (),
+        Observer T0 "Start Covey at boot" "Install the service that starts Covey with this computer."
+        ["autostart", "reboot", "systemd"];
     "node.what_if" node::what_if: WhatIfLost => Vec<FailoverTargetView>,
         Observer Read "Preview the loss of a computer" "List the new computer of each agent if this \
         computer were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];

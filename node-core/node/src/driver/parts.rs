@@ -33,7 +33,7 @@ use crate::{
     jobs::Jobs,
     maps::Maps,
     messages::Messages,
-    observe::{availability::Availability, metrics::Monitor},
+    observe::{autostart::AutostartSlot, availability::Availability, metrics::Monitor},
     power::Workload,
     rpc::NodeRpc,
     wake_on_lan::WakeOnLan,
@@ -72,6 +72,7 @@ pub(crate) struct NodeParts {
     /// Source of the metrics of this node.
     pub(crate) monitor: Monitor,
     pub(crate) availability: Availability,
+    pub(crate) autostart: AutostartSlot,
     /// Stored files, which members fetch from each other by their id.
     pub(crate) content: Content,
     pub(crate) jobs: Jobs,

@@ -19,6 +19,7 @@ use crate::{
     driver::ProblemSource,
     gateway::Gateway,
     https::panel_host,
+    observe::autostart::AutostartEntry,
     power::Workload,
     preflight::{PreflightQuery, StartRefusal},
     rpc::NodeRpc,
@@ -66,6 +67,11 @@ impl NodeHandle {
     /// Sets the monitor of the domain, unless the node has one.
     pub fn set_domain_monitor(&self, monitor: Box<dyn DomainMonitor>) {
         self.parts.domain.get_or_init(|| monitor);
+    }
+
+    /// Sets the entry with which the operating system starts this node, unless the node has one.
+    pub fn set_autostart(&self, entry: Box<dyn AutostartEntry>) {
+        self.parts.autostart.get_or_init(|| entry);
     }
 
     /// Brings the certificates that this node serves up to date, without waiting for the next check.

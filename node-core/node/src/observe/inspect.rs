@@ -9,7 +9,7 @@ use std::{future::ready, time::Duration};
 
 use covey_node_logic::node::{LinkView, NodeState};
 use covey_os::logging;
-use covey_runner::{Host, MethodMeasure};
+use covey_runner::{Host, Icon, MethodMeasure};
 use covey_types::{
     Name, NodeId,
     agent::{AgentState, MethodDescription, ServiceStatus},
@@ -56,6 +56,13 @@ pub(crate) struct ServicesQuery {
 /// no state in time.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StateQuery {
+    pub(crate) agent: Name,
+}
+
+/// Query for the icon file of an agent. The response is `None` if the node does not run the agent,
+/// or has found no icon.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct IconQuery {
     pub(crate) agent: Name,
 }
 
@@ -110,6 +117,13 @@ impl PeerQuery for StateQuery {
     type Response = Option<AgentStateText>;
 }
 
+impl PeerQuery for IconQuery {
+    const NAME: &'static str = "icon";
+    const ROLE: Role = Role::Observer;
+    const TIMEOUT: Duration = Icon::FETCH_TIMEOUT.saturating_add(Duration::from_secs(2));
+    type Response = Option<Vec<u8>>;
+}
+
 /// Registers the handlers that answer these queries on this node.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let requests = base.requests.clone();
@@ -130,6 +144,12 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
 
     let host = base.host.clone();
     rpc.register(move |_, query: ServicesQuery| ready(Some(services(&host, &query.agent))));
+
+    let host = base.host.clone();
+    rpc.register(move |_, query: IconQuery| {
+        let host = host.clone();
+        async move { Some(host.icon(&query.agent).await.map(Icon::into_bytes)) }
+    });
 
     let host = base.host.clone();
     rpc.register(move |_, query: StateQuery| {
@@ -330,6 +350,11 @@ mod tests {
     #[test]
     fn services_query_keeps_its_encoding() {
         crate::rpc::check_corpus::<ServicesQuery>();
+    }
+
+    #[test]
+    fn icon_query_keeps_its_encoding() {
+        crate::rpc::check_corpus::<IconQuery>();
     }
 
     #[test]

@@ -45,6 +45,7 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!(person.run("agent.logs", name.clone()).await["lines"], json!([]));
     assert_eq!(person.run("agent.state", name.clone()).await["text"], "7");
     assert_eq!(person.run("agent.services", name.clone()).await, json!([]), "it is no project");
+    assert_eq!(person.run("agent.icon", name.clone()).await, Value::Null, "it has no web page");
     let methods = person.run("agent.methods", name.clone()).await;
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));
     assert!(methods[0]["params"].as_str().unwrap().contains("\"by\""), "{methods}");

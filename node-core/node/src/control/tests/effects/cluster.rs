@@ -193,6 +193,12 @@ pub(super) async fn nodes(person: &Person<'_>) {
     person
         .await_value(("node.links", json!({})), "", json!([{ "node": person.id(), "links": [] }]))
         .await;
+    // Only the program around a node knows the services of the system, and this node has none.
+    assert_eq!(person.run("node.autostart", json!({})).await[0]["state"], "unknown");
+    person
+        .executed
+        .borrow_mut()
+        .insert("node.enable_autostart".to_owned());
     let impact = person.run("node.what_if", json!({ "node": person.id() })).await;
     assert_eq!((&impact[0]["agent"], &impact[0]["to"]), (&json!("adder"), &Value::Null));
     // A drill needs stacks and a second computer, as in `tests/cluster/stacks/network.rs`.
