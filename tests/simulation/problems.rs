@@ -145,7 +145,8 @@ fn problem_does_not_end_by_a_dismissal_or_with_the_computer_that_reports_it() {
         home.world.boot(2);
         home.run(60);
         assert_eq!(home.phone.take(), [format!("{busy} is back")]);
-        home.run(120);
+        // After its start, the computer would need 15 minutes to find a high load again.
+        home.run(900 + 90);
         assert_eq!(
             home.phone.take(),
             [format!("The CPU load of {busy} is no longer above the limit")]

@@ -24,10 +24,10 @@ fn every_measured_rule_raises_and_clears_by_its_settings() {
         let thresholds = AlertThresholds::of(rule, &values).unwrap();
         let mut watch = Watch::default();
         let raised_at = feed(&mut watch, 0, thresholds.raise, &thresholds);
-        let cleared_at = feed(&mut watch, 100, thresholds.clear - 0.5, &thresholds);
+        let cleared_at = feed(&mut watch, 1_000, thresholds.clear - 0.5, &thresholds);
 
         assert_eq!(raised_at, Some(thresholds.raise_after.as_secs()), "{rule:?}");
-        assert_eq!(cleared_at, Some(100 + thresholds.clear_after.as_secs()), "{rule:?}");
+        assert_eq!(cleared_at, Some(1_000 + thresholds.clear_after.as_secs()), "{rule:?}");
     }
 }
 
@@ -111,7 +111,7 @@ const THRESHOLDS: AlertThresholds = AlertThresholds {
 /// Evaluates a value once per second, and returns the second in which the state changed.
 fn feed(watch: &mut Watch, from: u64, value: f32, thresholds: &AlertThresholds) -> Option<u64> {
     let expected_state = value >= thresholds.raise;
-    (from..from + 100)
+    (from..from + 1_000)
         .find(|second| watch.judge(at(*second), Some(value), thresholds) == expected_state)
 }
 

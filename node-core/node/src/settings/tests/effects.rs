@@ -130,7 +130,7 @@ async fn check_market_ask(node: &TestNode, key: &str) {
 /// test below cover the effect of thresholds.
 async fn check_alert_threshold(node: &TestNode, key: &str) {
     let (value, rule, field, expected) = match key {
-        "alerts.after" => ("45s", "cpu", "raise_after_ms", 45_000.0),
+        "alerts.after" => ("45s", "memory", "raise_after_ms", 45_000.0),
         "alerts.clear_after" => ("50s", "cpu", "clear_after_ms", 50_000.0),
         "alerts.node_lost" => ("20s", "node_lost", "raise_after_ms", 20_000.0),
         "alerts.clock_skew" => ("5s", "clock_skew", "raise", 5_000.0),

@@ -25,9 +25,8 @@ use super::{
     engine::{Engine, NODE_LABEL},
 };
 
-/// Filter for the events that change the list:
-/// `{"event":["create","start","die","destroy","rename"]}`.
-const EVENT_FILTER: &str = "%7B%22event%22%3A%5B%22create%22%2C%22start%22%2C%22die%22%2C%22destroy%22%2C%22rename%22%5D%7D";
+/// Events that change the list. Podman 4 has its own names for two of them: `died` and `remove`.
+const EVENTS: [&str; 7] = ["create", "start", "die", "died", "destroy", "remove", "rename"];
 /// Longest time between two listings, for an engine that loses events.
 const LIST_INTERVAL: Duration = Duration::from_mins(5);
 /// Time until the next listing after the engine has refused a request.
@@ -249,7 +248,10 @@ fn find_cgroups(containers: &mut BTreeMap<String, MeteredContainer>) {
 
 /// Waits until the list of containers may differ from that at the Unix time `since_s`.
 async fn next_change(engine: Engine, since_s: u64) {
-    let path = format!("/events?since={since_s}&filters={EVENT_FILTER}");
+    // The filter is `{"event":["create",…]}`, URL-encoded.
+    let names = EVENTS.join("%22%2C%22");
+    let path = format!("/events?since={since_s}&filters=%7B%22event%22%3A%5B%22{names}%22%5D%7D");
+
     let event = async {
         match engine.request(Method::GET, &path, None).await {
             // The end of the stream counts too: the engine has stopped.
