@@ -27,8 +27,8 @@ use super::{
     CliError, CliResult,
     args::{AutostartVerb, NodeSelector},
     client::Client,
-    node,
     out::Out,
+    shutdown,
 };
 
 /// Timeout for the first answer of a node, which may have to open large stores on a memory card.
@@ -116,7 +116,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: AutostartVerb)
         AutostartVerb::Start => start(&*launcher, &folder).await?,
         AutostartVerb::Uninstall { force } => {
             if running_node.is_some() {
-                node::stop(&Client::find(&folder)?, out, &folder, force).await?;
+                shutdown::stop(&Client::find(&folder)?, out, &folder, force).await?;
             }
             launcher.uninstall()?;
             out.done(&format!("autostart is off; your data stays in {}", folder.display()));

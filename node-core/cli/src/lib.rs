@@ -50,6 +50,7 @@ mod schedule;
 mod secret;
 mod session;
 mod setting;
+mod shutdown;
 mod spec;
 mod suggestion;
 mod sync_replication;

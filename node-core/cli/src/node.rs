@@ -9,7 +9,6 @@ mod headless;
 mod listing;
 mod retirement;
 mod scheduling;
-mod shutdown;
 pub(super) mod store;
 mod succession;
 mod versions;
@@ -26,7 +25,7 @@ use covey_node_logic::{
 use covey_os::clock;
 use covey_types::{agent::ProgramPolicy, certificate::Role, credits::Ask, uplink::Witness};
 
-pub(super) use self::{headless::termination_signal, shutdown::stop};
+pub(super) use self::headless::termination_signal;
 use super::{
     CliError, CliResult,
     args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
@@ -35,6 +34,7 @@ use super::{
     find_node, moves,
     out::Out,
     pairing, reserved, sync_replication,
+    shutdown::stop,
     text::{self, NodeNameTable},
 };
 
