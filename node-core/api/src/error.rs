@@ -4,6 +4,7 @@
 //! [`ErrorReply`] adds three sentences for people: what happened, why, and what to do next.
 
 mod advice;
+mod management;
 mod sentences;
 mod snapshot;
 mod wake;
@@ -19,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use self::sentences::Sentences;
-pub use self::{snapshot::SnapshotError, wake::WakeError};
+pub use self::{management::ManagementError, snapshot::SnapshotError, wake::WakeError};
 
 /// Error of a command, the same at every endpoint. It has a cause for programs, and three sentences
 /// for people.
@@ -287,6 +288,8 @@ pub enum ErrorCode {
     DataRejected { reason: Box<SnapshotError> },
     /// A command about the backup failed; `reason` includes the remedy.
     BackupRejected { reason: String },
+    /// Another computer did not run a command for this one.
+    ManagementRejected { reason: ManagementError },
 }
 
 impl ErrorCode {

@@ -18,7 +18,7 @@ mod token;
 
 pub use command::CommandRequest;
 pub use endpoint::{Endpoint, EndpointFile};
-pub use error::{ErrorCode, ErrorReply, RemoteError, SnapshotError, WakeError};
+pub use error::{ErrorCode, ErrorReply, ManagementError, RemoteError, SnapshotError, WakeError};
 pub use frame::{Frame, FrameError, FrameRows, TopicView};
 pub use token::Token;
 

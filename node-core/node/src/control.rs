@@ -14,6 +14,8 @@
 //! - **C3 Converging.** A subscriber gets a snapshot of a view, and then patches. Applying them in
 //!   order yields the current view. A slow subscriber gets fewer, larger patches, so it never costs
 //!   more memory than one view.
+//! - **C4 Consent.** A command from another computer runs only if the node's own profile allows
+//!   management, and the sender is an admin. A node sends one only for its own user.
 //!
 //! # Not here
 //!
@@ -52,6 +54,7 @@ mod https;
 mod image;
 pub(crate) mod job;
 mod leftover;
+pub(crate) mod management;
 mod map;
 mod market;
 mod message;
@@ -91,7 +94,9 @@ pub(crate) use agent_api::AgentApi;
 pub use caller::Caller;
 pub use command::{CommandEntry, ConfirmationLevel};
 pub use commands::COMMANDS;
-pub use covey_api::{CommandRequest, ErrorCode, Frame, FrameError, FrameRows, Token, TopicView};
+pub use covey_api::{
+    CommandRequest, ErrorCode, Frame, FrameError, FrameRows, ManagementError, Token, TopicView,
+};
 pub use error::{ApiError, ApiResult};
 pub use extension::{Extension, ExtensionState, commands_with};
 pub use subscription::Subscription;
@@ -122,6 +127,7 @@ pub use https::*;
 pub use image::*;
 pub use job::*;
 pub use leftover::*;
+pub use management::*;
 pub use map::*;
 pub use market::*;
 pub use message::*;

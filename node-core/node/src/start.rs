@@ -30,7 +30,7 @@ use crate::{
     blob_transfer::{self, Content},
     call_limits::{self, Guard, Rules},
     clock_sync,
-    control::{AgentApi, Control, Extension},
+    control::{AgentApi, Control, Extension, management},
     data_folders::{commits, leftovers, mounts, offers, snapshot_catalogs, snapshots},
     driver::{
         self, DATABASE, Driver, DriverInputs, NameLeaseClock, NodeParts, StartError, ViewPublisher,
@@ -200,6 +200,8 @@ async fn start_node(
         .iter()
         .map(|extension| (extension.start)(&base, &handle))
         .collect();
+    let control = Control::with_extensions(handle, extensions, states);
+    management::start(&base, &control);
     fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
 
     let driver_inputs = DriverInputs {
@@ -218,7 +220,7 @@ async fn start_node(
     );
 
     tracing::info!(node = ?id, ?incarnation, "node started");
-    Ok(Control::with_extensions(handle, extensions, states))
+    Ok(control)
 }
 
 /// Starts the features in the order of their dependencies.

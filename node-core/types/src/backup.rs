@@ -99,6 +99,8 @@ pub struct BackupView {
     pub repository: Option<String>,
     /// Address that was used until backups were turned off. Covey can still open it.
     pub former_repository: Option<String>,
+    /// Name of the computer on which the repository was found last, if it is a folder.
+    pub computer: Option<String>,
     /// Options in effect; the defaults before the first set-up.
     pub options: BackupOptions,
     /// Sentences that state what is backed up and what is left out.

@@ -359,6 +359,11 @@ pub enum EventKind {
     InternetClosed { name: Name },
     /// The reporting node is back after a failover, and has compared its data with the agent's.
     DataCompared { name: Name, loss: DataLoss },
+    /// The user of the reporting node let admins manage it, or withdrew that consent.
+    ManagementAllowed { on: bool },
+    /// The admin `node` sent the reporting node a command that changes something. `action` is the
+    /// title of the command, and `target` the name of its object.
+    AdminRequested { node: NodeId, action: String, target: Option<Excerpt> },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]

@@ -63,6 +63,10 @@ pub struct NodeSummary {
     /// "the container plex". Only a computer that is the home of a stack looks for them.
     #[serde(default)]
     pub outside_servers: Vec<String>,
+    /// `true` if the computer lets admins manage it. Only a hint for clients: the computer checks
+    /// its own profile for each request.
+    #[serde(default)]
+    pub managed: bool,
 }
 
 impl NodeSummary {
@@ -98,6 +102,7 @@ impl NodeSummary {
             sensors: SensorReadings::default(),
             can_confine: false,
             outside_servers: Vec::new(),
+            managed: false,
         }
     }
 }

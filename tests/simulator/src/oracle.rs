@@ -271,6 +271,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::Rename { .. }
         | Command::SetLabels { .. }
         | Command::SetPrograms { .. }
+        | Command::SetManaged { .. }
         | Command::SetPortable { .. }
         | Command::SetHome { .. }
         | Command::HandOver { .. }

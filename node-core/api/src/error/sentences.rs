@@ -350,6 +350,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::DataRejected { reason } => {
             Sentences { what: reason.effect(), why: sentence(reason), next: reason.remedy() }
         }
+        ErrorCode::ManagementRejected { reason } => reason.sentences(),
         ErrorCode::BackupRejected { reason } => Sentences {
             what: "The backup command failed.",
             why: sentence(&reason.trim_end_matches('.')),
@@ -494,7 +495,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
     }
 }
 
-fn role_name(role: Role) -> &'static str {
+pub(super) fn role_name(role: Role) -> &'static str {
     match role {
         Role::Observer => "observer",
         Role::Worker => "worker",

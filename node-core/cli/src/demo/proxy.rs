@@ -39,7 +39,7 @@ use super::{
 use crate::CliResult;
 
 /// Commands that would connect the demo to other computers, or remove one of its computers.
-const REFUSED_COMMANDS: [&str; 15] = [
+const REFUSED_COMMANDS: [&str; 17] = [
     "cluster.join",
     "cluster.leave",
     "demo.start",
@@ -48,7 +48,9 @@ const REFUSED_COMMANDS: [&str; 15] = [
     "invite.create",
     "member.revoke",
     "member.role",
+    "node.allow_management",
     "node.home",
+    "node.manage",
     "node.rename",
     "node.retire",
     "node.stop",

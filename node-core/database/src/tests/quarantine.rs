@@ -321,6 +321,7 @@ fn profile() -> Profile {
         cluster_name: "otters".to_owned(),
         founded: Wall(5),
         whereabouts: covey_node_logic::records::Whereabouts::default(),
+        managed: false,
     }
 }
 

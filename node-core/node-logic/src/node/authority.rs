@@ -106,6 +106,7 @@ impl Command {
             | Self::NamePerson { .. }
             | Self::SetLabels { .. }
             | Self::SetPrograms { .. }
+            | Self::SetManaged { .. }
             | Self::SetPortable { .. }
             | Self::SetHome { .. }
             | Self::HandOver { .. }
@@ -348,6 +349,7 @@ impl Node {
             }
             Command::SetLabels { labels } => self.set_labels(now, labels)?,
             Command::SetPrograms { programs } => self.set_programs(now, programs),
+            Command::SetManaged { on } => self.set_managed(now, on),
             Command::SetPortable { portable } => {
                 if portable != Some(false) && !self.is_portable() {
                     Supervision::check_may_travel(self.me, self.data.names(), self.local_view())?;
@@ -611,6 +613,17 @@ impl Node {
         let cluster = programs != ProgramPolicy::Own;
         let confined = programs == ProgramPolicy::Confined;
         self.store_profile(now, EventKind::ProgramsAllowed { cluster, confined });
+    }
+
+    /// Returns `true` if the owner of this node lets the admins manage it.
+    #[must_use]
+    pub fn is_managed(&self) -> bool {
+        self.profile.managed
+    }
+
+    pub(super) fn set_managed(&mut self, now: Now, on: bool) {
+        self.profile.managed = on;
+        self.store_profile(now, EventKind::ManagementAllowed { on });
     }
 
     /// Writes a changed profile to disk, records the change as the event `kind`, and publishes it.

@@ -259,6 +259,7 @@ impl Node {
             sensors: self.sensors.clone(),
             can_confine: self.machine.can_confine,
             outside_servers: self.outside_servers.clone(),
+            managed: self.profile.managed,
         }
     }
 

@@ -186,6 +186,8 @@ pub enum Command {
     },
     /// Sets whose programs may run on this node.
     SetPrograms { programs: ProgramPolicy },
+    /// Lets the admins of the cluster manage this node, or withdraws that consent.
+    SetManaged { on: bool },
     /// Declares this computer portable or fixed; with `None`, it is portable if it has a battery.
     SetPortable { portable: Option<bool> },
     /// Marks the current network as a home network of this node, or removes that mark.

@@ -96,6 +96,9 @@ impl Node {
         // A node without other members has nothing to leave. Counting the members would not do,
         // because a node that has learned of its revocation is not in its own roster.
         if self.roster.iter().all(|(node, _)| node == self.me) {
+            if self.profile.managed {
+                self.set_managed(now, false);
+            }
             return Some(CommandOutcome::Done);
         }
 
@@ -127,6 +130,9 @@ impl Node {
         let Some(departure) = self.departure.take_if(|departure| departure.due <= now.at) else {
             return;
         };
+
+        // The consent was meant for the admins of the cluster that this node leaves.
+        self.profile.managed = false;
 
         let cluster_key = SigningKey::from_bytes(&self.out.seed());
         let name = default_names::cluster_name(&self.profile.name);

@@ -568,6 +568,7 @@ impl Profile {
             certificate,
             founded,
             whereabouts: Whereabouts::default(),
+            managed: false,
         }
     }
 }

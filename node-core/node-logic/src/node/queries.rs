@@ -302,6 +302,7 @@ impl Node {
             certified_by: certificate.and_then(|certificate| certificate.issuers().last()),
             certified: certificate.and_then(Certificate::issued),
             portable: summary.portable,
+            managed: summary.managed,
             away: summary.away_since.is_some(),
             temperature_c: sensors.temperature_c,
             disk_mib: sensors.disk_mib,

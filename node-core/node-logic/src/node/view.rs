@@ -188,6 +188,10 @@ pub struct NodeView {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(optional, as = "Option<bool>")]
     pub away: bool,
+    /// `true` if the computer lets admins manage it from their own computers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub managed: bool,
     /// CPU temperature in degrees Celsius; `None` if not measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]

@@ -24,6 +24,10 @@ pub struct Profile {
     /// Time of the cluster's foundation.
     pub founded: Wall,
     pub whereabouts: Whereabouts,
+    /// `true` if the owner lets the admins of the cluster run commands here as the owner. This is
+    /// never read from a shared value, a start option or a backup.
+    #[serde(default)]
+    pub managed: bool,
 }
 
 /// Home networks of a computer, and its absence from them.

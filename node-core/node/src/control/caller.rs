@@ -9,7 +9,7 @@ use std::sync::Arc;
 use covey_database::Store;
 use covey_node_logic::{Command, CommandOutcome, Node};
 use covey_runner::{AgentIdentity, JobIdentity, MeasuredWait, ProgramIdentity};
-use covey_types::{Name, trace::TraceContext};
+use covey_types::{Name, NodeId, trace::TraceContext};
 
 use super::{ApiResult, ErrorCode};
 use crate::{
@@ -35,6 +35,8 @@ pub struct Caller {
     pub(crate) program: Option<ProgramIdentity>,
     /// Paired device from which the user sends the request.
     pub(super) device: Option<Name>,
+    /// Admin that sends the request from another computer.
+    pub(super) remote_admin: Option<NodeId>,
     /// Access to locks, counters, variables and the other coordination primitives.
     pub(crate) primitives: ScopedPrimitives,
     pub(super) market: Market,
@@ -55,6 +57,7 @@ impl Caller {
             party: TradingParty::Owner,
             program: None,
             device: None,
+            remote_admin: None,
             primitives: node.scoped_primitives(),
             market: node.market(),
             session_client: node.session_client(),
@@ -87,6 +90,18 @@ impl Caller {
             Some(agent) => Some(agent.name.clone()),
             None => self.job().map(|job| Name::from_job(job.id)),
         }
+    }
+
+    /// Returns `true` for an admin that sends the request from another computer.
+    #[must_use]
+    pub fn is_remote_admin(&self) -> bool {
+        self.remote_admin.is_some()
+    }
+
+    /// Returns `true` for the person at this computer: not a program, a paired device or an admin
+    /// at another computer.
+    pub(super) fn is_own_user(&self) -> bool {
+        self.name().is_none() && self.device.is_none() && self.remote_admin.is_none()
     }
 
     /// Returns the job; `None` for an agent, and for the user of the node.

@@ -30,6 +30,8 @@ pub struct CommandEntry {
     #[serde(skip)]
     pub programs: ProgramAccess,
     #[serde(skip)]
+    pub reach: CommandReach,
+    #[serde(skip)]
     pub handler: Handler,
     #[serde(skip)]
     pub arguments: TypeRef,
@@ -64,6 +66,15 @@ pub enum ProgramAccess {
     Programs,
 }
 
+/// Computers from which a person may execute a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CommandReach {
+    /// Only the node's own computer. This is the default.
+    Local,
+    /// Also the computer of an admin, if the node has agreed to be managed.
+    Remote,
+}
+
 /// Future that executes a command.
 pub type Execution<'a, T> = BoxFuture<'a, ApiResult<T>>;
 
@@ -82,7 +93,7 @@ pub enum Handler {
 ///
 /// ```text
 /// "wire.name" handler: Arguments => Reply,
-///     Role Tier "Title" "Help text." ["search", "terms"] Caller => Programs;
+///     Role Tier "Title" "Help text." ["search", "terms"] Caller => Programs, Remote;
 /// ```
 ///
 /// - `handler` is an `async fn(&Control, Arguments) -> ApiResult<Reply>`.
@@ -93,6 +104,9 @@ pub enum Handler {
 ///   on their standard output. Only the node's own table may use it.
 /// - `=> Programs` is optional too, and may also be `=> Agents` or `=> Jobs`. It names the programs
 ///   that may execute the command with their own token. Without it, programs are refused.
+/// - `, Remote` is optional as well. An admin may then send the command from another computer, with
+///   `node.manage`. It is for commands that act on the files or the profile of one computer, and
+///   never for one that hands out a key or speaks for the computer's person.
 #[macro_export]
 macro_rules! commands {
     // Selects the first variant, which is the row's if it has one, and otherwise the default.
@@ -103,7 +117,7 @@ macro_rules! commands {
     ($(
         $name:literal $run:path: $request:ty => $reply:ty,
         $role:ident $tier:ident $title:literal $help:literal [$($keyword:literal),*]
-        $($client:ident)? $(=> $programs:ident)?;
+        $($client:ident)? $(=> $programs:ident)? $(, $reach:ident)?;
     )*) => {
         /// Commands of this crate, in display order.
         // The handlers in a `const` would be compiled again by each crate that reads the table.
@@ -115,6 +129,7 @@ macro_rules! commands {
             description: $help,
             keywords: &[$($keyword),*],
             programs: $crate::commands!(@first ProgramAccess $($programs)? People),
+            reach: $crate::commands!(@first CommandReach $($reach)? Local),
             handler: $crate::commands!(@first Handler $($client)? Control)(|context, arguments| {
                 let request: $request = $crate::control::command::read(arguments)?;
                 let execution = Box::pin($run(context, request));

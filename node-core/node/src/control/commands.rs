@@ -187,7 +187,7 @@ crate::commands! {
         ["backup", "changes", "conflict"];
     "folder.list" data::list_folder: ListFolder => FolderListing,
         Operator Read "List a folder" "List the files and folders in a folder of this computer."
-        ["browse", "choose", "ls"];
+        ["browse", "choose", "ls"], Remote;
     "data.get" data::download: DownloadData => WrittenSnapshot,
         Operator T0 "Download a snapshot" "Write the intact files of a snapshot to a folder of this \
         computer." ["backup", "data", "save", "copy"];
@@ -217,10 +217,10 @@ crate::commands! {
         computer and a backup." ["bind", "volume", "protection"];
     "data.disk" data::disk: GetSnapshotDisk => SnapshotDiskView,
         Operator Read "Show the disk for snapshots" "Show where this computer keeps its snapshots, \
-        and how much space is free there." ["space", "storage", "folder"];
+        and how much space is free there." ["space", "storage", "folder"], Remote;
     "data.set_disk" data::set_disk: SetSnapshotDisk => (),
         Operator T1 "Choose the disk for snapshots" "Move the snapshots of this computer to another \
-        disk, or give up a disk that is lost." ["space", "storage", "full", "folder"];
+        disk, or give up a disk that is lost." ["space", "storage", "full", "folder"], Remote;
     "leftover.list" leftover::list: ListLeftovers => Vec<LeftoverView>,
         Operator Read "List leftover files" "List the files that agents and jobs wrote, and that no \
         snapshot has." ["lost", "excluded", "results"];
@@ -374,7 +374,7 @@ crate::commands! {
         after a reboot." ["boot", "login", "service"];
     "node.enable_autostart" autostart::enable: EnableAutostart => (),
         Observer T0 "Start Covey at boot" "Install the service that starts Covey with this computer."
-        ["autostart", "reboot", "systemd"];
+        ["autostart", "reboot", "systemd"], Remote;
     "node.what_if" node::what_if: WhatIfLost => Vec<FailoverTargetView>,
         Observer Read "Preview the loss of a computer" "List the new computer of each agent if this \
         computer were lost, or the reason for none." ["what if", "failover", "plan", "refuge"];
@@ -385,17 +385,23 @@ crate::commands! {
         Operator Read "Read a computer's log" "Read or search the newest log lines of a computer."
         ["output", "stderr", "search", "debug"];
     "node.rename" node::rename: RenameNode => (),
-        Observer T0 "Rename this computer" "Change the name of this computer." ["name"];
+        Observer T0 "Rename this computer" "Change the name of this computer." ["name"], Remote;
     "node.label" node::label: LabelNode => (),
         Observer T0 "Label this computer" "Replace the labels of this computer, which agents can \
         require."
-        ["tag", "constraint"];
+        ["tag", "constraint"], Remote;
     "node.programs" node::programs: SetPrograms => (),
         Observer T1 "Allow agents from other computers" "Choose between agents of this computer's \
-        user and agents of all operators." ["allow", "trust", "permission"];
+        user and agents of all operators." ["allow", "trust", "permission"], Remote;
+    "node.allow_management" management::allow: AllowManagement => (),
+        Observer T1 "Let admins manage this computer" "Let admins adopt stacks, choose folders and \
+        change this computer from their own computers." ["remote", "server", "headless", "consent"];
+    "node.manage" management::manage: ManageNode => CommandReply,
+        Admin T0 "Run a command on another computer" "Run a command on a computer that lets admins \
+        manage it." ["remote", "server", "headless"];
     "node.portable" node::portable: SetPortable => (),
         Observer T0 "Mark this computer as portable" "Declare this computer portable or fixed."
-        ["laptop", "battery", "travel", "fixed"];
+        ["laptop", "battery", "travel", "fixed"], Remote;
     "node.home" node::home: SetHome => (),
         Observer T1 "Mark this network as home" "Name the current network as a home of this \
         computer, or forget it." ["away", "trust", "router", "wifi"];

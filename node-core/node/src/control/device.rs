@@ -61,8 +61,16 @@ const RESPONDER_COMMANDS: [&str; 9] = [
 
 /// JSON pointers to the arguments that name the target of a command. An event records no other
 /// argument, because every member stores the events and an argument could be a password.
-const TARGET_POINTERS: [&str; 7] =
-    ["/name", "/spec/name", "/question", "/session", "/auction", "/map", "/changes/0/key"];
+const TARGET_POINTERS: [&str; 8] = [
+    "/name",
+    "/plan/agents/0/spec/name",
+    "/spec/name",
+    "/question",
+    "/session",
+    "/auction",
+    "/map",
+    "/changes/0/key",
+];
 
 /// Creates a link that pairs one browser, within ten minutes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -369,7 +377,7 @@ fn request_event(device: &Name, entry: &CommandEntry, arguments: &Value) -> Opti
 }
 
 /// Returns the name or number of the thing that a command acts on, if the arguments state it.
-fn command_target(arguments: &Value) -> Option<String> {
+pub(super) fn command_target(arguments: &Value) -> Option<String> {
     for pointer in TARGET_POINTERS {
         let Some(value) = arguments.pointer(pointer) else {
             continue;
@@ -388,10 +396,10 @@ fn command_target(arguments: &Value) -> Option<String> {
 }
 
 /// Adds `event` to the event log. A failure does not fail the command.
-async fn record_event(control: &Control, event: EventKind) {
+pub(super) async fn record_event(control: &Control, event: EventKind) {
     // A node that cannot write to its disk reports that as a problem already.
     if let Err(error) = control.execute(Command::NoteSettings { events: vec![event] }).await {
-        tracing::warn!(%error, "event of a device was not recorded");
+        tracing::warn!(%error, "event of a request was not recorded");
     }
 }
 

@@ -3,7 +3,12 @@
 //! An endpoint passes each request to `Control::call` or `Control::subscribe`. The functions at the
 //! end of this file validate arguments that many commands have in common.
 
-use std::{any::Any, fmt, sync::Arc, time::Duration};
+use std::{
+    any::Any,
+    fmt,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use covey_cluster_logic::request_key::IdempotencyKey;
 use covey_node_logic::{Command, CommandOutcome};
@@ -18,7 +23,7 @@ use super::{
     Subscription, Topic, access::CurrentToken, caller::Caller, command::Execution, commands_with,
     demo::Demo,
 };
-use crate::{NodeHandle, Views, operations::data::DataOperations};
+use crate::{NodeHandle, Views, handle::WeakNodeHandle, operations::data::DataOperations};
 
 /// Control interface of a node; cheap to clone.
 #[derive(Clone, Debug)]
@@ -34,6 +39,30 @@ pub struct Control {
     stop: Arc<watch::Sender<bool>>,
     pub(crate) extensions: &'static [Extension],
     states: Arc<[ExtensionState]>,
+}
+
+/// Control interface that does not keep the node running, for a task of the node itself.
+#[derive(Clone, Debug)]
+pub(super) struct WeakControl {
+    node: WeakNodeHandle,
+    data: DataOperations,
+    stop: Arc<watch::Sender<bool>>,
+    extensions: &'static [Extension],
+    states: Weak<[ExtensionState]>,
+}
+
+impl WeakControl {
+    /// Returns the control interface, without the demo and the access token; `None` once the last
+    /// one was dropped.
+    pub(super) fn upgrade(&self) -> Option<Control> {
+        Some(Control {
+            data: self.data.clone(),
+            stop: Arc::clone(&self.stop),
+            extensions: self.extensions,
+            states: self.states.upgrade()?,
+            ..Control::new(self.node.upgrade()?)
+        })
+    }
 }
 
 impl Control {
@@ -59,6 +88,16 @@ impl Control {
             stop: Arc::new(watch::Sender::new(false)),
             extensions,
             states: states.into(),
+        }
+    }
+
+    pub(super) fn downgrade(&self) -> WeakControl {
+        WeakControl {
+            node: self.node.downgrade(),
+            data: self.data.clone(),
+            stop: Arc::clone(&self.stop),
+            extensions: self.extensions,
+            states: Arc::downgrade(&self.states),
         }
     }
 
@@ -134,7 +173,7 @@ impl Control {
 
     /// Replaces the ids of members in the sentences of `error` with their names, and names the
     /// voters that a quorum lacks.
-    async fn name_computers(&self, mut error: ApiError) -> ApiError {
+    pub async fn name_computers(&self, mut error: ApiError) -> ApiError {
         if matches!(error.cause, ErrorCode::NoQuorum { .. })
             && let Some(voters) = self.missing_voters()
         {

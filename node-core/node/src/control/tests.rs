@@ -23,11 +23,12 @@ mod person;
 #[path = "../../../../tests/harness/src/site.rs"]
 mod site;
 
-use self::{person::*, site::*};
+use self::person::*;
+pub(super) use self::site::*;
 use super::{Control, ErrorCode};
 
 impl Site {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self::with(&[])
     }
 }

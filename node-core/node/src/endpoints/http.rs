@@ -487,6 +487,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         ErrorCode::ForeignOrigin
         | ErrorCode::Forbidden { .. }
         | ErrorCode::ForbiddenToDevice { .. }
+        | ErrorCode::ManagementRejected { .. }
         | ErrorCode::ForbiddenToProgram { .. } => StatusCode::FORBIDDEN,
         ErrorCode::UnknownCommand { .. }
         | ErrorCode::UnknownTopic { .. }

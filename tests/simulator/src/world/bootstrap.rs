@@ -81,6 +81,7 @@ impl World {
                 cluster_name: "grown".to_owned(),
                 founded: issued_at,
                 whereabouts: covey_node_logic::records::Whereabouts::default(),
+                managed: false,
             });
         }
         world

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use covey_types::{
     Name,
     agent::{AgentSpec, Runtime},
+    alert::Subject,
     backup::{AgentBackupView, BackupMount, BackupOptions, BackupProgress, BackupView},
 };
 
@@ -43,12 +44,16 @@ impl Node {
             None => {}
         }
 
+        let is_folder = config.as_ref().is_some_and(|config| config.folder_hash.is_some());
+        let home = self.backup_home().filter(|_| is_folder);
+
         BackupView {
             repository: config.as_ref().map(|config| config.address.clone()),
             former_repository: self
                 .last_backup_config()
                 .filter(|_| config.is_none())
                 .map(|former| former.address.clone()),
+            computer: home.map(|node| self.subject_name(&Subject::Node(node))),
             options,
             summary: sentences.join(" "),
             is_healthy,

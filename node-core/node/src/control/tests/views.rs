@@ -115,6 +115,7 @@ pub(super) fn node(id: NodeId, name: &str) -> NodeView {
         certified_by: None,
         certified: None,
         portable: false,
+        managed: false,
         away: false,
         temperature_c: None,
         disk_mib: None,

@@ -633,6 +633,7 @@ fn node(id: NodeId, name: &str) -> NodeView {
         certified_by: None,
         certified: None,
         portable: false,
+        managed: false,
         away: false,
         temperature_c: None,
         disk_mib: None,

@@ -72,6 +72,14 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::ProgramsAllowed { cluster: false, .. } => {
             sentence![origin, " accepts only its own agents"]
         }
+        EventKind::ManagementAllowed { on: true } => sentence![origin, " lets admins manage it"],
+        EventKind::ManagementAllowed { on: false } => {
+            sentence![origin, " no longer lets admins manage it"]
+        }
+        EventKind::AdminRequested { node, action, target } => {
+            let target = target.as_ref().map(|target| format!(" ({})", target.as_str()));
+            sentence![node, " asked ", origin, detail(action), target.unwrap_or_default()]
+        }
         EventKind::LabelsSet { labels } if labels.is_empty() => {
             sentence![origin, " removed its labels"]
         }

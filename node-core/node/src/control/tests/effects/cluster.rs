@@ -181,6 +181,11 @@ pub(super) async fn nodes(person: &Person<'_>) {
     person.await_value(nodes(), "/0/labels/room", "kitchen").await;
     person.run("node.programs", json!({ "programs": "cluster" })).await;
     person.await_value(nodes(), "/0/programs", "cluster").await;
+    person.run("node.allow_management", json!({ "on": true })).await;
+    person.await_value(nodes(), "/0/managed", true).await;
+    // Other computers are managed in `management/tests.rs`.
+    let listing = json!({ "node": person.id(), "command": "data.disk", "arguments": {} });
+    assert_eq!(person.run("node.manage", listing).await["reply"]["is_default"], true);
     person.run("node.portable", json!({ "portable": true })).await;
     person.await_value(nodes(), "/0/portable", true).await;
     person.run("node.portable", json!({})).await;
