@@ -1,5 +1,6 @@
 //! Effect of each command on a real node, observed through other commands.
 
+mod home;
 mod import;
 mod stack_text;
 

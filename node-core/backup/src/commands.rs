@@ -16,10 +16,10 @@ covey_node::commands! {
         of a running backup." ["restic", "age"];
     "backup.setup" backup::set_up: SetUpBackup => RecoverySheet,
         Admin T0 "Set up a backup" "Back up the cluster every night to a folder, SFTP, S3 or \
-        rclone." ["restic", "cloud", "usb", "nas"];
+        rclone." ["restic", "cloud", "usb", "nas"], Remote;
     "backup.edit" backup::edit: EditBackup => Option<RecoverySheet>,
         Admin T1 "Edit the backup" "Change the time, the retention, the extra folders, the storage \
-        or the password of the backup." ["credentials", "schedule"];
+        or the password of the backup." ["credentials", "schedule"], Remote;
     "backup.sheet" backup::sheet: GetRecoverySheet => RecoverySheet,
         Admin Read "Show the recovery sheet" "Show the password and the credentials that open the \
         backup." ["print", "restic"];
@@ -41,35 +41,35 @@ covey_node::commands! {
         ["prune", "space"];
     "backup.open" restore::open: OpenBackup => OpenedBackup,
         Admin Read "Open a backup" "List the runs of this cluster's backup, or of the one on a \
-        recovery sheet." ["restic", "restore", "disaster"];
+        recovery sheet." ["restic", "restore", "disaster"], Remote;
     "backup.agents" restore::agents: ListBackupAgents => Vec<StoredAgent>,
         Admin Read "List the agents in a backup" "List each agent with the time of its data."
-        ["restore", "removed"];
+        ["restore", "removed"], Remote;
     "backup.files" restore::files: ListBackupFiles => FileListing,
         Admin Read "List the files in a backup" "List one folder of an agent's backup."
-        ["browse", "ls"];
+        ["browse", "ls"], Remote;
     "backup.get" restore::get: GetBackupFiles => u32,
         Admin T0 "Download from a backup" "Write files of a backup to a new folder of this \
-        computer." ["save", "copy", "file"];
+        computer." ["save", "copy", "file"], Remote;
     "backup.put" restore::put: PutBackupFiles => u32,
         Admin T1 "Put back files from a backup" "Put one path or all data back into an agent; the \
-        present files stay in the history." ["restore", "undelete", "file"];
+        present files stay in the history." ["restore", "undelete", "file"], Remote;
     "backup.plan" restore::plan: PlanRestore => RestorePlan,
         Admin Read "Plan a restore" "Show what a restore would create, and what that gets access \
-        to." ["preview", "disaster"];
+        to." ["preview", "disaster"], Remote;
     "backup.restore" restore::restore: StartRestore => u32,
         Admin T1 "Restore from a backup" "Create the agents of a plan, stopped, and overwrite \
-        nothing." ["disaster", "recover", "rehearsal"];
+        nothing." ["disaster", "recover", "rehearsal"], Remote;
     "backup.restore_status" restore::status: GetRestoreStatus => RestoreStatus,
         Admin Read "Show the state of a restore" "Show its progress, and what waits for your \
-        confirmation." ["backup", "progress"];
+        confirmation." ["backup", "progress"], Remote;
     "backup.cancel_restore" restore::cancel: CancelRestore => (),
         Admin T0 "Cancel a restore" "Stop reading from the backup; a later restore continues."
-        ["backup", "stop"];
+        ["backup", "stop"], Remote;
     "backup.confirm" restore::confirm: ConfirmRestore => RestoreOutcome,
         Admin T1 "Start what was restored" "Start the agents that ran before, the schedules and \
-        the nightly backup." ["backup", "confirm"];
+        the nightly backup." ["backup", "confirm"], Remote;
     "backup.discard" restore::discard: DiscardRestore => RestoreOutcome,
         Admin T1 "Discard a restore" "Remove the agents and secrets of a restore that you haven't \
-        confirmed." ["backup", "rehearsal", "undo"];
+        confirmed." ["backup", "rehearsal", "undo"], Remote;
 }

@@ -13,7 +13,7 @@ use covey_node::{
     schedules::Calendar,
 };
 use covey_os::clock;
-use covey_runner::WriterScope;
+use covey_runner::{ComposeEngine, WriterScope};
 use covey_types::secret::SecretName;
 
 use super::{PlanError, grants};
@@ -51,6 +51,9 @@ pub(crate) async fn compare(
         // data, because such a link could expose any file on this computer.
         comparison.obstacles.extend(grants::linked_file(handle, agent).await);
         check_update(handle, agent, &contents, &mut comparison).await?;
+        comparison
+            .obstacles
+            .extend(useless_home(handle, agent, &contents).await?);
     }
 
     let this_computer = handle.view_now().await?.status.name.clone();
@@ -74,6 +77,42 @@ pub(crate) async fn compare(
     }
 
     Ok((contents, comparison))
+}
+
+/// Returns an obstacle if a new stack would get empty folders on this computer, which cannot run it.
+/// They would be out of date from the first second, and the stack could never move back to them.
+/// There is an obstacle only if a managed computer offers a better way.
+async fn useless_home(
+    handle: &NodeHandle,
+    agent: &ImportedAgent,
+    contents: &ClusterContents,
+) -> Result<Option<String>, PlanError> {
+    let name = &agent.spec.name;
+    let Some(project) = agent.spec.compose_project() else {
+        return Ok(None);
+    };
+    if contents.agent(name).is_some() || agent.spec.home_of_data() != Some(handle.id()) {
+        return Ok(None);
+    }
+
+    let views = handle.view_now().await?;
+    let Some(server) = views.nodes.iter().find(|node| node.managed && !node.this) else {
+        return Ok(None);
+    };
+    for source in project.mount_sources() {
+        if source.starts_with('/') && tokio::fs::try_exists(source).await.unwrap_or(true) {
+            return Ok(None);
+        }
+    }
+    if ComposeEngine::find().await.is_ok() {
+        return Ok(None);
+    }
+
+    Ok(Some(format!(
+        "{name} would keep its folders on this computer, where Docker doesn't run. Choose another \
+         computer for it, as in `covey stack add {name} compose.yaml --on {}`",
+        server.name
+    )))
 }
 
 /// If a planned agent exists already, checks what the update would do to its data, and adds the

@@ -198,14 +198,18 @@ pub(super) async fn preview(
 ) -> ApiResult<ImportPreview> {
     let mut plan = match plan {
         Ok(plan) => plan,
-        Err(error) => {
+        Err(mut error) => {
+            error.message = control.addressed_to_caller(error.message).await;
             return Ok(ImportPreview { plan: None, comparison: None, error: Some(error) });
         }
     };
 
     // Complete the plan by giving each mount of a stack its class.
     apply::classify(control.node(), &mut plan).await?;
-    let (_, comparison) = comparison::compare(control.node(), &plan).await?;
+    let (_, mut comparison) = comparison::compare(control.node(), &plan).await?;
+
+    plan.notes = control.addressed_to_caller(plan.notes).await;
+    comparison.obstacles = control.addressed_to_caller(comparison.obstacles).await;
     Ok(ImportPreview { plan: Some(plan), comparison: Some(comparison), error: None })
 }
 
@@ -241,7 +245,8 @@ pub(super) async fn start(
     let replace = replace.unwrap_or(false);
     let remove = remove.unwrap_or_default();
 
-    Ok(apply::run(control, plan, replace, &remove).await?)
+    let outcomes = apply::run(control, plan, replace, &remove).await?;
+    Ok(control.addressed_to_caller(outcomes).await)
 }
 
 /// Runs `work` on a thread that may block.

@@ -10,6 +10,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use super::home::{check_accepted, managed_home};
 use crate::apply;
 
 /// Returns an import plan with a class assigned to each mount. Changes nothing in the cluster.
@@ -36,11 +37,17 @@ pub(super) async fn classify(control: &Control, request: ClassifyImport) -> ApiR
 }
 
 pub(super) async fn set_class(control: &Control, request: SetMountClass) -> ApiResult<()> {
+    if let Some(home) = managed_home(control, &request.name).await? {
+        return control.request_on(home, &request).await;
+    }
+
     let SetMountClass { name, source, class } = request;
     let wanted = name.clone();
     let Some(spec) = control.node().read(move |node| node.spec(&wanted).cloned()).await? else {
         return Err(ErrorCode::UnknownAgent { name }.into());
     };
+
+    check_accepted(control, &name).await?;
 
     // Mount classes are assigned by imports, so import the stack's current specification again with
     // the new choice, and let the result replace the stack.

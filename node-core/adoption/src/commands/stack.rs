@@ -5,15 +5,20 @@
 //! adopts several at once, and releases stacks. The commands in `import` adopt a single project,
 //! with a file or a name of the user's choice.
 
+use std::time::Duration;
+
 use covey_import::ImportPlan;
 use covey_node::{
     control::{ApiResult, Control, ErrorCode},
     requests_with,
 };
-use covey_types::Name;
+use covey_types::{Name, NodeId};
+use futures::future::join_all;
 use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 use ts_rs::TS;
 
+use super::home::managed_home;
 use crate::{
     apply::{PlanError, stacks::batch},
     stacks::{Stacks, found::FoundStacksQuery},
@@ -29,11 +34,15 @@ pub use crate::{
     stacks::{StackProgress, StackStep, found::FoundStack},
 };
 
+/// Timeout for the progress of another computer; clients ask about once a second.
+const PROGRESS_TIMEOUT: Duration = Duration::from_secs(2);
+
 requests_with! {
     {}
     /// Lists the Compose projects on the reachable computers.
     ListFoundStacks
-    /// Reads the progress of the adoptions and releases on this computer.
+    /// Reads the progress of the adoptions and releases on this computer, and on those that the
+    /// caller manages.
     GetStackProgress
 }
 
@@ -80,6 +89,8 @@ pub struct FoundStacks {
     pub stacks: Vec<FoundStack>,
     /// Reason why the container engine of this computer could not be read.
     pub error: Option<String>,
+    /// Computers whose container engine has answered, this computer first.
+    pub engines: Vec<NodeId>,
 }
 
 pub(super) async fn list(control: &Control, _: ListFoundStacks) -> ApiResult<FoundStacks> {
@@ -94,6 +105,7 @@ pub(super) async fn list(control: &Control, _: ListFoundStacks) -> ApiResult<Fou
         match result {
             // Ignore any project that a node reports on behalf of another node.
             Ok(stacks) => {
+                found.engines.push(node);
                 found
                     .stacks
                     .extend(stacks.into_iter().filter(|stack| stack.node == node));
@@ -111,12 +123,33 @@ pub(super) async fn progress(
     control: &Control,
     _: GetStackProgress,
 ) -> ApiResult<Vec<StackProgress>> {
-    Ok(control.state::<Stacks>()?.progress())
+    let mut progress = control.state::<Stacks>()?.progress();
+    progress.extend(
+        remote_progress(control)
+            .await?
+            .into_iter()
+            .flat_map(|(_, steps)| steps),
+    );
+    Ok(progress)
+}
+
+/// Returns the progress on each managed computer that answers.
+async fn remote_progress(control: &Control) -> ApiResult<Vec<(NodeId, Vec<StackProgress>)>> {
+    let requests = control.managed_nodes().await?.into_iter().map(|node| async move {
+        let reply = timeout(PROGRESS_TIMEOUT, control.request_on(node, &GetStackProgress {})).await;
+        Some((node, reply.ok()?.ok()?))
+    });
+    Ok(join_all(requests).await.into_iter().flatten().collect())
 }
 
 pub(super) async fn cancel(control: &Control, request: CancelStackCopy) -> ApiResult<()> {
     if control.state::<Stacks>()?.cancel_copy(&request.name) {
         return Ok(());
+    }
+    for (node, steps) in remote_progress(control).await? {
+        if steps.iter().any(|step| step.name == request.name) {
+            return control.request_on(node, &request).await;
+        }
     }
 
     let reason = format!("this computer is not copying the data of {}", request.name);
@@ -127,7 +160,16 @@ pub(super) async fn preview_adoptions(
     control: &Control,
     request: PreviewAdoptions,
 ) -> ApiResult<AdoptionsPreview> {
-    Ok(Box::pin(batch::preview_adoptions(control.node(), &request)).await)
+    let mut preview = Box::pin(batch::preview_adoptions(control.node(), &request)).await;
+
+    preview.notes = control.addressed_to_caller(preview.notes).await;
+    preview.outlook = control.addressed_to_caller(preview.outlook).await;
+    for stack in &mut preview.stacks {
+        stack.obstacles = control
+            .addressed_to_caller(std::mem::take(&mut stack.obstacles))
+            .await;
+    }
+    Ok(preview)
 }
 
 pub(super) async fn adopt(control: &Control, request: AdoptStacks) -> ApiResult<Vec<StackOutcome>> {
@@ -144,7 +186,30 @@ pub(super) async fn preview_release(
     control: &Control,
     request: PreviewRelease,
 ) -> ApiResult<Vec<ReleasePreview>> {
-    Ok(Box::pin(batch::preview_releases(control.node(), request.names)).await?)
+    let Some(names) = request.names else {
+        return preview_release_here(control, None).await;
+    };
+
+    let mut previews = Vec::new();
+    for (home, names) in group_by_home(control, names, |name| name).await? {
+        let request = PreviewRelease { names: Some(names) };
+        previews.extend(match home {
+            Some(home) => control.request_on(home, &request).await?,
+            None => preview_release_here(control, request.names).await?,
+        });
+    }
+    Ok(previews)
+}
+
+async fn preview_release_here(
+    control: &Control,
+    names: Option<Vec<Name>>,
+) -> ApiResult<Vec<ReleasePreview>> {
+    let mut previews = Box::pin(batch::preview_releases(control.node(), names)).await?;
+    for preview in &mut previews {
+        preview.notes = control.addressed_to_caller(std::mem::take(&mut preview.notes)).await;
+    }
+    Ok(previews)
 }
 
 pub(super) async fn release(
@@ -152,8 +217,50 @@ pub(super) async fn release(
     request: ReleaseStacks,
 ) -> ApiResult<Vec<StackOutcome>> {
     let ReleaseStacks { stacks, write_files } = request;
+    let groups = group_by_home(control, stacks, |stack| &stack.name).await?;
+
     let owned = control.clone();
-    run_batch(control, async move { batch::release_all(&owned, stacks, write_files).await }).await
+    let work = async move {
+        let mut outcomes = Vec::new();
+        for (home, stacks) in groups {
+            outcomes.extend(match home {
+                Some(home) => release_on(&owned, home, ReleaseStacks { stacks, write_files }).await,
+                None => batch::release_all(&owned, stacks, write_files).await,
+            });
+        }
+        outcomes
+    };
+    run_batch(control, work).await
+}
+
+/// Has the computer `home` release stacks. If the request fails, each of them gets its error.
+async fn release_on(control: &Control, home: NodeId, request: ReleaseStacks) -> Vec<StackOutcome> {
+    let error = match control.request_on(home, &request).await {
+        Ok(outcomes) => return outcomes,
+        Err(error) => control.name_computers(error).await.to_string(),
+    };
+
+    let failure =
+        |stack: ConfirmedRelease| StackOutcome { name: stack.name, error: Some(error.clone()) };
+    request.stacks.into_iter().map(failure).collect()
+}
+
+/// Groups `stacks` by their managed homes, in the order of their first appearance. `None` stands
+/// for this computer.
+async fn group_by_home<T>(
+    control: &Control,
+    stacks: Vec<T>,
+    name_of: fn(&T) -> &Name,
+) -> ApiResult<Vec<(Option<NodeId>, Vec<T>)>> {
+    let mut groups: Vec<(Option<NodeId>, Vec<T>)> = Vec::new();
+    for stack in stacks {
+        let home = managed_home(control, name_of(&stack)).await?;
+        match groups.iter_mut().find(|(known, _)| *known == home) {
+            Some((_, group)) => group.push(stack),
+            None => groups.push((home, vec![stack])),
+        }
+    }
+    Ok(groups)
 }
 
 /// Runs a batch to its end, even if the client disconnects.
@@ -164,5 +271,6 @@ async fn run_batch(
     // The batch claims the data of each stack only at that stack's turn.
     let no_names: [Name; 0] = [];
     let work = Box::pin(async move { Ok::<_, PlanError>(batch.await) });
-    Ok(control.data_operations().run(control.node(), no_names, work).await?)
+    let outcomes = control.data_operations().run(control.node(), no_names, work).await?;
+    Ok(control.addressed_to_caller(outcomes).await)
 }

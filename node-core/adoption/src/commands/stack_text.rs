@@ -12,7 +12,11 @@ use covey_types::{Name, NodeId, agent::difference::FieldChange};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ImportOutcome, ImportPreview, StartImport, import};
+use super::{
+    ImportOutcome, ImportPreview, StartImport,
+    home::{check_accepted, managed_home},
+    import,
+};
 use crate::apply::stack_text::{self, StackTextError, StoredStack};
 pub use crate::apply::stack_text::{DraftBase, StackDraft};
 
@@ -55,7 +59,8 @@ pub struct CompareStackVersions {
     pub to: Option<u32>,
 }
 
-/// Compares a stack's original files on this computer's disk with its compose text.
+/// Compares a stack's original files with its compose text. They must be on this computer, or on one
+/// that the caller manages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct CompareStackFile {
@@ -126,14 +131,27 @@ pub(super) async fn compare_file(
     control: &Control,
     request: CompareStackFile,
 ) -> ApiResult<Vec<FileDiff>> {
+    if let Some(home) = managed_home(control, &request.name).await? {
+        return control.request_on(home, &request).await;
+    }
+
     Ok(Box::pin(stack_text::compare_file(control.node(), &request.name)).await?)
 }
 
 pub(super) async fn save_file(control: &Control, request: SaveStackFile) -> ApiResult<()> {
+    if let Some(home) = managed_home(control, &request.name).await? {
+        return control.request_on(home, &request).await;
+    }
+
+    check_accepted(control, &request.name).await?;
     Ok(Box::pin(stack_text::save_file(control.node(), &request.name, &request.seen)).await?)
 }
 
 pub(super) async fn plan(control: &Control, request: PlanStack) -> ApiResult<ImportPreview> {
+    if let Some(home) = home_of_edit(control, &request.name, &request.draft).await? {
+        return control.request_on(home, &request).await;
+    }
+
     let PlanStack { name, draft } = request;
     let is_edit = draft.base != DraftBase::Empty;
     let plan = Box::pin(stack_text::plan(control.node(), &name, draft)).await?;
@@ -151,11 +169,20 @@ pub(super) async fn plan(control: &Control, request: PlanStack) -> ApiResult<Imp
 }
 
 pub(super) async fn apply(control: &Control, request: ApplyStack) -> ApiResult<Vec<ImportOutcome>> {
+    if let Some(home) = home_of_edit(control, &request.name, &request.draft).await? {
+        return control.request_on(home, &request).await;
+    }
+
     let ApplyStack { name, draft, replace, remove } = request;
     let is_pasted = draft.base == DraftBase::Empty;
+    let is_edit = is_edit(&draft);
     let plan = Box::pin(stack_text::plan(control.node(), &name, draft))
         .await?
         .map_err(|error| ErrorCode::BadSpec { reason: error.message })?;
+    if is_edit {
+        // The stack may have been replaced while the plan was made.
+        check_accepted(control, &name).await?;
+    }
 
     // A pasted text may have no project folder yet. Create it now, because otherwise the container
     // engine would create it for a bind mount, and it would then belong to root.
@@ -170,6 +197,26 @@ pub(super) async fn apply(control: &Control, request: ApplyStack) -> ApiResult<V
     Box::pin(import::start(control, StartImport { plan, replace, remove })).await
 }
 
+/// Returns the managed home of the stack that `draft` edits. A pasted text and a change of the home
+/// are meant for the computer that they were sent to.
+async fn home_of_edit(
+    control: &Control,
+    name: &Name,
+    draft: &StackDraft,
+) -> ApiResult<Option<NodeId>> {
+    if !is_edit(draft) {
+        return Ok(None);
+    }
+
+    check_accepted(control, name).await?;
+    managed_home(control, name).await
+}
+
+/// Returns `true` for a draft that changes a stack where it is.
+fn is_edit(draft: &StackDraft) -> bool {
+    matches!(draft.base, DraftBase::Stored { .. } | DraftBase::File)
+}
+
 impl From<StackTextError> for ApiError {
     fn from(error: StackTextError) -> Self {
         let reason = error.to_string();
@@ -178,7 +225,10 @@ impl From<StackTextError> for ApiError {
             StackTextError::NoText(_) => "Check the name and the version.",
             StackTextError::Unreadable(_) => "Use another computer, or add its compose file again.",
             StackTextError::Outdated(_) => "Open it again, and repeat your change.",
-            StackTextError::NoFile(_) => "If it has a file, use the computer with that file.",
+            StackTextError::NoFile(_) => {
+                "If it has a file, use the computer with that file. An admin can do it from any \
+                 computer once you have run `covey node manage on` there."
+            }
             StackTextError::HomeIsMember { .. } => "To replace it, retire or remove it first.",
             StackTextError::NoHome => "Save the text as a file, and add that file.",
             StackTextError::File { .. } => "Check its folder and its disk, and try again.",

@@ -169,7 +169,7 @@ pub(super) async fn plan(control: &Control, request: PlanRestore) -> ApiResult<R
 
     let view = plan.view.clone();
     restores(control)?.keep_plan(plan);
-    Ok(view)
+    Ok(control.addressed_to_caller(view).await)
 }
 
 pub(super) async fn restore(control: &Control, request: StartRestore) -> ApiResult<u32> {
@@ -179,7 +179,8 @@ pub(super) async fn restore(control: &Control, request: StartRestore) -> ApiResu
 pub(super) async fn status(control: &Control, _: GetRestoreStatus) -> ApiResult<RestoreStatus> {
     // The transfer is read first, so that a finished one comes with all that it has created.
     let transfer = restores(control)?.transfer();
-    Ok(RestoreStatus { transfer, pending: journal::pending(control.node()).await? })
+    let status = RestoreStatus { transfer, pending: journal::pending(control.node()).await? };
+    Ok(control.addressed_to_caller(status).await)
 }
 
 pub(super) async fn cancel(control: &Control, _: CancelRestore) -> ApiResult<()> {
@@ -188,7 +189,8 @@ pub(super) async fn cancel(control: &Control, _: CancelRestore) -> ApiResult<()>
 }
 
 pub(super) async fn confirm(control: &Control, _: ConfirmRestore) -> ApiResult<RestoreOutcome> {
-    Ok(Box::pin(confirmation::confirm(control, restores(control)?)).await?)
+    let outcome = Box::pin(confirmation::confirm(control, restores(control)?)).await?;
+    Ok(control.addressed_to_caller(outcome).await)
 }
 
 pub(super) async fn discard(control: &Control, _: DiscardRestore) -> ApiResult<RestoreOutcome> {

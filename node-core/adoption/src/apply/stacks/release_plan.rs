@@ -82,7 +82,11 @@ impl ReleasePlan {
         {
             let views = node.view_now().await?;
             let obstacle = match views.nodes.iter().find(|member| member.id == home) {
-                Some(member) => format!("its files are on {}: release it there", member.name),
+                Some(member) => format!(
+                    "its files are on {}: release it there, or as an admin from here once that \
+                     computer is online and has agreed with `covey node manage on`",
+                    member.name
+                ),
                 None => format!("its computer is gone: first run `covey stack home {name}`"),
             };
             plan.preview.obstacles.push(obstacle);
