@@ -17,7 +17,7 @@ use covey_runner::HostConfig;
 use covey_types::{Name, certificate::Role};
 
 use self::choices::{ROLES, choice};
-use super::{CliResult, client::Client, package};
+use super::{CliResult, client::Client, find_node, package};
 
 mod address;
 mod adopt;
@@ -84,7 +84,8 @@ pub(super) use model::ModelVerb;
 pub(super) use model_key::ModelKeyVerb;
 pub(super) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
 pub(super) use node::{
-    AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
+    AskArgs, DrainArgs, JoinArgs, ManagementChoice, NodeArgs, NodeVerb, PortableChoice,
+    RebalanceVerb, StoreVerb,
 };
 pub(super) use problem::ProblemVerb;
 pub(super) use question::{QuestionArgs, QuestionVerb};
@@ -124,6 +125,30 @@ pub(super) struct Covey {
     pub(super) json: bool,
     #[command(subcommand)]
     pub(super) verb: Verb,
+}
+
+/// Selects the computer that a command acts on.
+#[derive(Debug, Default, Args)]
+pub(super) struct OnComputer {
+    /// Do this on another computer, which has agreed with `covey node manage on`. Paths then refer
+    /// to that computer
+    #[arg(long, global = true, value_name = "COMPUTER")]
+    on: Option<String>,
+}
+
+impl OnComputer {
+    /// Returns `true` if the user has named a computer.
+    pub(super) fn is_chosen(&self) -> bool {
+        self.on.is_some()
+    }
+
+    /// Returns `client`, directed at the chosen computer.
+    pub(super) async fn direct(&self, client: &Client) -> CliResult<Client> {
+        match &self.on {
+            Some(computer) => find_node::client_on(client, computer).await,
+            None => Ok(client.clone()),
+        }
+    }
 }
 
 /// Selects the node of this machine.
@@ -311,6 +336,8 @@ pub(super) enum Verb {
     Backup {
         #[command(subcommand)]
         verb: Option<BackupVerb>,
+        #[command(flatten)]
+        computer: OnComputer,
     },
     /// Queue work for any agent that can do it
     Task {

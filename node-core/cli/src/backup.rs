@@ -11,6 +11,8 @@ mod tables;
 #[cfg(test)]
 mod tests;
 
+use std::path::Path;
+
 use covey_backup::{
     BackupOptionChanges, CancelBackup, CancelRestore, CheckBackup, EditBackup, ForgetBackups,
     GetBackup, GetRecoverySheet, GetRestoreStatus, SetUpBackup, StartBackup, TurnOffBackup,
@@ -32,7 +34,10 @@ use crate::{
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: Option<BackupVerb>) -> CliResult<()> {
-    match verb.unwrap_or(BackupVerb::Show) {
+    let verb = verb.unwrap_or(BackupVerb::Show);
+    check_paths(client, &verb)?;
+
+    match verb {
         BackupVerb::Show => show(client, out).await,
         BackupVerb::Setup { target, password_file, detach, options, login } => {
             let defaults = client.request(&GetBackup {}).await?.options;
@@ -73,7 +78,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<BackupVerb>) ->
         BackupVerb::Get { name, folder, path, source } => {
             browse::get(client, out, &source, &name, path, &folder).await
         }
-        BackupVerb::Restore(args) => restore::run(client, out, &args).await,
+        BackupVerb::Restore(args) => {
+            restore::run(client, out, &args).await?;
+            if client.managed_node().is_some() {
+                let computer = client.computer();
+                out.note(&format!("add `--on {computer}` to further commands about this restore"));
+            }
+            Ok(())
+        }
         BackupVerb::Start { yes } => restore::start(client, out, yes).await,
         BackupVerb::Discard { yes } => restore::discard(client, out, yes).await,
         BackupVerb::Forget { name, yes } => forget(client, out, name, yes).await,
@@ -83,6 +95,25 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<BackupVerb>) ->
             client.change(out, &TurnOffBackup {}, text).await
         }
     }
+}
+
+/// Checks the arguments of `verb` that are folders on the computer that runs the command.
+fn check_paths(client: &Client, verb: &BackupVerb) -> CliResult<()> {
+    let (address, folder) = match verb {
+        BackupVerb::Setup { target, .. } => (Some(target), None),
+        BackupVerb::Edit { target, .. } => (target.as_ref(), None),
+        BackupVerb::Ls { source, .. } | BackupVerb::Files { source, .. } => {
+            (source.target.as_ref(), None)
+        }
+        BackupVerb::Get { folder, source, .. } => (source.target.as_ref(), Some(folder)),
+        BackupVerb::Restore(args) => (args.source.target.as_ref(), args.into.as_ref()),
+        _ => (None, None),
+    };
+
+    if let Some(address) = address.filter(|address| !address.contains([':', '@'])) {
+        client.check_path(Path::new(address))?;
+    }
+    folder.map_or(Ok(()), |folder| client.check_path(folder))
 }
 
 async fn show(client: &Client, out: &Out) -> CliResult<()> {

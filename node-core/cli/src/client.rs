@@ -5,6 +5,8 @@
 //! client sends that token, the node must prove that it knows the token too, because another
 //! program may have taken over the port.
 
+mod managed;
+
 use std::{
     collections::{BTreeMap, VecDeque},
     error::Error as _,
@@ -22,7 +24,8 @@ use cap_std::{
 };
 use covey_node::{
     control::{
-        ApiError, CommandRequest, Frame, FrameError, Token, Topic, TopicView, endpoint::Endpoint,
+        ApiError, CommandReply, CommandRequest, Frame, FrameError, ManageNode, Token, Topic,
+        TopicView, endpoint::Endpoint,
     },
     driver::Holder,
     endpoints::http::{StoredTree, streamed},
@@ -51,6 +54,7 @@ use tokio_tungstenite::{
 };
 use tokio_util::io::{StreamReader, SyncIoBridge};
 
+use self::managed::ManagedComputer;
 use super::{CliError, CliResult, out::Out, package};
 
 /// Connection for sequential HTTP requests.
@@ -59,7 +63,7 @@ type Sender = http1::SendRequest<Body>;
 pub(super) type UploadArchive = Builder<SyncIoBridge<DuplexStream>>;
 
 /// Client of one running node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Client {
     endpoint: Endpoint,
     /// Path of the data folder, for error messages.
@@ -69,6 +73,8 @@ pub(super) struct Client {
     holder: Option<Holder>,
     /// Tasks that drive the open HTTP connections.
     connections: TaskSet,
+    /// Other computer on which the commands that act on one computer run; see `managed`.
+    managed: Option<ManagedComputer>,
 }
 
 /// Timeout of ordinary requests, which don't wait for an agent or a person. It is a little longer
@@ -100,9 +106,13 @@ impl Client {
         };
 
         match Endpoint::find(data) {
-            Ok(Some(endpoint)) => {
-                Ok(Self { endpoint, folder, holder: Some(holder), connections: TaskSet::default() })
-            }
+            Ok(Some(endpoint)) => Ok(Self {
+                endpoint,
+                folder,
+                holder: Some(holder),
+                connections: TaskSet::default(),
+                managed: None,
+            }),
             Ok(None) => Err(no_node_error(folder, holder)),
             Err(source) => Err(CliError::Io { what: "read control.json", source }),
         }
@@ -134,7 +144,7 @@ impl Client {
 
         // The address file has no process id, and the client does not need one.
         let endpoint = Endpoint { url, token, pid: 0 };
-        Ok(Self { endpoint, folder, holder: None, connections: TaskSet::default() })
+        Ok(Self { endpoint, folder, holder: None, connections: TaskSet::default(), managed: None })
     }
 
     /// Sends a request with the default timeout.
@@ -185,6 +195,16 @@ impl Client {
         arguments: &Value,
         limit: Duration,
     ) -> CliResult<Value> {
+        if let Some(request) = self.for_managed_computer(command, arguments) {
+            let path = format!("command/{}", ManageNode::COMMAND);
+            let reply = self
+                .post(&path, &covey_node::control::to_json(&request), limit)
+                .await?;
+            let CommandReply { reply } =
+                serde_json::from_value(reply).map_err(CliError::malformed)?;
+            return Ok(reply);
+        }
+
         self.post(&format!("command/{command}"), arguments, limit).await
     }
 

@@ -55,6 +55,17 @@ pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
     node(text, &named(&nodes))
 }
 
+/// Returns a client whose commands run on the member with this name, id or id prefix.
+pub(super) async fn client_on(client: &Client, text: &str) -> CliResult<Client> {
+    let nodes = client.request(&ListNodes {}).await?;
+    let id = node(text, &named(&nodes))?;
+
+    match nodes.iter().find(|node| node.id == id) {
+        Some(node) => Ok(client.on(node)),
+        None => Err(CliError::Failed(format!("{text} is not in this cluster"))),
+    }
+}
+
 /// Like [`member`], but also accepts the name of a person who uses exactly one computer.
 pub(super) async fn computer_of(client: &Client, text: &str) -> CliResult<NodeId> {
     let mut nodes = client.request(&ListNodes {}).await?;

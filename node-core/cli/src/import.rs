@@ -20,7 +20,7 @@ use std::{
     path::PathBuf,
 };
 
-use covey_adoption::{ClassifyImport, CompareImport, ExportCluster, StartImport};
+use covey_adoption::{ClassifyImport, CompareImport, ExportCluster, PlanImport, StartImport};
 use covey_import::{DEFAULT_FILES, ImportAction, ImportComparison, ImportOptions, ImportPlan};
 use covey_node::control::to_json;
 use covey_types::{Name, secret::SecretName};
@@ -40,6 +40,14 @@ const NO_SERVICE_MESSAGE: &str = "the file has no service that Covey can run";
 
 /// Shows the plan with its differences from the cluster, and applies it after consent.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -> CliResult<()> {
+    if args.computer.is_chosen() {
+        let client = args.computer.direct(&selector.client()?).await?;
+        if client.managed_node().is_some() {
+            let (plan, comparison) = plan_on_managed_computer(&client, args).await?;
+            return review(&client, out, args, plan, comparison).await;
+        }
+    }
+
     // The files may refer to environment variables. Those that are not valid UTF-8 are skipped.
     let environment = env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
@@ -66,8 +74,50 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     plan.choose_mounts(args.mount.clone());
     let plan = client.request_within(&ClassifyImport { plan }, MAX_TIMEOUT).await?;
     let comparison = client.request(&CompareImport { plan: plan.clone() }).await?;
+    review(&client, out, args, plan, comparison).await
+}
+
+/// Has another computer read one of its own files, and returns the plan with its comparison.
+async fn plan_on_managed_computer(
+    client: &Client,
+    args: &ImportArgs,
+) -> CliResult<(ImportPlan, ImportComparison)> {
+    let computer = client.computer();
+    let file = match args.files.as_slice() {
+        [file] if client.check_path(file).is_ok() => file,
+        _ => {
+            return Err(CliError::Usage(format!(
+                "give the full path of one file on {computer}. To send a compose file from this \
+                 computer, use `covey stack add NAME FILE --on {computer}`"
+            )));
+        }
+    };
+
+    let request = PlanImport {
+        path: file.display().to_string(),
+        prefix: args.prefix.clone(),
+        profiles: Some(args.with_profile.clone()),
+        plain: Some(args.plain.clone()),
+        mounts: Some(args.mount.iter().cloned().collect()),
+        ..PlanImport::default()
+    };
+    let preview = client.request_within(&request, MAX_TIMEOUT).await?;
+    preview.plan.zip(preview.comparison).ok_or_else(|| {
+        let cause = preview.error.map(|error| error.message).unwrap_or_default();
+        CliError::Failed(format!("on {computer}: {cause}"))
+    })
+}
+
+/// Shows a plan, and applies it after consent.
+async fn review(
+    client: &Client,
+    out: &Out,
+    args: &ImportArgs,
+    plan: ImportPlan,
+    comparison: ImportComparison,
+) -> CliResult<()> {
     let description = text::describe_comparison(&plan, &comparison, args.permissions.prune);
-    let edits = PlannedEdits::find(&client, out, &comparison).await;
+    let edits = PlannedEdits::find(client, out, &comparison).await;
     let description = description + &edits.describe();
 
     if args.consent.dry_run {
@@ -109,7 +159,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
 
     // Send the files that the user has edited before applying the plan. An update whose trial start
     // fails is rolled back, and that must not undo the edits too.
-    edits.send(&client, out).await?;
+    edits.send(client, out).await?;
 
     // If the edits were the only change, don't go on to print "nothing to change".
     if step_count == 0 && !edits.is_empty() && !out.json {
@@ -118,7 +168,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
 
     let request =
         StartImport { plan, replace: Some(args.permissions.replace), remove: Some(remove) };
-    apply(&client, out, &request, step_count).await
+    apply(client, out, &request, step_count).await
 }
 
 /// Fails if the plan is empty, or cannot be applied with these arguments.

@@ -33,6 +33,7 @@ mod help;
 mod https;
 mod import;
 mod job;
+mod management;
 mod mcp;
 mod metric;
 mod model;
@@ -169,7 +170,10 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Assistant { verb } => assistant::run(&selector.client()?, out, verb).await,
         Verb::Agent { verb } => agent::run(&selector.client()?, out, verb).await,
         Verb::Data { verb } => data::run(&selector.client()?, out, verb).await,
-        Verb::Backup { verb } => Box::pin(backup::run(&selector.client()?, out, verb)).await,
+        Verb::Backup { verb, computer } => {
+            let client = computer.direct(&selector.client()?).await?;
+            Box::pin(backup::run(&client, out, verb)).await
+        }
         Verb::Task { verb } => task::run(&selector.client()?, out, verb).await,
         Verb::Ask(args) => session::ask(&selector.client()?, out, *args).await,
         Verb::Session { verb } => session::run(&selector.client()?, out, verb).await,

@@ -31,10 +31,11 @@ use super::{
     args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
     backup_age,
     client::{self, Client},
-    find_node, moves,
+    find_node, management, moves,
     out::Out,
-    pairing, reserved, sync_replication,
+    pairing, reserved,
     shutdown::stop,
+    sync_replication,
     text::{self, NodeNameTable},
 };
 
@@ -74,18 +75,25 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Exposure { node } => exposure::show(&selector.client()?, out, &node).await,
         NodeVerb::Successor { node, yes } => succession::run(selector, out, node, yes).await,
         NodeVerb::ReplaceToken => replace_token(&selector.client()?, out).await,
-        NodeVerb::Allow { programs } => {
-            set_program_policy(&selector.client()?, out, programs).await
+        NodeVerb::Manage { choice } => management::run(&selector.client()?, out, choice).await,
+        NodeVerb::Allow { programs, computer } => {
+            set_program_policy(&computer.direct(&selector.client()?).await?, out, programs).await
         }
-        NodeVerb::Portable { choice } => set_portable(&selector.client()?, out, choice).await,
+        NodeVerb::Portable { choice, computer } => {
+            set_portable(&computer.direct(&selector.client()?).await?, out, choice).await
+        }
         NodeVerb::Home { forget } => {
             set_home(&selector.client()?, out, SetHome { home: !forget }).await
         }
-        NodeVerb::Rename { name } => rename(&selector.client()?, out, name).await,
+        NodeVerb::Rename { name, computer } => {
+            rename(&computer.direct(&selector.client()?).await?, out, name).await
+        }
         NodeVerb::Person { name, at, none: _ } => {
             name_person(&selector.client()?, out, name, at.as_deref()).await
         }
-        NodeVerb::Label { labels, none: _ } => set_labels(&selector.client()?, out, labels).await,
+        NodeVerb::Label { labels, none: _, computer } => {
+            set_labels(&computer.direct(&selector.client()?).await?, out, labels).await
+        }
         NodeVerb::Cordon { node } => {
             let is_cordoned = true;
             scheduling::cordon(&selector.client()?, out, &node, is_cordoned).await
@@ -305,7 +313,7 @@ pub(super) async fn names_for(client: &Client, out: &Out) -> CliResult<NodeNameT
 }
 
 async fn rename(client: &Client, out: &Out, name: String) -> CliResult<()> {
-    let text = format!("renamed this computer to {name}");
+    let text = format!("renamed {} to {name}", client.computer());
     client.change(out, &RenameNode { name }, &text).await
 }
 
@@ -334,22 +342,22 @@ async fn set_labels(client: &Client, out: &Out, labels: Vec<(String, String)>) -
 
 async fn set_program_policy(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult<()> {
     let text = match programs {
-        ProgramPolicy::Own => "this computer does not accept agents from other computers",
-        ProgramPolicy::Cluster => "this computer accepts agents from other computers",
-        ProgramPolicy::Confined => {
-            "this computer accepts confined agents and containers from other computers"
-        }
+        ProgramPolicy::Own => "does not accept agents from other computers",
+        ProgramPolicy::Cluster => "accepts agents from other computers",
+        ProgramPolicy::Confined => "accepts confined agents and containers from other computers",
     };
-    client.change(out, &SetPrograms { programs }, text).await
+    let text = format!("{} {text}", client.computer());
+    client.change(out, &SetPrograms { programs }, &text).await
 }
 
 async fn set_portable(client: &Client, out: &Out, choice: PortableChoice) -> CliResult<()> {
     let (portable, text) = match choice {
-        PortableChoice::On => (Some(true), "this computer is portable"),
-        PortableChoice::Off => (Some(false), "this computer is fixed"),
-        PortableChoice::Auto => (None, "this computer is portable if it has a battery"),
+        PortableChoice::On => (Some(true), "is portable"),
+        PortableChoice::Off => (Some(false), "is fixed"),
+        PortableChoice::Auto => (None, "is portable if it has a battery"),
     };
-    client.change(out, &SetPortable { portable }, text).await
+    let text = format!("{} {text}", client.computer());
+    client.change(out, &SetPortable { portable }, &text).await
 }
 
 /// Marks or unmarks the current network as a home network, outside of which a laptop is "away".

@@ -34,7 +34,7 @@ use super::{
     CliError, CliResult, archive,
     args::{AskArgs, JoinArgs},
     client::{Client, TopicTable},
-    find_node,
+    find_node, management,
     out::{Out, table},
     text, wait,
 };
@@ -273,7 +273,8 @@ async fn wait_until_joined(
         result = wait_for_member(client, out, host, limit) => result,
         refusal = wait::until(client, out, &Topic::Pairing, limit * 2, check_refusal) => refusal,
     }?;
-    print_membership(client, out).await
+    print_membership(client, out).await?;
+    management::offer(client, out).await
 }
 
 /// Waits until `host` is a member of this node's cluster.
@@ -361,12 +362,13 @@ pub(super) async fn accept(
         }
         client.request(&ConfirmCode {}).await?;
         out.done(&format!("confirmed the code of {}", own_request.name));
-        return Ok(());
+        return management::offer(client, out).await;
     }
 
     // Otherwise we are the host.
     let request = find_request(text, &pairing.requests)?;
     let role = role_or_default(client, role).await?;
+    let is_first_pairing = client.request(&GetStatus {}).await?.nodes_known <= 1;
     client
         .request(&Accept { node: request.node, role: Some(role) })
         .await?;
@@ -384,6 +386,14 @@ pub(super) async fn accept(
             "this computer accepts agents from other computers; to change this: \
              covey node allow --programs own",
         );
+    }
+
+    if is_first_pairing {
+        management::offer(client, out).await?;
+    }
+    if role < Role::Admin && management::is_managed(client).await? {
+        let name = &request.name;
+        out.note(&format!("to manage this computer from {name}: covey node role {name} admin"));
     }
     Ok(())
 }

@@ -66,6 +66,15 @@ pub(super) fn or_dash(value: Option<impl Display>) -> String {
     }
 }
 
+/// Formats a size in KiB, from 10 MiB on in MiB, and from 10 GiB on in GiB.
+pub(super) fn size(bytes: u64) -> String {
+    match bytes.div_ceil(1_024) {
+        kib @ 0..10_240 => format!("{kib} KiB"),
+        kib @ 10_240..10_485_760 => format!("{} MiB", kib >> 10),
+        kib => format!("{} GiB", kib >> 20),
+    }
+}
+
 pub(super) fn role(role: Role) -> &'static str {
     match role {
         Role::Observer => "observer",

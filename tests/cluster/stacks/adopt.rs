@@ -3,6 +3,7 @@
 mod batch;
 mod grants;
 mod power_loss;
+mod remote;
 mod variants;
 
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command, time::Duration};

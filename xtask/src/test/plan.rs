@@ -136,6 +136,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::address::privileges::agent_gains", DOMAIN),
         ("::adopted_stack_fails_over_returns", BROWSER),
         ("::adopt::variants::release_brings", BROWSER),
+        ("::adopt::variants::window_of", BROWSER),
         ("::backup_faults::", RESTIC),
         ("::backup_sources::", RESTIC),
         ("::domain::", DOMAIN),

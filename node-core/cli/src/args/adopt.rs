@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Args};
 use covey_types::{Name, agent::MountClass};
 
-use super::{import::ImportConsent, mount::parse_choice};
+use super::{OnComputer, import::ImportConsent, mount::parse_choice};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
@@ -13,6 +13,7 @@ use super::{import::ImportConsent, mount::parse_choice};
   covey adopt wiki                         shows the plan, and asks before it changes anything
   covey adopt wiki photos                  adopts both, after one plan and one question
   covey adopt --all                        adopts every stack that runs on this computer
+  covey adopt --all --on attic             adopts every stack that runs on attic
   covey adopt wiki --file compose.yaml     for a stack that is down, or whose file has moved")]
 #[command(group = ArgGroup::new("selection").args(["stacks", "all"]))]
 pub(crate) struct AdoptArgs {
@@ -33,6 +34,8 @@ pub(crate) struct AdoptArgs {
     #[arg(long, value_name = "MOUNT=CLASS", value_parser = parse_choice, requires = "selection")]
     pub(crate) mount: Vec<(String, MountClass)>,
     #[command(flatten)]
+    pub(crate) computer: OnComputer,
+    #[command(flatten)]
     pub(crate) consent: ImportConsent,
 }
 
@@ -47,6 +50,8 @@ pub(crate) struct ReleaseArgs {
     /// Don't write the changes that you made in Covey to your compose file and `.env`
     #[arg(long)]
     pub(crate) keep_files: bool,
+    #[command(flatten)]
+    pub(crate) computer: OnComputer,
     #[command(flatten)]
     pub(crate) consent: ImportConsent,
 }

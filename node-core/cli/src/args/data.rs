@@ -127,6 +127,8 @@ pub(crate) struct DiskOptions {
     /// Give up the snapshots and data on a disk that is missing for good
     #[arg(long, requires = "place")]
     pub(crate) lost: bool,
+    #[command(flatten)]
+    pub(crate) computer: super::OnComputer,
 }
 
 #[derive(Debug, Subcommand)]

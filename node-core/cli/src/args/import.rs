@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use covey_types::{Name, agent::MountClass};
 
+use super::OnComputer;
+
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
   covey apply compose.yaml --dry-run        shows what would change, and changes nothing
@@ -22,9 +24,11 @@ pub(crate) struct ImportArgs {
     /// cluster
     #[arg(
         long,
-        conflicts_with_all = ["files", "prune", "prefix", "with_profile", "replace", "plain"]
+        conflicts_with_all = ["files", "prune", "prefix", "with_profile", "replace", "plain", "on"]
     )]
     pub(crate) running: bool,
+    #[command(flatten)]
+    pub(crate) computer: OnComputer,
     #[command(flatten)]
     pub(crate) consent: ImportConsent,
     #[command(flatten)]

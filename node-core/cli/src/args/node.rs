@@ -6,6 +6,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use covey_types::{agent::ProgramPolicy, certificate::Role};
 
 use super::{
+    OnComputer,
     choices::{PROGRAMS, ROLES, choice},
     pair,
 };
@@ -212,17 +213,30 @@ pub(crate) enum NodeVerb {
     ///
     /// Waiting commands, such as `covey run`, are stopped. Use `covey open` to sign in again.
     ReplaceToken,
+    /// Let your cluster's admins manage this computer from their own windows and terminals
+    ///
+    /// They can then adopt its stacks, browse its folders, set up a backup on it and rename it.
+    /// That equals root access, so it is off until you turn it on here.
+    Manage {
+        /// Leave it out to see the current choice
+        #[arg(value_enum)]
+        choice: Option<ManagementChoice>,
+    },
     /// Choose whose programs this computer runs
     Allow {
         /// Whose programs to run
         #[arg(long, value_parser = choice::<ProgramPolicy>(PROGRAMS))]
         programs: ProgramPolicy,
+        #[command(flatten)]
+        computer: OnComputer,
     },
     /// Tell Covey whether this computer leaves the house, like a laptop
     Portable {
         /// `auto`: portable if it has a battery
         #[arg(value_enum, default_value = "on")]
         choice: PortableChoice,
+        #[command(flatten)]
+        computer: OnComputer,
     },
     /// Mark the current network as this computer's home network
     Home {
@@ -234,6 +248,8 @@ pub(crate) enum NodeVerb {
     Rename {
         /// New name, 1 to 40 characters
         name: String,
+        #[command(flatten)]
+        computer: OnComputer,
     },
     /// Name the person who uses this computer. Others see the name in votes and auctions
     Person {
@@ -255,6 +271,8 @@ pub(crate) enum NodeVerb {
         /// Remove all labels
         #[arg(long, conflicts_with = "labels")]
         none: bool,
+        #[command(flatten)]
+        computer: OnComputer,
     },
     /// Keep new agents off a computer
     Cordon {
@@ -317,6 +335,12 @@ pub(crate) enum NodeVerb {
         #[arg(long)]
         force: bool,
     },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ManagementChoice {
+    On,
+    Off,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]

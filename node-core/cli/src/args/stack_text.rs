@@ -1,12 +1,28 @@
 //! Arguments of the commands about the compose text of a stack.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
 use covey_types::Name;
 
-use super::ImportConsent;
+use super::{ImportConsent, OnComputer};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StackTextVerb {
+    /// Start a new stack from the text of a compose file, on this or another computer
+    ///
+    /// Covey sends only the file and the `.env` beside it. Paths such as `./data` become folders in
+    /// `~/covey-stacks/STACK` on that computer.
+    Add {
+        /// Name for the stack
+        stack: Name,
+        /// Compose file on this computer, also with `--on`
+        file: PathBuf,
+        #[command(flatten)]
+        computer: OnComputer,
+        #[command(flatten)]
+        consent: ImportConsent,
+    },
     /// Print a stack's compose file
     Cat {
         #[command(flatten)]
@@ -51,7 +67,12 @@ pub(crate) enum StackTextVerb {
     /// Overwrite your original compose file with the version that runs
     Save(FileTransfer),
     /// Put a stack's folders on this computer, after you removed its original computer
-    Home(FileTransfer),
+    Home {
+        #[command(flatten)]
+        transfer: FileTransfer,
+        #[command(flatten)]
+        computer: OnComputer,
+    },
     /// Cancel an adoption or an update that is still copying data
     Cancel {
         /// Name of the stack
@@ -69,7 +90,7 @@ pub(crate) struct TextSelector {
     pub(crate) file: Option<String>,
 }
 
-/// Copy between a stack and the files of this computer.
+/// Copy between a stack and its original files.
 #[derive(Debug, Args)]
 pub(crate) struct FileTransfer {
     /// Name of the stack

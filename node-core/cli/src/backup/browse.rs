@@ -16,9 +16,10 @@ use crate::{
     CliError, CliResult,
     args::BackupSourceArgs,
     client::{Client, MAX_TIMEOUT},
-    data::{self, tables::size},
+    data,
     out::{Out, table},
-    text, time,
+    text::{self, size},
+    time,
 };
 
 /// Length of an id in lists. A shorter prefix is not accepted, because `30d` is an age.

@@ -7,7 +7,7 @@ use covey_types::backup::{BackupProgress, BackupStep, BackupView};
 use indicatif::{ProgressBar, ProgressFinish};
 use tokio::time::sleep;
 
-use crate::{CliError, CliResult, client::Client, data::tables::size, out::Out};
+use crate::{CliError, CliResult, client::Client, out::Out, text::size};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Time after which a person may wonder whether the terminal has to stay open.

@@ -18,10 +18,10 @@ use crate::{
     CliError, CliResult,
     args::BackupRestoreArgs,
     client::{Client, MAX_TIMEOUT},
-    data::{self, tables::size},
+    data,
     import::access_text,
     out::{Out, clean, table},
-    text,
+    text::{self, size},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, args: &BackupRestoreArgs) -> CliResult<()> {

@@ -11,9 +11,8 @@ use covey_types::{
 use super::progress;
 use crate::{
     backup_age::{age, agent_notes},
-    data::tables::size,
     out::table,
-    text,
+    text::{self, size},
 };
 
 /// Formats the output of `covey backup`.
@@ -56,7 +55,14 @@ fn details(view: &BackupView, repository: &str, now: Wall) -> String {
     let BackupRetention { daily, weekly, monthly } = options.retention;
     let stored = view.stored_bytes.map(|bytes| format!(" ({})", size(bytes)));
     let mut lines = vec![
-        format!("repository   {repository}{}", stored.unwrap_or_default()),
+        format!(
+            "repository   {repository}{}{}",
+            view.computer
+                .as_ref()
+                .map(|name| format!(" on {name}"))
+                .unwrap_or_default(),
+            stored.unwrap_or_default()
+        ),
         format!("schedule     every day at {}, time zone {}", options.time, options.zone),
         format!("keeps        {daily} daily, {weekly} weekly and {monthly} monthly backups"),
     ];

@@ -97,7 +97,7 @@ fn edit_keeps_the_options_that_it_does_not_name() {
 
 fn edit_options(arguments: &str) -> CliResult<BackupOptionChanges> {
     let line = format!("covey backup edit {arguments}");
-    let Verb::Backup { verb: Some(BackupVerb::Edit { options, exclude, .. }) } =
+    let Verb::Backup { verb: Some(BackupVerb::Edit { options, exclude, .. }), .. } =
         Covey::try_parse_from(line.split(' ')).unwrap().verb
     else {
         panic!("{line}")

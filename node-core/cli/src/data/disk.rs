@@ -4,19 +4,25 @@ use std::{path::PathBuf, time::Duration};
 
 use covey_node::control::{GetSnapshotDisk, SetSnapshotDisk, SnapshotDiskView};
 
-use super::{absolute_path, tables::size};
+use super::absolute_path;
 use crate::{
     CliError, CliResult,
     args::DiskOptions,
     client::{Client, MAX_TIMEOUT},
     out::Out,
+    text::size,
 };
 
 /// Interval at which the command asks for the progress of a move.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(client: &Client, out: &Out, options: DiskOptions) -> CliResult<()> {
-    let DiskOptions { folder, default, lost } = options;
+    let DiskOptions { folder, default, lost, computer } = options;
+    let client = &computer.direct(client).await?;
+    if let Some(folder) = &folder {
+        client.check_path(folder)?;
+    }
+
     if folder.is_some() || default {
         choose(client, folder, lost).await?;
         await_move(client, out).await?;

@@ -5,14 +5,14 @@
 
 use covey_node::control::{DownloadLeftover, LeftoverView, ListLeftovers, RemoveLeftover};
 
-use super::{absolute_path, show, tables::size};
+use super::{absolute_path, show};
 use crate::{
     CliResult,
     args::LeftoverVerb,
     client::Client,
     node,
     out::{Out, table},
-    text::{self, NodeNameTable},
+    text::{self, NodeNameTable, size},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: LeftoverVerb) -> CliResult<()> {

@@ -13,12 +13,11 @@ use covey_types::{
     agent::{MountClass, Project, SystemPath},
 };
 
-use super::tables::size;
 use crate::{
     CliResult,
     client::{Client, MAX_TIMEOUT},
     out::{Out, table},
-    text,
+    text::{self, size},
 };
 
 /// Lists a stack's mounts. If `choice` has a mount's source and a class, sets that class first.

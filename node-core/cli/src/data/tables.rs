@@ -13,7 +13,7 @@ use super::newest;
 use crate::{
     backup_age::agent_age,
     out::table,
-    text::{self, NodeNameTable},
+    text::{self, NodeNameTable, size},
 };
 
 /// Formats a row for each agent that has data, including agents that were removed.
@@ -285,15 +285,6 @@ fn join_node_names(nodes: &[NodeId], names: &NodeNameTable, separator: &str) -> 
         "no computer".to_owned()
     } else {
         nodes.join(separator)
-    }
-}
-
-/// Formats a size in KiB, from 10 MiB on in MiB, and from 10 GiB on in GiB.
-pub(crate) fn size(bytes: u64) -> String {
-    match bytes.div_ceil(1_024) {
-        kib @ 0..10_240 => format!("{kib} KiB"),
-        kib @ 10_240..10_485_760 => format!("{} MiB", kib >> 10),
-        kib => format!("{} GiB", kib >> 20),
     }
 }
 

@@ -7,6 +7,8 @@ use clap::Command;
 
 /// Options of a job that few jobs need.
 const RARE_FOR_JOBS: &str = "--memory --cpus --confine --allow-read --allow-write";
+/// Options for the login of a backup's storage, for which Covey asks if it needs it.
+const STORAGE_LOGIN: &str = "--ssh-key --ssh-password-file --host-key --rclone-config";
 
 /// Commands with the options and verbs that their `--help` leaves out. `covey start` is not listed,
 /// because it marks its rare options itself.
@@ -26,6 +28,9 @@ const FOLDED: &[(&str, &[&str])] = &[
         ],
     ),
     ("run", &[RARE_FOR_JOBS, "--no-input"]),
+    ("backup setup", &[STORAGE_LOGIN]),
+    ("backup edit", &[STORAGE_LOGIN]),
+    ("backup restore", &[STORAGE_LOGIN]),
     ("map", &[RARE_FOR_JOBS, "--null --name"]),
     ("schedule add", &[RARE_FOR_JOBS, "--alone --cap"]),
     ("session start", &["--no-input --spares --abort --messages --priority --domain --tag"]),

@@ -5,7 +5,7 @@
 //! its plan first, and asks for consent. The module `batch` does that for several stacks at once.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     env, fs,
     io::{self, IsTerminal as _},
     path::{self, Path},
@@ -16,7 +16,7 @@ use covey_adoption::{
     FoundStack, GetStackProgress, ImportPreview, ListFoundStacks, PlanImport, StartImport,
 };
 use covey_import::{Adoption, ImportedAgent};
-use covey_node::control::ListAgents;
+use covey_node::control::{GetStatus, ListAgents};
 use covey_types::Name;
 use serde_json::json;
 use tokio::time::sleep;
@@ -26,9 +26,9 @@ use crate::{
     CliError, CliResult,
     args::{AdoptArgs, ImportConsent},
     client::{Client, MAX_TIMEOUT},
-    data::tables::size,
+    find_node,
     out::{Out, table},
-    text::NodeNameTable,
+    text::{NodeNameTable, size},
     wait::WaitText,
 };
 
@@ -46,26 +46,34 @@ const ADOPTION_ADVICE: [&str; 5] = [
 
 /// Adopts stacks after consent. Without a selection, lists the stacks that Compose runs.
 pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliResult<()> {
+    let client = &client_for_stacks(client, args).await?;
     let stack = match args.stacks.as_slice() {
         [] if !args.all => return list(client, out).await,
         [stack] => stack,
         _ => return batch::adopt(client, out, args).await,
     };
+    if let Some(file) = &args.file {
+        client.check_path(file)?;
+    }
 
     let preview = request_plan(client, stack, args).await?;
     let (Some(plan), Some(comparison)) = (preview.plan, preview.comparison) else {
         let cause = preview.error.map(|error| error.message).unwrap_or_default();
+        let variables = match client.managed_node() {
+            Some(_) => "add missing variables to its `.env`",
+            None => "export missing variables in your shell",
+        };
         return Err(CliError::Failed(format!(
             "{cause}; check the name with `covey adopt`, give the compose file with `--file`, or \
-             export missing variables in your shell"
+             {variables}"
         )));
     };
 
     let Some(name) = plan.adopted_stack().map(|agent| agent.spec.name.clone()) else {
         return Err(CliError::Failed(format!(
             "{stack} cannot be adopted. If Covey already has an agent with that name, add \
-             `--prefix`. If the stack has no containers or volumes on this computer, use `covey \
-             apply`"
+             `--prefix`. If the stack has no containers or volumes on {}, use `covey apply`",
+            client.computer()
         )));
     };
 
@@ -75,7 +83,7 @@ pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
         let json = json!({ "plan": plan.without_secrets(), "comparison": comparison });
         out.result(&json, || description);
     }
-    if !may_proceed(out, &args.consent, &comparison.obstacles, &format!("Adopt {stack}?"))? {
+    if !may_proceed(out, &args.consent, &comparison.obstacles, &question("Adopt", stack, client))? {
         return Ok(());
     }
 
@@ -85,8 +93,49 @@ pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
     Ok(())
 }
 
+/// Returns a client for the computer of the stacks: the chosen one, or else the one that has them.
+/// This computer takes precedence.
+async fn client_for_stacks(client: &Client, args: &AdoptArgs) -> CliResult<Client> {
+    if args.computer.is_chosen() || args.stacks.is_empty() || args.file.is_some() {
+        return args.computer.direct(client).await;
+    }
+
+    let me = client.request(&GetStatus {}).await?.node;
+    let found = client.request(&ListFoundStacks {}).await?.stacks;
+    let mut computers = BTreeSet::new();
+    for name in &args.stacks {
+        let owners: Vec<_> = found
+            .iter()
+            .filter(|stack| stack.name == *name)
+            .map(|stack| stack.node)
+            .collect();
+        computers.extend(if owners.contains(&me) { vec![me] } else { owners });
+    }
+
+    match Vec::from_iter(computers).as_slice() {
+        [] => Ok(client.clone()),
+        [computer] => find_node::client_on(client, &computer.to_string()).await,
+        _ => Err(CliError::Usage(
+            "several computers have stacks with these names; choose one with `--on COMPUTER`. \
+             `covey adopt` lists them"
+                .to_owned(),
+        )),
+    }
+}
+
+/// Returns the question before a change, such as "Adopt wiki on attic?".
+pub(super) fn question(verb: &str, stacks: &str, client: &Client) -> String {
+    match client.managed_node() {
+        Some(_) => format!("{verb} {stacks} on {}?", client.computer()),
+        None => format!("{verb} {stacks}?"),
+    }
+}
+
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
-    let found = client.request(&ListFoundStacks {}).await?;
+    let mut found = client.request(&ListFoundStacks {}).await?;
+    if let Some(node) = client.managed_node() {
+        found.stacks.retain(|stack| stack.node == node);
+    }
     let names = crate::node::names(client).await?;
     let rows: Vec<_> = found.stacks.iter().map(|stack| stack_row(stack, &names)).collect();
 
@@ -94,10 +143,13 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
         out.result(&found, || "Covey found no Docker Compose stacks.".to_owned());
     } else {
         out.result(&found, || table(&["STACK", "COMPUTER", "CONTAINERS", "FILE"], &rows));
-        out.note("to adopt them, run `covey adopt STACK` or `covey adopt --all` on their computer");
+        out.note("to adopt them, run `covey adopt STACK` or `covey adopt --all --on COMPUTER`");
     }
 
-    if let Some(error) = &found.error {
+    // A desktop without Docker needs no remark while other computers have stacks.
+    if let Some(error) = &found.error
+        && (rows.is_empty() || error.contains("may not use Docker"))
+    {
         out.note(error);
     }
     Ok(())
@@ -135,6 +187,9 @@ async fn request_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResu
 
     loop {
         let preview = client.request_within(&request, MAX_TIMEOUT).await?;
+        if !may_supply(client) {
+            return Ok(preview);
+        }
         let sent = request.clone();
 
         if let Some(plan) = &preview.plan {
@@ -151,6 +206,12 @@ async fn request_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResu
             return Ok(preview);
         }
     }
+}
+
+/// Returns `true` if the node may ask for our variables and files. Another computer may not, because
+/// it could name any of them, such as an SSH key.
+pub(super) fn may_supply(client: &Client) -> bool {
+    client.managed_node().is_none()
 }
 
 /// Adds those of the variables `names` that our environment has.

@@ -16,7 +16,7 @@ use covey_types::Name;
 use serde_json::json;
 
 use super::{
-    adopt::{may_proceed, supply_file, supply_variables, with_progress},
+    adopt::{may_proceed, may_supply, question, supply_file, supply_variables, with_progress},
     text,
 };
 use crate::{
@@ -51,7 +51,7 @@ pub(super) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
         args.stacks.clone()
     };
     if stacks.is_empty() {
-        out.done("Docker Compose runs no stacks on this computer.");
+        out.done(&format!("Docker Compose runs no stacks on {}.", client.computer()));
         return Ok(());
     }
 
@@ -76,7 +76,7 @@ pub(super) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
     let request = AdoptStacks { plans };
     let adopted = request.plans.iter().filter_map(ImportPlan::adopted_stack);
     let names: Vec<&Name> = adopted.map(|agent| &agent.spec.name).collect();
-    let question = format!("Adopt {}?", subject(&names));
+    let question = question("Adopt", &subject(&names), client);
     if !may_proceed(out, &args.consent, &refusals(&names, &left_out), &question)? {
         return Ok(());
     }
@@ -94,18 +94,29 @@ pub(super) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
     check_complete(&outcomes, &left_out, "adopted")
 }
 
-/// Returns the stacks that Compose runs on this computer. Stopped ones are not included, because an
+/// Returns the stacks that Compose runs on the computer. Stopped ones are not included, because an
 /// adoption would start them.
 async fn running_stacks(client: &Client, out: &Out) -> CliResult<Vec<String>> {
     let found = client.request(&ListFoundStacks {}).await?;
-    if let Some(error) = found.error {
-        return Err(CliError::Failed(error));
+    let computer = match client.managed_node() {
+        Some(node) => node,
+        None => client.request(&GetStatus {}).await?.node,
+    };
+    if !found.engines.contains(&computer) {
+        let error = found.error.filter(|_| client.managed_node().is_none());
+        let cause =
+            error.unwrap_or_else(|| format!("Docker doesn't answer on {}", client.computer()));
+        let advice = if found.stacks.is_empty() {
+            ""
+        } else {
+            ". For the stacks of another computer, add `--on COMPUTER`"
+        };
+        return Err(CliError::Failed(format!("{cause}{advice}")));
     }
 
-    let me = client.request(&GetStatus {}).await?.node;
     let mut running = Vec::new();
     let mut stopped = Vec::new();
-    for stack in found.stacks.into_iter().filter(|stack| stack.node == me) {
+    for stack in found.stacks.into_iter().filter(|stack| stack.node == computer) {
         if stack.running > 0 {
             running.push(stack.name);
         } else {
@@ -133,7 +144,7 @@ async fn request_plans(
     loop {
         let preview = client.request_within(&request, MAX_TIMEOUT).await?;
         let sent = request.clone();
-        for stack in &preview.stacks {
+        for stack in preview.stacks.iter().filter(|_| may_supply(client)) {
             supply_variables(stack.variables.iter().map(String::as_str), &mut request.variables);
             if let Some(path) = &stack.unreadable {
                 supply_file(path, &mut request.files);
@@ -198,10 +209,11 @@ fn describe_adoptions(
 
 /// Releases the named stacks, or all whose files are on this computer, after consent.
 pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> CliResult<()> {
+    let client = &args.computer.direct(client).await?;
     let names = if args.all { None } else { Some(args.names.clone()) };
     let previews = client.request_within(&PreviewRelease { names }, MAX_TIMEOUT).await?;
     if previews.is_empty() {
-        out.done("Covey has no stacks whose files are on this computer.");
+        out.done(&format!("Covey has no stacks whose files are on {}.", client.computer()));
         return Ok(());
     }
 
@@ -216,7 +228,7 @@ pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> C
     }
 
     let names: Vec<&Name> = ready.iter().map(|preview| &preview.name).collect();
-    let question = format!("Release {}?", subject(&names));
+    let question = question("Release", &subject(&names), client);
     if !may_proceed(out, &args.consent, &refusals(&names, &left_out), &question)? {
         return Ok(());
     }

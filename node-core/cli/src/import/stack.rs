@@ -44,6 +44,11 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
     let change = |name, consent| StackChange { client, out, name, consent };
 
     match verb {
+        StackTextVerb::Add { stack, file, computer, consent } => {
+            let draft = StackDraft { files: Some(read_new_stack(&file)?), ..StackDraft::default() };
+            let client = &computer.direct(client).await?;
+            StackChange { client, out, name: stack, consent }.apply(draft).await
+        }
         StackTextVerb::Cat { text, number } => print(client, out, text, number).await,
         StackTextVerb::Edit { text, reset, consent } => {
             let draft = StackDraft { reset: Some(reset), ..StackDraft::default() };
@@ -61,9 +66,10 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
             change(stack, consent).apply(draft).await
         }
         StackTextVerb::Save(FileTransfer { stack, consent }) => change(stack, consent).save().await,
-        StackTextVerb::Home(FileTransfer { stack, consent }) => {
-            // Make this computer the stack's home: the computer to which its paths refer.
-            let change = change(stack, consent);
+        StackTextVerb::Home { transfer: FileTransfer { stack, consent }, computer } => {
+            // Make the computer the stack's home: the computer to which its paths refer.
+            let client = &computer.direct(client).await?;
+            let change = StackChange { client, out, name: stack, consent };
             let base = DraftBase::NewHome { revision: change.fetch_stored_text().await?.revision };
             change.apply(StackDraft { base, ..StackDraft::default() }).await
         }
@@ -73,6 +79,24 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
             Ok(())
         }
     }
+}
+
+/// Reads a compose file, and the `.env` beside it, as the files of a pasted stack.
+fn read_new_stack(path: &Path) -> CliResult<Vec<StackFile>> {
+    let unreadable = |path: &Path, error: io::Error| {
+        CliError::Usage(format!("cannot read {}: {error}", path.display()))
+    };
+
+    let text = fs::read_to_string(path).map_err(|error| unreadable(path, error))?;
+    let mut files = vec![StackFile { name: "compose.yaml".to_owned(), text }];
+
+    let dot_env = path.with_file_name(".env");
+    match fs::read_to_string(&dot_env) {
+        Ok(text) => files.push(StackFile { name: ".env".to_owned(), text }),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        Err(error) => return Err(unreadable(&dot_env, error)),
+    }
+    Ok(files)
 }
 
 /// Compares the stored text with an earlier `version`, or else with the original files.

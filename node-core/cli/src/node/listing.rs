@@ -8,7 +8,10 @@ use std::time::Duration;
 use covey_node_logic::node::{NodeState, NodeView};
 use covey_types::{Wall, agent::ProgramPolicy};
 
-use crate::{data::tables::size, out::table, text};
+use crate::{
+    out::table,
+    text::{self, size},
+};
 
 pub(super) fn node_table(nodes: &[NodeView], now: Wall) -> String {
     let mut rows = Vec::new();
