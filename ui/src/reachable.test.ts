@@ -11,8 +11,14 @@ import { expect, test } from "vitest";
 import { COMMANDS } from "$lib/ipc/bindings";
 import { WITHOUT_SCREEN } from "$lib/state/offers";
 
-/** Functions that execute the command that an argument names. */
-const EXECUTORS = ["tryCommand", "runCommand"];
+/** Functions that execute a command, each with the position of the argument that names it. */
+const EXECUTORS = new Map([
+  ["tryCommand", 0],
+  ["backend().call", 0],
+  ["runCommand", 1],
+  ["tryCommandOn", 1],
+  ["runCommandOn", 2],
+]);
 const SOURCE = dirname(fileURLToPath(import.meta.url));
 
 const excepted: readonly string[] = WITHOUT_SCREEN;
@@ -83,8 +89,8 @@ function reachableCommands(modules: readonly ts.SourceFile[]): Set<string> {
       mentioned.add(node.text);
       waiting.get(node.text)?.forEach(visit);
     }
-    if (ts.isCallExpression(node) && EXECUTORS.includes(node.expression.getText())) {
-      const command = node.arguments[EXECUTORS.indexOf(node.expression.getText())];
+    if (ts.isCallExpression(node) && EXECUTORS.has(node.expression.getText())) {
+      const command = node.arguments[EXECUTORS.get(node.expression.getText()) ?? 0];
       // A variable in place of the command stands for the names in its function.
       const scope =
         command && ts.isIdentifier(command) ? ts.findAncestor(node, ts.isFunctionLike) : command;

@@ -39,6 +39,7 @@
   import { cluster, replicasOf } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
   import { isOnOtherDevice, link } from "$lib/state/link.svelte";
+  import { manageFault } from "$lib/state/management";
   import { Place } from "$lib/state/place";
   import { go, inspect, listHref, route, setQuery } from "$lib/state/route.svelte";
   import { openModel } from "$lib/state/ui.svelte";
@@ -329,7 +330,7 @@
       {#if !hasReplicas && (hasData || route().query["tab"] === "data")}
         {@render snapshots(hasData ? "decisions" : "kept")}
       {/if}
-      {#if compose?.file && compose.node === cluster.self?.id && operatorReason() === null}
+      {#if compose?.file && compose.node && manageFault(compose.node) === null && operatorReason() === null}
         <FileDifference name={specName} revision={compose.parts.join()} />
       {/if}
       <Leftovers origin={id} />

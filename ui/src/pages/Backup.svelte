@@ -111,11 +111,11 @@
   <SheetDialog sheet={dialog.sheet} onclose={() => dialogs.close("sheet")} />
 {:else if dialog?.kind === "open"}
   <OpenForm
-    onopen={(opened) => dialogs.browse(opened, false)}
+    onopen={(opened, node) => dialogs.browse(opened, false, node)}
     onclose={() => dialogs.close("open")}
   />
 {:else if dialog?.kind === "browse"}
-  <Browser opened={dialog.opened} isOwn={dialog.isOwn} onclose={() => dialogs.close("browse")} />
+  <Browser opened={dialog.opened} isOwn={dialog.isOwn} node={dialog.node} onclose={() => dialogs.close("browse")} />
 {/if}
 
 <style>

@@ -32,6 +32,7 @@
   import { cordonNode, drainNode, stopNode, wakeNode } from "$lib/state/commands";
   import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { followLinks, linksOf } from "$lib/state/links.svelte";
+  import { manageFault } from "$lib/state/management";
   import { reservations } from "$lib/state/reservations.svelte";
   import { inspect, pageHref, takeIntent } from "$lib/state/route.svelte";
   import { agentMemoryOf, followUsage } from "$lib/state/usage.svelte";
@@ -95,7 +96,9 @@
         </p>
       </div>
       <div class="buttons">
-        {#if node.this}<Button small onclick={() => (dialog = "rename")}>Rename</Button>{/if}
+        <Button small reason={manageFault(id, "observer")} onclick={() => (dialog = "rename")}
+          >Rename</Button
+        >
         <div data-do="person">
           <NamePerson
             at={{ node: id }}
@@ -176,7 +179,7 @@
         {#if links.length > 0}
           <Section title="Links to the others" card><Links {links} {nodeName} /></Section>
         {/if}
-        {#if node.this}<ComputerOptions />{/if}
+        <ComputerOptions {node} />
       </div>
     </div>
   </div>
@@ -185,7 +188,7 @@
   {:else if dialog === "reserve"}
     <Reserve computer={id} onclose={() => (dialog = undefined)} />
   {:else if dialog === "rename"}
-    <RenameNode name={node.name} onclose={() => (dialog = undefined)} />
+    <RenameNode node={id} name={node.name} onclose={() => (dialog = undefined)} />
   {/if}
 {:else}
   <Empty

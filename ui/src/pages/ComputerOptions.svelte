@@ -1,33 +1,68 @@
-<!-- @component Settings that only this computer can change. A part of its page. -->
+<!-- @component Settings that a computer keeps for itself. A part of its page. -->
 <script lang="ts">
   import Section from "$design/Section.svelte";
+  import Toggle from "$design/Toggle.svelte";
+  import ManagementFault from "$features/nodes/ManagementFault.svelte";
   import HomeNetwork from "$features/pairing/HomeNetwork.svelte";
   import Labels from "$features/pairing/Labels.svelte";
+  import ManagementSwitch from "$features/pairing/ManagementSwitch.svelte";
   import ProgramsSwitch from "$features/pairing/ProgramsSwitch.svelte";
+  import type { NodeView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
-  import * as commands from "$lib/state/commands";
+  import { labelNode, setHome, setPortable, setPrograms } from "$lib/state/commands";
+  import { manageFault, mayManage } from "$lib/state/management";
+
+  type Props = { node: NodeView };
+  const { node }: Props = $props();
+
+  const fault = $derived(manageFault(node.id, "observer"));
 </script>
 
-{#if cluster.self && cluster.status}
+{#if node.this}
+  <div data-do="manage"><Section title="Management" card><ManagementSwitch /></Section></div>
+{:else if mayManage()}
+  <Section title="Management" card>
+    <p class="quiet">
+      {#if fault === null}
+        {node.name} lets admins manage it from their own windows. To end that, run
+        <code>covey node manage off</code> there.
+      {:else}
+        <ManagementFault node={node.id} role="observer" />
+      {/if}
+    </p>
+  </Section>
+{/if}
+{#if fault === null}
   <div data-do="programs">
     <Section title="Hosting" card>
-      <ProgramsSwitch programs={cluster.self.programs} onchange={commands.setPrograms} />
+      <ProgramsSwitch
+        programs={node.programs}
+        onchange={(programs) => setPrograms(programs, node.id)}
+      />
     </Section>
   </div>
   <div data-do="portable">
     <Section title="Home and away" card>
-      <HomeNetwork
-        portable={cluster.self.portable === true}
-        away={cluster.status.away === true}
-        network={cluster.status.network}
-        onportable={commands.setPortable}
-        onhome={commands.setHome}
+      <Toggle
+        label="Portable"
+        on={node.portable === true}
+        hint={node.portable === true
+          ? "Covey uses this computer last for snapshots and for other computers' agents. Away from home, it runs only its own agents."
+          : "Turn this on for a laptop that you take with you."}
+        onchange={(portable) => setPortable(portable, node.id)}
       />
+      {#if node.this && cluster.status}
+        <HomeNetwork
+          away={cluster.status.away === true}
+          network={cluster.status.network}
+          onhome={setHome}
+        />
+      {/if}
     </Section>
   </div>
   <div data-do="label">
     <Section title="Labels" card>
-      <Labels labels={cluster.self.labels} onset={commands.labelNode} />
+      <Labels labels={node.labels} onset={(labels) => labelNode(labels, node.id)} />
     </Section>
   </div>
 {/if}

@@ -36,7 +36,7 @@
 <Section title="Storage and schedule" card>
   <Properties>
     <dt>Saved in</dt>
-    <dd><code>{view.repository}</code></dd>
+    <dd><code>{view.repository}</code>{view.computer ? ` on ${view.computer}` : ""}</dd>
     {#if view.stored_bytes !== null}
       <dt>Space used</dt>
       <dd>{bytes(view.stored_bytes)}</dd>

@@ -13,11 +13,13 @@
   import { describeRetention } from "$lib/format/backup";
   import { formatZone } from "$lib/format/schedule";
   import type { BackupMount, BackupView, RecoverySheet } from "$lib/ipc/bindings";
-  import { tryCommand } from "$lib/state/commands";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { tryCommandOn } from "$lib/state/commands";
+  import { manageFault, suggestedComputer } from "$lib/state/management";
   import { notify } from "$lib/state/notices.svelte";
   import { Place } from "$lib/state/place";
 
-  import { draftFault, draftOf, targetOf } from "./target";
+  import { draftFault, draftOf, isOnComputer, targetOf } from "./target";
   import TargetFields from "./TargetFields.svelte";
 
   type Props = {
@@ -36,12 +38,17 @@
     address === null ? new Intl.DateTimeFormat().resolvedOptions().timeZone : before.options.zone;
 
   let draft = $state(draftOf(address ?? ""));
+  let chosenNode = $state(
+    cluster.nodes.find(({ name }) => name === before.computer)?.id ?? suggestedComputer("admin"),
+  );
   let changesTarget = $state(address === null);
   let time = $state(before.options.time);
   let password = $state("");
   let showsMore = $state(false);
   const retention = $state({ ...before.options.retention });
   let mounts = $state.raw(before.options.mounts);
+
+  const node = $derived(changesTarget && isOnComputer(draft.kind) ? chosenNode : undefined);
 
   const isSame = (a: BackupMount, b: BackupMount) => a.agent === b.agent && a.source === b.source;
 
@@ -53,7 +60,7 @@
     if (time === "") return "Enter a time.";
     if (!Object.values(retention).every((count) => Number.isInteger(count) && count >= 0))
       return "Enter how many daily, weekly and monthly backups to keep.";
-    return changesTarget ? draftFault(draft) : null;
+    return changesTarget ? (manageFault(node, "admin") ?? draftFault(draft)) : null;
   }
 
   function send() {
@@ -65,8 +72,8 @@
     };
     const target = changesTarget ? targetOf(draft) : { repository: address ?? "" };
 
-    if (!isOn) return tryCommand("backup.setup", { ...request, target });
-    return tryCommand("backup.edit", changesTarget ? { ...request, target } : request);
+    if (!isOn) return tryCommandOn(node, "backup.setup", { ...request, target });
+    return tryCommandOn(node, "backup.edit", changesTarget ? { ...request, target } : request);
   }
 
   async function submit(): Promise<string | null> {
@@ -102,7 +109,7 @@
       bind:checked={changesTarget}
     />
   {/if}
-  {#if changesTarget}<TargetFields bind:draft />{/if}
+  {#if changesTarget}<TargetFields bind:draft bind:node={chosenNode} />{/if}
 
   {#if before.mount_choices.length > 0}
     <fieldset>

@@ -11,7 +11,7 @@
   import type { OpenedBackup, StoredAgent, StoredRun } from "$lib/ipc/bindings";
   import { forgetBackups } from "$lib/state/backup.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { tryCommand } from "$lib/state/commands";
+  import { tryCommandOn } from "$lib/state/commands";
 
   import Buttons from "./Buttons.svelte";
   import FilesDialog from "./FilesDialog.svelte";
@@ -22,9 +22,11 @@
     opened: OpenedBackup;
     /** True for the backup that this cluster writes. Nothing is deleted from any other. */
     isOwn: boolean;
+    /** Computer that has opened the backup; undefined stands for this one. */
+    node: string | undefined;
     onclose: () => void;
   };
-  const { opened, isOwn, onclose }: Props = $props();
+  const { opened, isOwn, node, onclose }: Props = $props();
 
   type Step =
     { kind: "files"; agent: StoredAgent; snapshot: string } | { kind: "plan"; name?: string };
@@ -39,7 +41,7 @@
   let step = $state.raw<Step>();
   let maxRows = $state(FIRST_ROWS);
 
-  const listing = $derived(tryCommand("backup.agents", { backup, run }));
+  const listing = $derived(tryCommandOn(node, "backup.agents", { backup, run }));
 
   function labelOf({ time, is_complete, is_damaged, writer }: StoredRun): string {
     const origin = writer === runs[0]?.writer ? "" : ", from an earlier or other installation";
@@ -89,6 +91,7 @@
 
 {#if step?.kind === "files"}
   <FilesDialog
+    {node}
     {backup}
     agent={step.agent}
     snapshot={step.snapshot}
@@ -97,6 +100,8 @@
   />
 {:else if step?.kind === "plan"}
   <PlanDialog
+    {node}
+    {isOwn}
     request={{ backup, run, ...(step.name === undefined ? {} : { names: [step.name] }) }}
     onback={() => (step = undefined)}
     {onclose}

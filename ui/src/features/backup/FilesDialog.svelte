@@ -11,7 +11,7 @@
   import { backup as store } from "$lib/state/backup.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { tryCommand } from "$lib/state/commands";
+  import { tryCommandOn } from "$lib/state/commands";
   import { Place } from "$lib/state/place";
 
   import Notes from "./Notes.svelte";
@@ -19,12 +19,14 @@
   type Props = {
     /** Id of the opened backup. */
     backup: string;
+    /** Computer that has opened the backup; undefined stands for this one. */
+    node: string | undefined;
     agent: StoredAgent;
     snapshot: string;
     onback: () => void;
     onclose: () => void;
   };
-  const { backup, agent, snapshot, onback, onclose }: Props = $props();
+  const { backup, node, agent, snapshot, onback, onclose }: Props = $props();
 
   /** Path that the user is about to download; empty for all files. */
   let downloadPath = $state<string>();
@@ -33,14 +35,14 @@
 
   const name = $derived(agent.name);
   const when = $derived(formatDateMinute(agent.time));
-  const computer = $derived(cluster.self?.name ?? "this computer");
+  const computer = $derived(cluster.nodeName(node ?? cluster.status?.node ?? ""));
   const keepsData = $derived(Boolean(cluster.agent(name)?.data));
 
   const describe = (path: string) =>
     path === "" ? `the files of ${name}` : path.slice(path.lastIndexOf("/") + 1);
 
   async function read(path: string) {
-    const result = await tryCommand("backup.files", { backup, snapshot, path });
+    const result = await tryCommandOn(node, "backup.files", { backup, snapshot, path });
     if (result.ok && path === "")
       hasLiveFolder = result.value.entries.some((file) => file.name === "live");
     return result;
@@ -54,8 +56,9 @@
     };
 
     const error = store.track(
-      await tryCommand("backup.get", { backup, snapshot, path, folder }),
+      await tryCommandOn(node, "backup.get", { backup, snapshot, path, folder }),
       texts,
+      node,
     );
     if (error === null && place.isDialogOpen()) onclose();
     return error;
@@ -68,7 +71,11 @@
       done: `Restored ${describe(path)} as of ${when}`,
     };
 
-    fault = store.track(await tryCommand("backup.put", { backup, snapshot, path }), texts);
+    fault = store.track(
+      await tryCommandOn(node, "backup.put", { backup, snapshot, path }),
+      texts,
+      node,
+    );
     place.finishDialog(fault, onclose);
   }
 </script>
@@ -118,6 +125,7 @@
     )} as of {when} in a new or empty folder. Nothing else is changed."
     action="Download"
     {computer}
+    {node}
     first="~/Downloads/{path === '' ? name : describe(path)}-{shortSnapshot(snapshot)}"
     onsubmit={(folder) => download(path, folder)}
     onclose={() => (downloadPath = undefined)}

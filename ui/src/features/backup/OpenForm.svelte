@@ -6,14 +6,18 @@
   import TextField from "$design/TextField.svelte";
   import PathField from "$features/files/PathField.svelte";
   import FormDialog from "$features/jobs/FormDialog.svelte";
+  import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
   import type { OpenBackup, OpenedBackup } from "$lib/ipc/bindings";
   import { backup } from "$lib/state/backup.svelte";
-  import { tryCommand } from "$lib/state/commands";
+  import { tryCommandOn } from "$lib/state/commands";
   import { Place } from "$lib/state/place";
 
   import { CREDENTIALS, kindOf, NO_CREDENTIALS, withCredentials } from "./target";
 
-  type Props = { onopen: (opened: OpenedBackup) => void; onclose: () => void };
+  type Props = {
+    onopen: (opened: OpenedBackup, node: string | undefined) => void;
+    onclose: () => void;
+  };
   const { onopen, onclose }: Props = $props();
 
   const WAYS = [
@@ -22,6 +26,7 @@
   ] as const;
 
   let way = $state<"paste" | "paper">("paste");
+  let node = $state<string>();
   let recovery = $state("");
   let movedTo = $state("");
   let showsFolder = $state(false);
@@ -42,14 +47,15 @@
       return "Enter the repository and the password from the sheet.";
 
     const place = new Place();
-    const result = await tryCommand("backup.open", buildRequest());
+    const computer = node;
+    const result = await tryCommandOn(computer, "backup.open", buildRequest());
     if (!result.ok) {
       if (result.text.includes("no backup at")) showsFolder = true;
       return result.text;
     }
 
     backup.hasMoved = way === "paste" && movedTo.trim() !== "";
-    if (place.isDialogOpen()) onopen(result.value);
+    if (place.isDialogOpen()) onopen(result.value, computer);
     return null;
   }
 </script>
@@ -65,6 +71,12 @@
     You need the recovery sheet that Covey made when you set up the backup. Opening a backup changes
     nothing: you'll see a plan first.
   </p>
+  <ComputerChoice
+    label="Restore on"
+    hint="That computer reads the backup, and gets its agents."
+    role="admin"
+    bind:value={node}
+  />
   <div><Segments label="Input" options={WAYS} value={way} onchange={(next) => (way = next)} /></div>
 
   {#if way === "paste"}
@@ -86,6 +98,7 @@
       <PathField
         label="Folder with the backup"
         kind="folder"
+        {node}
         hint="A USB disk often has another path on a new computer. Choose the folder that contains config, data and keys."
         bind:value={movedTo}
       />
@@ -95,6 +108,7 @@
     <PathField
       label="Repository"
       kind="folder"
+      {node}
       hint="As on the sheet. If it's a folder that has another path now, choose it, and print a new sheet after the restore."
       bind:value={address}
     />

@@ -1,22 +1,36 @@
 <!-- @component Plan of a restore, with the access that its agents get. -->
 <script lang="ts">
+  import { untrack } from "svelte";
+
   import Button from "$design/Button.svelte";
   import Folded from "$design/Folded.svelte";
   import Modal from "$design/Modal.svelte";
   import PathField from "$features/files/PathField.svelte";
+  import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
   import { bytes, pluralize } from "$lib/format/number";
   import { formatDateMinute } from "$lib/format/time";
   import type { PlanRestore, RestorePlan } from "$lib/ipc/bindings";
   import { backup } from "$lib/state/backup.svelte";
-  import { type Result, tryCommand } from "$lib/state/commands";
+  import { type Result, isOtherComputer, tryCommandOn } from "$lib/state/commands";
+  import { suggestedComputer } from "$lib/state/management";
   import { Place } from "$lib/state/place";
 
   import Notes from "./Notes.svelte";
   import PlannedAgent from "./PlannedAgent.svelte";
 
-  type Props = { request: PlanRestore; onback: () => void; onclose: () => void };
-  const { request, onback, onclose }: Props = $props();
+  type Props = {
+    request: PlanRestore;
+    /** Computer that has opened the backup; undefined stands for this one. */
+    node: string | undefined;
+    /** True for the cluster's own backup, which every admin can open. */
+    isOwn: boolean;
+    onback: () => void;
+    onclose: () => void;
+  };
+  const { request, node: opener, isOwn, onback, onclose }: Props = $props();
 
+  /** Computer that gets the agents. */
+  let node = $state(untrack(() => (isOwn ? suggestedComputer("admin") : opener)));
   let folder = $state("");
   /** Folder for which the shown plan was made. */
   let plannedFolder = $state("");
@@ -39,11 +53,20 @@
     result = undefined;
 
     const args = plannedFolder === "" ? request : { ...request, folder: plannedFolder };
-    void tryCommand("backup.plan", args).then((reply) => {
+    void readPlan(node, args).then((reply) => {
       if (isCurrent) result = reply;
     });
     return () => (isCurrent = false);
   });
+
+  async function readPlan(computer: string | undefined, args: PlanRestore) {
+    if (!isOwn || !isOtherComputer(computer)) return tryCommandOn(computer, "backup.plan", args);
+
+    // The id of an opened backup is valid only on the computer that has opened it.
+    const opened = await tryCommandOn(computer, "backup.open", {});
+    if (!opened.ok) return opened;
+    return tryCommandOn(computer, "backup.plan", { ...args, backup: opened.value.backup });
+  }
 
   async function restore() {
     if (plan === undefined) return;
@@ -51,7 +74,9 @@
     const place = new Place();
     const running = `Restoring the backup of ${formatDateMinute(plan.run.time)}`;
     isSending = true;
-    fault = backup.track(await tryCommand("backup.restore", { plan: plan.id }), { running });
+    const computer = node;
+    const started = await tryCommandOn(computer, "backup.restore", { plan: plan.id });
+    fault = backup.track(started, { running }, computer);
     isSending = false;
     place.finishDialog(fault, onclose);
   }
@@ -59,6 +84,7 @@
 
 <Modal title="Restore {request.names?.join(', ') ?? 'everything'}" wide {onclose}>
   <div class="parts">
+    {#if isOwn}<ComputerChoice label="Restore on" role="admin" bind:value={node} />{/if}
     {#if plan}
       <p>
         <strong
@@ -82,6 +108,7 @@
       <PathField
         label="Folder for the files of your stacks"
         kind="folder"
+        {node}
         hint="By default, their old places, or else covey-restored in your home folder."
         bind:value={folder}
       />

@@ -18,7 +18,11 @@
 
   const transfer = $derived(backup.restore?.transfer);
   const pending = $derived(backup.restore?.pending);
-  const texts = $derived(backup.ownTransfer?.id === transfer?.id ? backup.ownTransfer : undefined);
+  const texts = $derived(
+    backup.ownTransfer?.id === transfer?.id && backup.ownTransfer?.node === backup.restoreNode
+      ? backup.ownTransfer
+      : undefined,
+  );
   const reason = $derived(backupReason());
 </script>
 

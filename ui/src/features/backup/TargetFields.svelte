@@ -7,13 +7,18 @@
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
   import PathField from "$features/files/PathField.svelte";
+  import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { notifyError, tryCommand } from "$lib/state/commands";
 
-  import type { TargetDraft } from "./target";
+  import { isOnComputer, type TargetDraft } from "./target";
 
-  type Props = { draft: TargetDraft };
-  let { draft = $bindable() }: Props = $props();
+  type Props = {
+    draft: TargetDraft;
+    /** Computer with the folder or with rclone; undefined stands for this one. */
+    node: string | undefined;
+  };
+  let { draft = $bindable(), node = $bindable() }: Props = $props();
 
   const KINDS = [
     { value: "folder", label: "Folder" },
@@ -33,7 +38,7 @@
     own_key: { label: "My own SSH key" },
   };
 
-  const computer = $derived(cluster.self?.name ?? "this computer");
+  const computer = $derived(cluster.nodeName(node ?? cluster.status?.node ?? ""));
 
   $effect(() => {
     if (draft.login !== "new_key" || draft.newKey !== undefined) return;
@@ -55,10 +60,12 @@
   <p class="quiet">{EXAMPLES[draft.kind]}</p>
 </div>
 
+{#if isOnComputer(draft.kind)}<ComputerChoice role="admin" bind:value={node} />{/if}
 {#if draft.kind === "folder"}
   <PathField
     label="Folder"
     kind="folder"
+    {node}
     hint="An empty folder on {computer}, on another disk than your data."
     bind:value={draft.folder}
   />

@@ -4,7 +4,8 @@ import type { BackupView, OpenedBackup, RecoverySheet } from "$lib/ipc/bindings"
 import { notifyError, tryCommand } from "$lib/state/commands";
 import { Place } from "$lib/state/place";
 
-type Browsing = { kind: "browse"; opened: OpenedBackup; isOwn: boolean };
+/** `node` is the computer that has opened the backup; undefined stands for this one. */
+type Browsing = { kind: "browse"; opened: OpenedBackup; isOwn: boolean; node: string | undefined };
 type Dialog =
   | { kind: "form"; view: BackupView }
   | { kind: "sheet"; sheet: RecoverySheet }
@@ -36,8 +37,8 @@ export class BackupDialogs {
     else if (place.isCurrent()) this.browse(result.value, true);
   }
 
-  browse(opened: OpenedBackup, isOwn: boolean): void {
-    this.#lastBrowsing = { kind: "browse", opened, isOwn };
+  browse(opened: OpenedBackup, isOwn: boolean, node?: string): void {
+    this.#lastBrowsing = { kind: "browse", opened, isOwn, node };
     this.current = this.#lastBrowsing;
   }
 

@@ -57,6 +57,9 @@ const ADDRESSES = [
   /^(?<folder>.*)/u,
 ];
 
+/** Returns `true` for storage that is set up from the folders or the settings of one computer. */
+export const isOnComputer = (kind: StorageKind): boolean => kind === "folder" || kind === "rclone";
+
 export function kindOf(address: string): StorageKind {
   const kinds = ["sftp", "s3", "rclone"] as const;
   return kinds.find((kind) => address.trim().startsWith(`${kind}:`)) ?? "folder";

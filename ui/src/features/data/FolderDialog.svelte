@@ -1,6 +1,6 @@
 <!--
   @component
-  Dialog that asks for a folder on this computer, and stays open until the action succeeds.
+  Dialog that asks for a folder on a computer, and stays open until the action succeeds.
 -->
 <script lang="ts">
   import { untrack } from "svelte";
@@ -15,8 +15,10 @@
     title: string;
     sentence: string;
     action: string;
-    /** Name of this computer. */
+    /** Name of the computer. */
     computer: string;
+    /** Its id; default: this computer. */
+    node?: string | undefined;
     /** Initial value of the field. */
     first?: string;
     /** Returns the equivalent command line. */
@@ -30,6 +32,7 @@
     sentence,
     action,
     computer,
+    node,
     first = "",
     line,
     onsubmit,
@@ -58,7 +61,7 @@
 <Modal {title} {onclose}>
   <form {id} novalidate onsubmit={submit}>
     <p>{sentence}</p>
-    <PathField label="Folder on {computer}" kind="folder" bind:value={folder} />
+    <PathField label="Folder on {computer}" kind="folder" {node} bind:value={folder} />
     {#if line}<CommandLine line={line(path === "" ? "FOLDER" : path)} />{/if}
     {#if errorText !== null}<p class="refusal" role="alert">{errorText}</p>{/if}
   </form>

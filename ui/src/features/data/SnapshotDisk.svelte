@@ -1,24 +1,30 @@
-<!-- @component Place of this computer's snapshots: its free space, its change, and its loss. -->
+<!-- @component Place of a computer's snapshots: its free space, its change, and its loss. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Danger from "$design/Danger.svelte";
   import Meter from "$design/Meter.svelte";
   import Note from "$design/Note.svelte";
+  import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
   import { bytes } from "$lib/format/number";
   import { commandLineOf } from "$lib/format/shell";
   import { operatorReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { notifyError } from "$lib/state/commands";
-  import { snapshotDisk } from "$lib/state/snapshotDisk.svelte";
+  import { isOtherComputer, notifyError } from "$lib/state/commands";
+  import { manageFault } from "$lib/state/management";
+  import { SnapshotDiskState } from "$lib/state/snapshotDisk.svelte";
 
   import FolderDialog from "./FolderDialog.svelte";
 
   let isChoosing = $state(false);
 
-  const computer = $derived(cluster.self?.name ?? "this computer");
+  let node = $state<string>();
 
-  $effect(() => snapshotDisk.follow());
+  const snapshotDisk = $derived(new SnapshotDiskState(node));
+  const computer = $derived(cluster.nodeName(node ?? cluster.status?.node ?? ""));
+  const isManageable = $derived(manageFault(node) === null);
+
+  $effect(() => (isManageable ? snapshotDisk.follow() : undefined));
 
   async function moveTo(folder: string): Promise<string | null> {
     const result = await snapshotDisk.chooseDisk(folder, false);
@@ -31,6 +37,7 @@
   }
 </script>
 
+<header><ComputerChoice bind:value={node} /></header>
 {#if snapshotDisk.view?.ok}
   {@const disk = snapshotDisk.view.value}
   {@const isUsable = !disk.is_default && !disk.missing.includes(disk.folder)}
@@ -70,7 +77,7 @@
         name={computer}
         reason={operatorReason()}
         effects={[
-          "This computer forgets the snapshots and the data that were on that disk.",
+          `${computer} forgets the snapshots and the data that were on that disk.`,
           "Agents continue from their files here, or from the copies on your other computers.",
           "Anything that was only on that disk is lost.",
         ]}
@@ -92,17 +99,23 @@
       sentence="Covey creates a folder of its own there, and moves the snapshots into it. Your agents keep running."
       action="Move the snapshots"
       {computer}
+      {node}
       first={disk.roomier?.folder ?? ""}
-      line={(folder) => commandLineOf("data.set_disk", folder)}
+      line={(folder) =>
+        commandLineOf("data.set_disk", folder) + (isOtherComputer(node) ? ` --on ${computer}` : "")}
       onsubmit={moveTo}
       onclose={() => (isChoosing = false)}
     />
   {/if}
-{:else}
+{:else if isManageable}
   <p class="quiet" role="status">{snapshotDisk.view?.text ?? "Loading…"}</p>
 {/if}
 
 <style>
+  header:has(:global(select)) {
+    margin-bottom: var(--space-3);
+  }
+
   div {
     display: flex;
     flex-wrap: wrap;

@@ -1,11 +1,11 @@
-<!-- @component Dialog that browses the folders of this computer, for a panel in a browser. -->
+<!-- @component Dialog that browses the folders of a computer, where the system's dialog can't. -->
 <script lang="ts" module>
-  /** Folder in which the next dialog opens. */
-  let lastFolder = "~";
+  /** Folder in which the next dialog opens, by the id of its computer. */
+  const lastFolders: Record<string, string> = {};
 </script>
 
 <script lang="ts">
-  import { tick } from "svelte";
+  import { tick, untrack } from "svelte";
   import ArrowUp from "@lucide/svelte/icons/arrow-up";
   import Folder from "@lucide/svelte/icons/folder";
   import House from "@lucide/svelte/icons/house";
@@ -15,6 +15,8 @@
   import Modal from "$design/Modal.svelte";
   import type { FolderListing } from "$lib/ipc/bindings";
   import { pluralize } from "$lib/format/number";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { isOtherComputer } from "$lib/state/commands";
   import { listFolder, type PathPrompt } from "$lib/state/files.svelte";
   import { Place } from "$lib/state/place";
 
@@ -22,8 +24,11 @@
   const { prompt }: Props = $props();
   const group = $props.id();
 
+  const node = untrack(() => prompt.node ?? cluster.status?.node ?? "");
+  const firstFolder = lastFolders[node] ?? "~";
+
   let listing = $state.raw<FolderListing>();
-  let typed = $state(lastFolder);
+  let typed = $state(firstFolder);
   let fault = $state<string>();
   let selected = $state.raw<string[]>([]);
   let showsHidden = $state(false);
@@ -40,13 +45,13 @@
     const request = ++latestRequest;
 
     const place = new Place(() => typed);
-    const result = await listFolder(folder);
+    const result = await listFolder(prompt.node, folder);
     if (request !== latestRequest) return;
     fault = result.ok ? undefined : result.text;
     if (!result.ok) return;
     const hadFocus = list?.contains(document.activeElement);
     listing = result.value;
-    lastFolder = listing.folder;
+    lastFolders[node] = listing.folder;
     if (place.hasSameInput()) typed = listing.folder;
     selected = [];
     await tick();
@@ -59,10 +64,15 @@
     selected = checked ? [...others, path] : others;
   }
 
-  void open(lastFolder);
+  void open(firstFolder);
 </script>
 
-<Modal title={prompt.title} onclose={() => prompt.answer([])}>
+<Modal
+  title={isOtherComputer(prompt.node)
+    ? `${prompt.title} on ${cluster.nodeName(node)}`
+    : prompt.title}
+  onclose={() => prompt.answer([])}
+>
   <form
     onsubmit={(event) => {
       event.preventDefault();

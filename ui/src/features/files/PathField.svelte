@@ -1,4 +1,4 @@
-<!-- @component Path of a file or folder of this computer: typed, or chosen in a dialog. -->
+<!-- @component Path of a file or folder: typed, or chosen in a dialog. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
@@ -8,13 +8,15 @@
     label: string;
     kind: "file" | "folder";
     value: string;
+    /** Computer that the path refers to; default: this one. */
+    node?: string | undefined;
     hint?: string | undefined;
     error?: string | null | undefined;
   };
-  let { label, kind, value = $bindable(), hint, error }: Props = $props();
+  let { label, kind, value = $bindable(), node, hint, error }: Props = $props();
 
   async function choose() {
-    const [path] = await choosePaths({ title: `Choose a ${kind}`, kind });
+    const [path] = await choosePaths({ title: `Choose a ${kind}`, kind }, node);
     if (path !== undefined) value = path;
   }
 </script>

@@ -6,6 +6,7 @@
   import Field from "$design/Field.svelte";
   import Modal from "$design/Modal.svelte";
   import PathField from "$features/files/PathField.svelte";
+  import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
   import { exportCluster, type ImportFile, isStackText } from "$lib/state/import";
   import { openAdd } from "$lib/state/ui.svelte";
 
@@ -21,6 +22,7 @@
   const { first, onback, onclose }: Props = $props();
 
   let file = $state.raw(untrack(() => first));
+  let node = $state<string>();
   let path = $state("");
   let text = $state("");
   let tried = $state(false);
@@ -37,7 +39,9 @@
     tried = true;
     if (fault !== undefined) return;
     if (isStackText(text)) openAdd({ kind: "stack", text });
-    else file = path.trim() === "" ? { path: pastedName(text), text } : { path: path.trim() };
+    else
+      file =
+        path.trim() === "" ? { node, path: pastedName(text), text } : { node, path: path.trim() };
   }
 </script>
 
@@ -46,8 +50,10 @@
 {:else}
   <Modal title="Import a file" wide {onclose}>
     <form id="import-file" novalidate onsubmit={submit}>
+      <ComputerChoice label="Computer with the file" bind:value={node} />
       <PathField
         label="File"
+        {node}
         kind="file"
         hint="A compose file, a Procfile, or the MCP file of an assistant. You can also drop it here. If you import a file again, Covey applies only what changed."
         error={tried ? fault : undefined}

@@ -6,6 +6,8 @@
   import Modal from "$design/Modal.svelte";
   import { pluralize } from "$lib/format/number";
   import { operatorReason } from "$lib/state/actions";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { isOtherComputer } from "$lib/state/commands";
   import { fileName, type ImportFile } from "$lib/state/import";
   import { secrets } from "$lib/state/secrets.svelte";
   import { notify } from "$lib/state/notices.svelte";
@@ -46,7 +48,8 @@
   });
   const title = $derived.by(() => {
     const name = file.edit?.name ?? file.stack;
-    return name === undefined ? `Import ${fileName(file.path)}` : `Plan for ${name}`;
+    const place = isOtherComputer(file.node) ? ` on ${cluster.nodeName(file.node)}` : "";
+    return (name === undefined ? `Import ${fileName(file.path)}` : `Plan for ${name}`) + place;
   });
   const stackWords = $derived(stackWordsOf(draft.plan, draft.changes, draft.outcomes));
   const summary = $derived(

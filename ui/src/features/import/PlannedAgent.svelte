@@ -32,7 +32,7 @@
   const isNew = $derived(step === undefined || step.action === "add");
   const pin = $derived.by(() => {
     if (agent.on !== null) return cluster.nodes.find(({ name }) => name === agent.on)?.id ?? null;
-    return spec.placement.strategy === "pinned" ? (cluster.self?.id ?? null) : null;
+    return spec.placement.strategy === "pinned" ? (draft.node ?? cluster.self?.id ?? null) : null;
   });
   /** Instance that the import has started; an earlier agent of the same name does not count. */
   const view = $derived(

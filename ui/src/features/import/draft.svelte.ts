@@ -44,7 +44,9 @@ export class ImportDraft {
   /** Undefined until the start has ended. */
   outcomes = $state.raw<readonly ImportOutcome[]>();
 
-  readonly #file: ImportFile;
+  /** Computer that makes and applies the plan; undefined stands for this one. */
+  readonly node: string | undefined;
+  readonly #file: Omit<ImportFile, "node">;
   /** Request for which `plan` or `error` holds. */
   #plannedRequest = $state<string>();
 
@@ -59,7 +61,8 @@ export class ImportDraft {
     ),
   );
 
-  constructor(file: ImportFile) {
+  constructor({ node, ...file }: ImportFile) {
+    this.node = node;
     this.#file = file;
   }
 
@@ -125,7 +128,7 @@ export class ImportDraft {
     const stack = this.#stackRequest;
     let isWanted = true;
     const read = async () => {
-      const result = await (stack ? planStack(stack) : planImport(request));
+      const result = await (stack ? planStack(this.node, stack) : planImport(this.node, request));
       if (!isWanted) return;
       const { plan, comparison, error } = result.ok
         ? result.value
@@ -166,8 +169,8 @@ export class ImportDraft {
     if (this.error === undefined) {
       const stack = this.#stackRequest;
       const result = await (stack
-        ? applyStack({ ...stack, replace, remove })
-        : startImport({ plan, replace, remove }));
+        ? applyStack(this.node, { ...stack, replace, remove })
+        : startImport(this.node, { plan, replace, remove }));
       if (result.ok) this.outcomes = result.value;
       else this.error = result.text;
     }

@@ -1,4 +1,4 @@
-<!-- @component Dialog that renames this computer. -->
+<!-- @component Dialog that renames a computer. -->
 <script lang="ts">
   import { untrack } from "svelte";
 
@@ -8,8 +8,8 @@
   import { renameNode } from "$lib/state/commands";
   import { Place } from "$lib/state/place";
 
-  type Props = { name: string; onclose: () => void };
-  const { name, onclose }: Props = $props();
+  type Props = { node: string; name: string; onclose: () => void };
+  const { node, name, onclose }: Props = $props();
   const id = $props.id();
 
   let draft = $state(untrack(() => name));
@@ -19,14 +19,14 @@
     const newName = draft.trim();
 
     const place = new Place();
-    if (newName === name || (newName !== "" && (await renameNode(newName))))
+    if (newName === name || (newName !== "" && (await renameNode(newName, node))))
       place.finishDialog(null, onclose);
   }
 </script>
 
 <Modal title="Rename {name}" {onclose}>
   <form {id} onsubmit={submit}>
-    <TextField label="Name of this computer" maxlength={40} bind:value={draft} />
+    <TextField label="Name of the computer" maxlength={40} bind:value={draft} />
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>Cancel</Button>

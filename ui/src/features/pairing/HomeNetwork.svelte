@@ -1,32 +1,18 @@
-<!--
-  @component
-  Settings of this computer: portable or fixed, and the home status of its network.
--->
+<!-- @component Current network of this computer, with the choice whether it is a home. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import Toggle from "$design/Toggle.svelte";
   import type { NetworkView } from "$lib/ipc/bindings";
 
   type Props = {
-    portable: boolean;
     away: boolean;
     network: NetworkView | undefined;
-    onportable: (portable: boolean) => unknown;
     onhome: (home: boolean) => unknown;
   };
-  const { portable, away, network, onportable, onhome }: Props = $props();
+  const { away, network, onhome }: Props = $props();
 </script>
 
-<Toggle
-  label="Portable"
-  on={portable}
-  hint={portable
-    ? "Covey uses this computer last for snapshots and for other computers' agents. Away from home, it runs only its own agents."
-    : "Turn this on for a laptop that you take with you."}
-  onchange={onportable}
-/>
 <div class="network">
   <div>
     {#if away}

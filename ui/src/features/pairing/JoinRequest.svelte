@@ -10,6 +10,7 @@
 
   import Code from "./Code.svelte";
   import EitherComputer from "./EitherComputer.svelte";
+  import ManagementSwitch from "./ManagementSwitch.svelte";
 
   type Props = {
     request: RequestView;
@@ -87,6 +88,7 @@
     </label>
     <p class="can">{ROLES[role].can} {role === newcomer ? whyDefault : ""}</p>
     <div class="either"><EitherComputer {programs} onchange={onprograms} /></div>
+    <div class="either"><ManagementSwitch /></div>
     <div class="buttons">
       <Button look="primary" reason={obstacle} onclick={() => respond(() => onaccept(role))}>
         Accept {request.name}

@@ -1,4 +1,4 @@
-<!-- @component Labels of this computer, which agents can require for placement. -->
+<!-- @component Labels of a computer, which agents can require for placement. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";

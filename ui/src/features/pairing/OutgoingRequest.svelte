@@ -7,6 +7,7 @@
 
   import Code from "./Code.svelte";
   import EitherComputer from "./EitherComputer.svelte";
+  import ManagementSwitch from "./ManagementSwitch.svelte";
 
   type Props = {
     ownRequest: OwnRequestView;
@@ -48,6 +49,7 @@
       If the codes differ, cancel: someone may be intercepting the connection.
     </p>
     <EitherComputer {programs} onchange={onprograms} />
+    <ManagementSwitch />
   {:else if ownRequest.phase.kind === "refused"}
     <p class="soft">
       {ownRequest.phase.reason === "version" ? update : REFUSALS[ownRequest.phase.reason]}

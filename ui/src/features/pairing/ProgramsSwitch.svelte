@@ -1,4 +1,4 @@
-<!-- @component Switch for the program policy of this computer, with its consequences. -->
+<!-- @component Switch for the program policy of a computer, with its consequences. -->
 <script lang="ts">
   import Toggle from "$design/Toggle.svelte";
   import type { ProgramPolicy } from "$lib/ipc/bindings";

@@ -9,7 +9,11 @@
   import TextField from "$design/TextField.svelte";
   import YamlEditor from "$design/YamlEditor.svelte";
   import Plan from "$features/import/Plan.svelte";
+  import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
   import type { PlanStack } from "$lib/ipc/bindings";
+  import { listFoundStacks } from "$lib/state/adoption";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { manageFault, mayManage, suggestedComputer } from "$lib/state/management";
   import { openAdd } from "$lib/state/ui.svelte";
 
   type Props = { first: string; onback: () => void; onclose: () => void };
@@ -22,7 +26,17 @@
   let typedName = $state<string>();
   let tried = $state(false);
   let edit = $state.raw<PlanStack>();
+  let chosenNode = $state<string>();
+  /** Computers on which Docker answers; undefined until known. */
+  let engines = $state.raw<readonly string[]>();
 
+  // Without a manageable computer that has Docker, the form shows what one of them still needs.
+  const node = $derived(
+    chosenNode ??
+      suggestedComputer("operator", (id) => engines?.includes(id) ?? false) ??
+      engines?.[0],
+  );
+  const lacksDocker = $derived(engines?.includes(node ?? cluster.status?.node ?? "") === false);
   const statedName = $derived(/^name:\s*["']?([\w-]+)/mu.exec(text)?.[1]?.replaceAll("_", "-"));
   const name = $derived((typedName ?? statedName ?? "").trim().toLowerCase());
   const nameFault = $derived.by(() => {
@@ -30,10 +44,20 @@
     return /^[a-z\d]+(-+[a-z\d]+)*$/u.test(name) ? undefined : "Use letters, digits and hyphens.";
   });
 
+  $effect(() => {
+    if (!untrack(() => mayManage() && !cluster.alone)) return;
+    void listFoundStacks().then(
+      (result) => (engines = result.ok ? result.value.engines : undefined),
+    );
+  });
+
   function submit(event: SubmitEvent) {
     event.preventDefault();
     tried = true;
-    if (nameFault !== undefined || text.trim() === "") return;
+    if (nameFault !== undefined || text.trim() === "" || manageFault(node) !== null) return;
+
+    // The plan must not change its computer when the suggestion does.
+    chosenNode = node ?? cluster.status?.node;
 
     const files = [{ name: "compose.yaml", text }];
     if (dotEnv.trim() !== "") files.push({ name: ".env", text: dotEnv });
@@ -42,7 +66,7 @@
 </script>
 
 {#if edit}
-  <Plan file={{ path: name, edit }} onback={() => (edit = undefined)} {onclose} />
+  <Plan file={{ node, path: name, edit }} onback={() => (edit = undefined)} {onclose} />
 {:else}
   <Modal title="Add a compose stack" wide {onclose}>
     <form id="add-stack" novalidate onsubmit={submit}>
@@ -52,6 +76,12 @@
         fault={tried ? nameFault : undefined}
         maxlength={40}
         bind:value={() => typedName ?? name, (value) => (typedName = value)}
+      />
+      <ComputerChoice
+        hint={lacksDocker
+          ? "Docker doesn't answer on that computer."
+          : "The stack runs there, and keeps its folders there."}
+        bind:value={() => node, (id) => (chosenNode = id)}
       />
       <div>
         <header>

@@ -13,6 +13,8 @@
   import type { FoundStack, ImportedAgent } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { notifyOutcomes } from "$lib/state/adoption";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { isOtherComputer } from "$lib/state/commands";
   import { Place } from "$lib/state/place";
 
   import AdoptionAdvice from "./AdoptionAdvice.svelte";
@@ -21,10 +23,10 @@
   import PlannedAdoption from "./PlannedAdoption.svelte";
   import PlannedMounts from "./PlannedMounts.svelte";
 
-  type Props = { stacks: readonly FoundStack[]; onclose: () => void };
-  const { stacks, onclose }: Props = $props();
+  type Props = { node: string; stacks: readonly FoundStack[]; onclose: () => void };
+  const { node, stacks, onclose }: Props = $props();
 
-  const batch = untrack(() => new AdoptionBatch(stacks));
+  const batch = untrack(() => new AdoptionBatch(node, stacks));
 
   const count = $derived(pluralize(batch.names.length, "stack"));
   const variables = $derived(Object.keys(batch.variables));
@@ -74,7 +76,11 @@
   {/if}
 {/snippet}
 
-<Modal title="Adopt all stacks" wide {onclose}>
+<Modal
+  title="Adopt all stacks{isOtherComputer(node) ? ` on ${cluster.nodeName(node)}` : ''}"
+  wide
+  {onclose}
+>
   <form id="adopt-all" novalidate onsubmit={submit}>
     {#if batch.error}<p class="bad" role="alert">{batch.error}</p>{/if}
     <p role="status"><strong>{summary}</strong></p>

@@ -22,7 +22,7 @@
 
 {#if isChosen}
   <Plan
-    file={{ path: path.trim(), stack: stack.name }}
+    file={{ node: stack.node, path: path.trim(), stack: stack.name }}
     onback={() => (isChosen = false)}
     {onclose}
   />
@@ -32,6 +32,7 @@
       <PathField
         label="Compose file"
         kind="file"
+        node={stack.node}
         hint="Choose the compose file that you use to start {stack.name}. Nothing changes before you have seen the plan."
         bind:value={path}
       />

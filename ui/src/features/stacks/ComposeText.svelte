@@ -6,8 +6,12 @@
   import YamlEditor from "$design/YamlEditor.svelte";
   import FieldChanges from "$features/import/FieldChanges.svelte";
   import Plan from "$features/import/Plan.svelte";
+  import ComputerChoice from "$features/nodes/ComputerChoice.svelte";
+  import ManagementFault from "$features/nodes/ManagementFault.svelte";
   import type { StackDraft } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { isOtherComputer } from "$lib/state/commands";
+  import { manageFault } from "$lib/state/management";
   import { repeat } from "$lib/state/repeat";
   import { readStackText } from "$lib/state/stackText";
 
@@ -23,6 +27,7 @@
 
   let result = $state.raw<Awaited<ReturnType<typeof readStackText>>>();
   let chosenFile = $state<string>();
+  let newHome = $state<string>();
   /** Draft whose plan is open. */
   let draft = $state.raw<StackDraft>();
 
@@ -61,19 +66,27 @@
 </script>
 
 {#if stored && edit}
-  {@const isLocal = stored.node === cluster.self?.id}
-  {#if stored.file !== null && isLocal}<FileDifference {name} revision={stored.revision} />{/if}
+  {@const fileFault = stored.node ? manageFault(stored.node) : ""}
+  {#if stored.file !== null && fileFault === null}<FileDifference
+      {name}
+      revision={stored.revision}
+    />{/if}
   {#if isHomeGone}
     <Section title="Its computer is gone" card>
       <p class="quiet">
-        Covey can put the stack's folders on this computer, at the same paths and with the current
-        data. The stack restarts once. You can then add bind mounts again, or release the stack.
+        Covey can put the stack's folders on another computer, at the same paths and with the
+        current data. The stack restarts once. You can then add bind mounts again, or release the
+        stack.
       </p>
-      <Button
-        small
-        onclick={() => (draft = { base: { kind: "new_home", revision: stored.revision } })}
-        >Make this computer its home…</Button
-      >
+      <div class="home">
+        <ComputerChoice label="New home" bind:value={newHome} />
+        <Button
+          small
+          reason={manageFault(newHome)}
+          onclick={() => (draft = { base: { kind: "new_home", revision: stored.revision } })}
+          >Make {isOtherComputer(newHome) ? cluster.nodeName(newHome) : "this computer"} its home…</Button
+        >
+      </div>
     </Section>
   {/if}
   <Section title="Compose" card>
@@ -91,7 +104,7 @@
         Pasted. Paths such as <code>./data</code> are in <code>{stored.folder}</code> on {computer}.
       {:else}
         From <code>{stored.file}</code> on {computer}. Your edits change that file only if you save
-        them to it{isLocal ? "" : `, which you can do on ${computer}`}.
+        them to it. {#if stored.node}<ManagementFault node={stored.node} />{/if}
       {/if}
     </p>
     {#if edit.base.revision !== stored.revision && draft === undefined}
@@ -140,7 +153,11 @@
 {/if}
 {#if draft}
   <Plan
-    file={{ path: name, edit: { name, draft } }}
+    file={{
+      node: draft.base.kind === "new_home" ? newHome : undefined,
+      path: name,
+      edit: { name, draft },
+    }}
     {onapplied}
     onclose={() => (draft = undefined)}
   />
@@ -154,6 +171,12 @@
 
   .bad {
     color: var(--color-text-bad);
+  }
+
+  .home {
+    display: grid;
+    justify-items: start;
+    gap: var(--space-2);
   }
 
   .columns {

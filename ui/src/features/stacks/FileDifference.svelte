@@ -1,4 +1,4 @@
-<!-- @component Difference between a stack and its file on this computer, with both ways to end it. -->
+<!-- @component Difference between a stack and its original file, with both ways to end it. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";

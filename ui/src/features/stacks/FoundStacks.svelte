@@ -4,6 +4,7 @@
   import Folded from "$design/Folded.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
+  import ManagementFault from "$features/nodes/ManagementFault.svelte";
   import { describeUsage } from "$lib/format/container";
   import { pluralize } from "$lib/format/number";
   import type { FoundStack } from "$lib/ipc/bindings";
@@ -26,18 +27,19 @@
   let stacks = $state.raw<readonly FoundStack[]>([]);
   let engineError = $state<string | null>(null);
   let chosen = $state.raw<FoundStack>();
-  let isAdoptingAll = $state(false);
+  /** Computer whose stacks are adopted together. */
+  let batchNode = $state<string>();
 
-  const hasDialog = $derived(chosen !== undefined || isAdoptingAll);
+  const hasDialog = $derived(chosen !== undefined || batchNode !== undefined);
   const isPolling = $derived(operatorReason() === null && !hasDialog);
-  /** A stack without a known file has to be adopted by itself. */
-  const adoptable = $derived(
-    stacks.filter(({ node, file }) => node === cluster.self?.id && file !== null),
-  );
-  const first = $derived(stacks.filter(({ running }) => running > 0).slice(0, MAX_OPEN_ROWS));
-  const rest = $derived(stacks.filter((stack) => !first.includes(stack)));
+  const nodes = $derived([...new Set(stacks.map(({ node }) => node))]);
   /** A computer without Docker needs no remark; one whose Docker is closed to Covey does. */
   const refusal = $derived(engineError?.includes("may not use Docker") ? engineError : undefined);
+
+  const stacksOf = (id: string) => stacks.filter(({ node }) => node === id);
+  /** A stack without a known file has to be adopted by itself. */
+  const adoptableOn = (id: string) => stacksOf(id).filter(({ file }) => file !== null);
+  const reasonFor = (id: string) => manageFault(id) ?? operatorReason();
 
   const stateOf = ({ running, containers }: FoundStack) => {
     if (containers === 0) return "Only volumes";
@@ -67,50 +69,70 @@
         <StatusMark tone={stack.running > 0 ? "ok" : "idle"} label={stateOf(stack)} />
         <span class="number quiet">{loadOf(stack)}</span>
         <code class="quiet">{stack.file ?? ""}</code>
-        {#if stack.node === cluster.self?.id}
-          <Button
-            small
-            aria-label="Adopt {stack.name}"
-            reason={operatorReason()}
-            onclick={() => (chosen = stack)}>Adopt</Button
-          >
-        {:else}
-          <span>On {cluster.nodeName(stack.node)}, run <code>covey adopt {stack.name}</code></span>
-        {/if}
+        <Button
+          small
+          aria-label="Adopt {stack.name}"
+          reason={reasonFor(stack.node)}
+          onclick={() => (chosen = stack)}>Adopt</Button
+        >
       </li>
     {/each}
   </ul>
 {/snippet}
 
-{#if stacks.length > 0 || refusal !== undefined}
-  <Section title="Stacks in Docker Compose" card>
-    {#snippet tools()}
-      {#if adoptable.length > 1}
-        <Button small reason={operatorReason()} onclick={() => (isAdoptingAll = true)}
-          >Adopt all…</Button
-        >
+{#snippet computer(id: string)}
+  {@const all = stacksOf(id)}
+  {@const first = all.filter(({ running }) => running > 0).slice(0, MAX_OPEN_ROWS)}
+  {@const rest = all.filter((stack) => !first.includes(stack))}
+  {@const fault = manageFault(id)}
+  <div role="group" aria-label="Stacks on {cluster.nodeName(id)}">
+    <header>
+      <h3>On {cluster.nodeName(id)}</h3>
+      {#if adoptableOn(id).length > 1}
+        <Button small reason={reasonFor(id)} onclick={() => (batchNode = id)}>Adopt all…</Button>
       {/if}
-    {/snippet}
-    <p class="quiet">
-      {refusal === undefined
-        ? "Adopt a stack to give it snapshots and safe updates. Your files stay where they are."
-        : `The stacks of this computer can't be listed: ${refusal.replaceAll("`", "")}`}
-    </p>
-    {#if !hasDialog}<HandOver />{/if}
+    </header>
+    {#if fault !== null}<p class="quiet"><ManagementFault node={id} /></p>{/if}
     {@render list(first)}
     {#if rest.length > 0}
       <Folded label={pluralize(rest.length, first.length > 0 ? "more stack" : "stopped stack")}
         >{@render list(rest)}</Folded
       >
     {/if}
+  </div>
+{/snippet}
+
+{#if stacks.length > 0 || refusal !== undefined}
+  <Section title="Stacks in Docker Compose" card>
+    <p class="quiet">
+      {refusal === undefined
+        ? "Adopt a stack to give it snapshots and safe updates. Your files stay where they are."
+        : `The stacks of this computer can't be listed: ${refusal.replaceAll("`", "")}`}
+    </p>
+    {#if !hasDialog}<HandOver />{/if}
+    {#each nodes as id (id)}{@render computer(id)}{/each}
   </Section>
 {/if}
 {#if chosen}<AdoptStack stack={chosen} onclose={() => (chosen = undefined)} />{/if}
-{#if isAdoptingAll}<AdoptAll stacks={adoptable} onclose={() => (isAdoptingAll = false)} />{/if}
+{#if batchNode !== undefined}
+  <AdoptAll
+    node={batchNode}
+    stacks={adoptableOn(batchNode)}
+    onclose={() => (batchNode = undefined)}
+  />
+{/if}
 
 <style>
   p {
     margin-bottom: var(--space-2);
+  }
+
+  header {
+    display: flex;
+    align-items: center;
+    justify-content: space-between;
+    min-height: var(--size-control);
+    margin-top: var(--space-2);
   }
 
   li {

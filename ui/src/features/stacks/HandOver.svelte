@@ -9,7 +9,7 @@
   import { repeat } from "$lib/state/repeat";
 
   type Props = {
-    /** Name of the stack; without it, all stacks of this computer. */
+    /** Name of the stack; without it, all stacks of the computers that this window manages. */
     name?: string;
     /** Called after each poll, with the stacks that are being handed over. */
     onprogress?: (names: readonly string[]) => void;

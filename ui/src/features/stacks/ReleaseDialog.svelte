@@ -1,13 +1,18 @@
 <!-- @component Release of stacks: its effects, its progress, and the commands that start them again. -->
 <script lang="ts">
+  import { untrack } from "svelte";
+
   import Button from "$design/Button.svelte";
   import CheckField from "$design/CheckField.svelte";
   import Copy from "$design/Copy.svelte";
   import Diff from "$design/Diff.svelte";
   import Modal from "$design/Modal.svelte";
   import { pluralize } from "$lib/format/number";
+  import { joinList } from "$lib/format/text";
   import type { ReleasePreview, StackOutcome } from "$lib/ipc/bindings";
   import { notifyOutcomes, previewRelease, releaseStacks } from "$lib/state/adoption";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { isOtherComputer } from "$lib/state/commands";
   import { Place } from "$lib/state/place";
   import { go } from "$lib/state/route.svelte";
 
@@ -22,6 +27,15 @@
   let error = $state<string | null>(null);
   let writesFiles = $state(true);
   let stage = $state<"asking" | "working" | "done">("asking");
+
+  /** Other computers that have the files. They are read at once, because the stacks will be gone. */
+  const homes = untrack(() => {
+    const ids = names.map((name) => {
+      const runtime = cluster.agent(name)?.runtime;
+      return runtime?.kind === "project" ? (runtime.home ?? undefined) : undefined;
+    });
+    return [...new Set(ids.filter(isOtherComputer))].map((id) => cluster.nodeName(id));
+  });
 
   const ready = $derived((previews ?? []).filter(({ obstacles }) => obstacles.length === 0));
   const readyNames = $derived(ready.map(({ name }) => name));
@@ -84,6 +98,9 @@
     {#if toStart.length > 0}
       <p role="status">{summary}</p>
       <p><code>{commands}</code> <Copy text={commands} what="command" /></p>
+      {#if homes.length > 0}<p class="quiet">
+          Run that in a terminal on {joinList(homes).join("")}.
+        </p>{/if}
     {/if}
     {#if previews === undefined}
       {#if error === null}<p class="quiet">Comparing with the compose files…</p>{/if}

@@ -35,7 +35,11 @@ export class AdoptionBatch {
     this.plans.flatMap(({ agents }) => agents.find(({ adoption }) => adoption)?.spec.name ?? []),
   );
 
-  constructor(stacks: readonly FoundStack[]) {
+  /** Computer that has the stacks. */
+  readonly #node: string;
+
+  constructor(node: string, stacks: readonly FoundStack[]) {
+    this.#node = node;
     // An adoption would start a stack that the user has stopped.
     for (const { name, running } of stacks) this.selected[name] = running > 0;
   }
@@ -65,7 +69,7 @@ export class AdoptionBatch {
     let isWanted = true;
 
     const read = async () => {
-      const result = await previewAdoptions(request);
+      const result = await previewAdoptions(this.#node, request);
       if (!isWanted) return;
 
       this.preview = result.ok ? result.value : undefined;
@@ -89,7 +93,7 @@ export class AdoptionBatch {
     this.hasStarted = true;
     this.error = undefined;
 
-    const result = await adoptStacks(this.plans);
+    const result = await adoptStacks(this.#node, this.plans);
     if (result.ok) {
       this.outcomes = result.value;
     } else {

@@ -71,6 +71,8 @@ const LINES = {
   "node.rename": `covey node rename NAME`,
   "node.label": `covey node label KEY=VALUE`,
   "node.programs": `covey node allow --programs cluster`,
+  "node.allow_management": `covey node manage on`,
+  "node.enable_autostart": `covey autostart install`,
   "node.portable": `covey node portable on`,
   "node.home": `covey node home`,
   "pairing.request": `covey node ask NODE`,

@@ -1518,6 +1518,16 @@ pem: string,
 link: string, };
 
 /**
+ * Way in which Covey starts on a computer.
+ */
+export type AutostartState = "boot" | "login" | "needs_linger" | "off" | "off_in_app" | "off_in_package" | "unknown";
+
+/**
+ * Way in which Covey starts on one computer.
+ */
+export type AutostartView = { node: string, state: AutostartState, };
+
+/**
  * Availability of agents between two times.
  */
 export type AvailabilityReport = { from: number, to: number, agents: Array<AgentAvailability>, };
@@ -1688,7 +1698,7 @@ repository: string | null,
 /**
  * Address that was used until backups were turned off. Covey can still open it.
  */
-former_repository: string | null, 
+former_repository: string | null, computer: string | null, 
 /**
  * Options in effect; the defaults before the first set-up.
  */
@@ -3378,7 +3388,7 @@ to: number, };
 /**
  * Content of an event.
  */
-export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, 
+export type EventKind = { "kind": "management_allowed", on: boolean, } | { "kind": "admin_requested", node: string, action: string, target: Excerpt | null, } | { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, 
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
@@ -4046,7 +4056,7 @@ stacks: Array<FoundStack>,
 /**
  * Reason why the container engine of this computer could not be read.
  */
-error: string | null, };
+error: string | null, engines: Array<string>, };
 
 /**
  * Message of a subscription.
@@ -7222,7 +7232,7 @@ export type NodeState = "alive" | "suspect" | "down" | "left" | "sleeping" | "re
 /**
  * Member as seen by this node.
  */
-export type NodeView = { id: string, name: string, 
+export type NodeView = { managed?: boolean, id: string, name: string, 
 /**
  * `true` for the reporting node.
  */
@@ -13101,6 +13111,7 @@ export type Commands = {
   "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
   "agent.calls": { args: GetCalls; reply: CallGraph };
   "agent.locks": { args: GetAgentLocks; reply: Array<LockView> };
+  "agent.icon": { args: GetAgentServices; reply: string | null };
   "agent.services": { args: GetAgentServices; reply: Array<ServiceView> };
   "stack.service": { args: ActOnService; reply: null };
   "agent.state": { args: GetAgentState; reply: AgentStateText };
@@ -13173,12 +13184,16 @@ export type Commands = {
   "succession.get": { args: GetSuccession; reply: SuccessionView };
   "succession.accept": { args: AcceptSuccessor; reply: null };
   "node.links": { args: ListLinks; reply: Array<NodeLinks> };
+  "node.autostart": { args: ListArchives; reply: Array<AutostartView> };
+  "node.enable_autostart": { args: ListArchives; reply: null };
   "node.what_if": { args: WhatIfLost; reply: Array<FailoverTargetView> };
   "node.drill": { args: StartDrill; reply: null };
   "node.log": { args: ReadNodeLog; reply: Array<string> };
   "node.rename": { args: RenameNode; reply: null };
   "node.label": { args: LabelNode; reply: null };
   "node.programs": { args: SetPrograms; reply: null };
+  "node.allow_management": { args: { on: boolean }; reply: null };
+  "node.manage": { args: { node: string; command: string; arguments: unknown }; reply: { reply: unknown } };
   "node.portable": { args: SetPortable; reply: null };
   "node.home": { args: SetHome; reply: null };
   "demo.start": { args: StartDemo; reply: DemoStarted };
@@ -13512,12 +13527,17 @@ export const COMMANDS = [
   {"description":"List the computers that made themselves admins, and those that have not confirmed it.","keywords":["lost","last admin"],"name":"succession.get","role":"observer","tier":"read","title":"Show the succession of admins"},
   {"description":"Make this computer an admin after all admins are lost, or confirm another one.","keywords":["last admin","take over","recover","successor","stolen"],"name":"succession.accept","role":"observer","tier":"t2","title":"Replace a lost admin"},
   {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"read","title":"List links"},
+  {"description":"Return the icon that the web page of an agent names.","keywords":["favicon","logo"],"name":"agent.icon","role":"observer","tier":"read","title":"Show an app's icon"},
+  {"description":"List the computers on which Covey starts by itself after a reboot.","keywords":["boot","login","service"],"name":"node.autostart","role":"observer","tier":"read","title":"Show how Covey starts"},
+  {"description":"Install the service that starts Covey with this computer.","keywords":["autostart","reboot","systemd"],"name":"node.enable_autostart","role":"observer","tier":"t0","title":"Start Covey at boot"},
   {"description":"List the new computer of each agent if this computer were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"read","title":"Preview the loss of a computer"},
   {"description":"Move its stacks to another computer, check them there, and move them back.","keywords":["drill","failover","test","rehearse"],"name":"node.drill","role":"operator","tier":"t1","title":"Test the failover of a computer"},
   {"description":"Read or search the newest log lines of a computer.","keywords":["output","stderr","search","debug"],"name":"node.log","role":"operator","tier":"read","title":"Read a computer's log"},
   {"description":"Change the name of this computer.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this computer"},
   {"description":"Replace the labels of this computer, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this computer"},
   {"description":"Choose between agents of this computer's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
+  {"description":"x.","keywords":["remote"],"name":"node.allow_management","role":"observer","tier":"t1","title":"Let admins manage this computer"},
+  {"description":"x.","keywords":["remote"],"name":"node.manage","role":"admin","tier":"t0","title":"Run a command on another computer"},
   {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
   {"description":"Name the current network as a home of this computer, or forget it.","keywords":["away","trust","router","wifi"],"name":"node.home","role":"observer","tier":"t1","title":"Mark this network as home"},
   {"description":"Run a throwaway cluster of three computers on this one.","keywords":["sample","example","tour","tutorial"],"name":"demo.start","role":"observer","tier":"t0","title":"Try the demo"},

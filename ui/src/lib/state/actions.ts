@@ -223,6 +223,7 @@ const OWN_ACTIONS: readonly Action[] = [
   commandAction("person.name", { group: "Cluster", run: openThisComputer("person") }),
   commandAction("node.label", { group: "Cluster", run: openThisComputer("label") }),
   commandAction("node.programs", { group: "Cluster", run: openThisComputer("programs") }),
+  commandAction("node.allow_management", { group: "Cluster", run: openThisComputer("manage") }),
   commandAction("node.portable", { group: "Cluster", run: openThisComputer("portable") }),
   commandAction("node.home", { group: "Cluster", run: openThisComputer("portable") }),
   commandAction("cluster.join", {

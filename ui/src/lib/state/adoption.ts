@@ -3,16 +3,17 @@
 import type { ImportPlan, ReleasePreview, StackOutcome } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { runCommand, tryCommand } from "./commands";
+import { runCommand, tryCommand, tryCommandOn } from "./commands";
 import { notify } from "./notices.svelte";
 
 export const listFoundStacks = () => tryCommand("stack.list", {});
 export const readStackProgress = () => tryCommand("stack.progress", {});
 export const cancelCopy = (name: string) =>
   runCommand(`Cancelled the copy of ${name}`, "stack.cancel", { name });
-export const previewAdoptions = (args: Args<"stack.preview_adoptions">) =>
-  tryCommand("stack.preview_adoptions", args);
-export const adoptStacks = (plans: ImportPlan[]) => tryCommand("stack.adopt", { plans });
+export const previewAdoptions = (node: string, args: Args<"stack.preview_adoptions">) =>
+  tryCommandOn(node, "stack.preview_adoptions", args);
+export const adoptStacks = (node: string, plans: ImportPlan[]) =>
+  tryCommandOn(node, "stack.adopt", { plans });
 export const previewRelease = (names: readonly string[]) =>
   tryCommand("stack.preview_release", { names: [...names] });
 export const releaseStacks = (previews: readonly ReleasePreview[], write_files: boolean) =>

@@ -1,4 +1,4 @@
-// State of the cluster's backup and of this computer's restore, polled while a page shows them.
+// State of the cluster's backup and of a restore, polled while a page shows them.
 // Passwords and credentials never enter this store: they live only in the dialog that needs them.
 
 import { untrack } from "svelte";
@@ -7,9 +7,17 @@ import type { BackupView, RestoreOutcome, RestoreStatus } from "$lib/ipc/binding
 import { isOnOtherDevice } from "$lib/ipc/device";
 
 import { adminReason } from "./actions";
-import { cluster } from "./cluster.svelte";
-import { notifyError, type Result, runCommand, tryCommand } from "./commands";
+import {
+  isOtherComputer,
+  notifyError,
+  type Result,
+  runCommand,
+  runCommandOn,
+  tryCommand,
+  tryCommandOn,
+} from "./commands";
 import { expiring } from "./expiry";
+import { manageable, mayManage } from "./management";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
@@ -24,8 +32,10 @@ class Backup {
   status = $state.raw<Result<BackupView>>();
   /** Undefined until loaded, and where the role does not allow restores. */
   restore = $state.raw<RestoreStatus>();
+  /** Computer that `restore` is about; undefined stands for this one. */
+  restoreNode = $state<string>();
   /** Transfer that this window has started. */
-  ownTransfer = $state.raw<TransferTexts & { id: number }>();
+  ownTransfer = $state.raw<TransferTexts & { id: number; node: string | undefined }>();
   /** Id of the finished transfer whose report the user has closed. */
   closedTransfer = $state<number>();
   /** Steps that a confirmed or discarded restore has left to the user. */
@@ -37,7 +47,7 @@ class Backup {
 
   readonly view = $derived(this.status?.ok ? this.status.value : undefined);
   /** True in the own window of an admin. A paired device never has the rights of an admin. */
-  readonly isAdmin = $derived(cluster.status?.role === "admin" && !isOnOtherDevice());
+  readonly isAdmin = $derived(mayManage());
 
   /** Polls the state of the backup. Returns a function that stops polling. */
   start(intervalMs: number): () => void {
@@ -55,17 +65,50 @@ class Backup {
     return untrack(() =>
       repeat(
         intervalMs,
-        () => tryCommand("backup.restore_status", {}),
-        (result) => (this.restore = result.ok ? result.value : undefined),
+        () => this.#readRestore(),
+        ({ node, status }) => {
+          // Each computer numbers its own transfers.
+          if (node !== this.restoreNode) this.closedTransfer = undefined;
+          this.restoreNode = node;
+          this.restore = status;
+        },
       ),
     );
   }
 
+  /**
+   * Returns the restore to show, of all computers that this window manages: the transfer that it
+   * has started, until its report is closed, or else a restore that runs or waits.
+   */
+  async #readRestore() {
+    const others = manageable("admin")
+      .map(({ id }) => id)
+      .filter(isOtherComputer);
+    const restores = await Promise.all(
+      [undefined, ...others].map(async (node) => {
+        const result = await tryCommandOn(node, "backup.restore_status", {});
+        return { node, status: result.ok ? result.value : undefined };
+      }),
+    );
+
+    const latest = restores.find(({ node }) => node === this.ownTransfer?.node);
+    if (latest && this.ownTransfer && this.ownTransfer.id !== this.closedTransfer) return latest;
+
+    const open = restores.find(
+      ({ status }) => status?.pending ?? status?.transfer?.is_finished === false,
+    );
+    return open ?? latest ?? { node: undefined, status: restores[0]?.status };
+  }
+
   /** Notes the texts for a transfer that a command has started. Returns the error, or null. */
-  track(result: Result<number>, texts: TransferTexts): string | null {
+  track(result: Result<number>, texts: TransferTexts, node: string | undefined): string | null {
     if (!result.ok) return result.text;
 
-    this.ownTransfer = { id: result.value, ...texts };
+    this.ownTransfer = {
+      id: result.value,
+      node: isOtherComputer(node) ? node : undefined,
+      ...texts,
+    };
     // The numbers start anew when Covey restarts.
     this.closedTransfer = undefined;
     return null;
@@ -76,14 +119,24 @@ class Backup {
       this.restore?.pending?.is_whole_cluster === true && this.view?.repository === null;
 
     this.isEnding = true;
-    const result = await tryCommand("backup.confirm", {}, "Starting what was restored");
+    const result = await tryCommandOn(
+      this.restoreNode,
+      "backup.confirm",
+      {},
+      "Starting what was restored",
+    );
     this.#report(result, "Restore confirmed");
     if (result.ok && continuesBackup && this.hasMoved) this.notes = [...this.notes, NEW_SHEET_NOTE];
   }
 
   async discard(): Promise<void> {
     this.isEnding = true;
-    const result = await tryCommand("backup.discard", {}, "Removing what was restored");
+    const result = await tryCommandOn(
+      this.restoreNode,
+      "backup.discard",
+      {},
+      "Removing what was restored",
+    );
     this.#report(result, "Restore discarded");
   }
 
@@ -108,7 +161,8 @@ export const startBackup = () => runCommand("Backup started", "backup.now", {});
 export const cancelBackup = () => runCommand("Cancelling…", "backup.cancel", {});
 export const checkBackup = (all: boolean) => runCommand("Check started", "backup.check", { all });
 export const turnOffBackup = () => runCommand("Backups turned off", "backup.off", {});
-export const cancelRestore = () => runCommand("Cancelling…", "backup.cancel_restore", {});
+export const cancelRestore = () =>
+  runCommandOn(backup.restoreNode, "Cancelling…", "backup.cancel_restore", {});
 
 export async function forgetBackups(name: string): Promise<void> {
   const result = await tryCommand("backup.forget", { name }, `Deleting the backups of ${name}`);

@@ -1,5 +1,7 @@
 // Commands that the panel sends to the node. Each action ends in a notice of success or failure.
 
+import { untrack } from "svelte";
+
 import { CommandFault } from "$lib/ipc/backend";
 import {
   type AgentSpec,
@@ -58,7 +60,15 @@ const nodeNameByPrefix = (id: string): string =>
   cluster.nodes.find((node) => node.id.startsWith(id))?.name ?? cluster.nodeName(id);
 
 /** Executes a command, and returns its error as a value. `progress` is shown until the reply. */
-export async function tryCommand<Name extends CommandName>(
+export const tryCommand = <Name extends CommandName>(
+  name: Name,
+  args: Args<Name>,
+  progress?: string,
+) => tryCommandOn(undefined, name, args, progress);
+
+/** Like {@link tryCommand}, on the computer `node`; without one, on this computer. */
+export async function tryCommandOn<Name extends CommandName>(
+  node: string | undefined,
   name: Name,
   args: Args<Name>,
   progress?: string,
@@ -73,7 +83,9 @@ export async function tryCommand<Name extends CommandName>(
 
   const notice = progress === undefined ? undefined : showProgress(progress);
   try {
-    const value = await backend().call(name, args);
+    const value = await (isOtherComputer(node)
+      ? manage(node, name, args)
+      : backend().call(name, args));
     if (name === "agent.restart" || name === "agent.resume") {
       void warnOfUnsentEdits((args as Args<"agent.restart">).name);
     }
@@ -90,12 +102,30 @@ export async function tryCommand<Name extends CommandName>(
   }
 }
 
+/** Our own id never changes, so an effect that sends a command must not depend on the status. */
+export const isOtherComputer = (node: string | undefined): node is string =>
+  node !== undefined && node !== untrack(() => cluster.status?.node);
+
+async function manage<Name extends CommandName>(node: string, command: Name, args: Args<Name>) {
+  const { reply } = await backend().call("node.manage", { node, command, arguments: args });
+  return reply as Commands[Name]["reply"];
+}
+
 /**
  * Executes a command, and shows its outcome in a notice, which offers `undo`. `report` is the text
  * for a command that is complete with its reply, or else the operation to follow. Returns `true` as
  * soon as the command is accepted.
  */
-export async function runCommand<Name extends CommandName>(
+export const runCommand = <Name extends CommandName>(
+  report: string | Operation<Commands[Name]["reply"]>,
+  name: Name,
+  args: Args<Name>,
+  undo?: () => unknown,
+) => runCommandOn(undefined, report, name, args, undo);
+
+/** Like {@link runCommand}, on the computer `node`; without one, on this computer. */
+export async function runCommandOn<Name extends CommandName>(
+  node: string | undefined,
   report: string | Operation<Commands[Name]["reply"]>,
   name: Name,
   args: Args<Name>,
@@ -104,11 +134,11 @@ export async function runCommand<Name extends CommandName>(
   const isSlow = typeof report !== "string" && SLOW_COMMANDS.includes(name);
   const progress = isSlow ? report.progress : undefined;
 
-  let result = await tryCommand(name, args, progress);
+  let result = await tryCommandOn(node, name, args, progress);
   if (!result.ok && result.fault.code === "data_at_risk") {
     const title = COMMANDS.find((entry) => entry.name === name)?.title ?? name;
     if (!(await askToForce(title, result.fault))) return false;
-    result = await tryCommand(name, { ...args, force: true }, progress);
+    result = await tryCommandOn(node, name, { ...args, force: true }, progress);
   }
 
   if (!result.ok) notifyError(result);
@@ -295,9 +325,14 @@ export const removeLostMember = (node: string, name: string) =>
 export const revokeMember = (node: string, name: string) =>
   runCommand(`${name} was removed from the cluster`, "member.revoke", { node });
 
-export function renameNode(name: string): Promise<boolean> {
-  const previous = cluster.self?.name ?? name;
-  return runCommand(`Renamed to ${name}`, "node.rename", { name }, () => renameNode(previous));
+/** Returns the member `node`, or else this computer. */
+const memberOrSelf = (node: string | undefined) =>
+  node === undefined ? cluster.self : cluster.nodeById.get(node);
+
+export function renameNode(name: string, node?: string): Promise<boolean> {
+  const previous = memberOrSelf(node)?.name ?? name;
+  const undo = () => renameNode(previous, node);
+  return runCommandOn(node, `Renamed to ${name}`, "node.rename", { name }, undo);
 }
 export const cordonNode = (node: string, on: boolean, name: string): Promise<boolean> =>
   runCommand(
@@ -328,27 +363,32 @@ export function namePerson(
   return runCommand("Name saved", "person.name", { ...at, name }, undo);
 }
 
-export function labelNode(labels: Record<string, string>): Promise<boolean> {
-  const previous = cluster.self?.labels ?? labels;
-  return runCommand("Labels saved", "node.label", { labels }, () => labelNode(previous));
+export function labelNode(labels: Record<string, string>, node?: string): Promise<boolean> {
+  const previous = memberOrSelf(node)?.labels ?? labels;
+  const undo = () => labelNode(previous, node);
+  return runCommandOn(node, "Labels saved", "node.label", { labels }, undo);
 }
 const POLICY_NOTES = {
   cluster: "Agents from other computers allowed",
   confined: "Agents from other computers must be confined",
   own: "Agents from other computers blocked",
 } as const satisfies Record<ProgramPolicy, string>;
-export function setPrograms(programs: ProgramPolicy): Promise<boolean> {
-  const previous = cluster.self?.programs ?? programs;
-  return runCommand(POLICY_NOTES[programs], "node.programs", { programs }, () =>
-    setPrograms(previous),
-  );
+export function setPrograms(programs: ProgramPolicy, node?: string): Promise<boolean> {
+  const previous = memberOrSelf(node)?.programs ?? programs;
+  const undo = () => setPrograms(previous, node);
+  return runCommandOn(node, POLICY_NOTES[programs], "node.programs", { programs }, undo);
 }
-export const setPortable = (portable: boolean): Promise<boolean> =>
+export function setPortable(portable: boolean, node?: string): Promise<boolean> {
+  const computer = isOtherComputer(node) ? cluster.nodeName(node) : "This computer";
+  const report = `${computer} is ${portable ? "portable" : "fixed"}`;
+  const undo = () => setPortable(!portable, node);
+  return runCommandOn(node, report, "node.portable", { portable }, undo);
+}
+export const allowManagement = (on: boolean): Promise<boolean> =>
   runCommand(
-    `This computer is ${portable ? "portable" : "fixed"}`,
-    "node.portable",
-    { portable },
-    () => setPortable(!portable),
+    on ? "Admins can manage this computer" : "Admins can no longer manage this computer",
+    "node.allow_management",
+    { on },
   );
 export const setHome = (home: boolean): Promise<boolean> =>
   runCommand(home ? "Network marked as home" : "Network forgotten", "node.home", { home }, () =>

@@ -1,13 +1,16 @@
-// Files and folders of this computer: chosen in a dialog, or dropped on the window.
+// Files and folders of a computer: chosen in a dialog, or dropped on the window.
 
 import { chooseInDialog, DROP_EVENT, insideDesktop, type PathRequest } from "$lib/ipc/tauri";
 
-import { tryCommand } from "./commands";
+import { isOtherComputer, tryCommandOn } from "./commands";
 
 /** Dropped file or folder. The desktop window passes paths, and a browser only contents. */
 export type Dropped = { path: string } | { file: File };
 /** Request that the chooser in the page shows. */
-export type PathPrompt = PathRequest & { answer: (paths: string[]) => void };
+export type PathPrompt = PathRequest & {
+  node: string | undefined;
+  answer: (paths: string[]) => void;
+};
 
 type DropHandler = (items: Dropped[]) => void;
 
@@ -16,18 +19,20 @@ const dropHandlers: DropHandler[] = [];
 
 export const pathPrompt = (): PathPrompt | undefined => prompt;
 
-export const listFolder = (folder: string) => tryCommand("folder.list", { folder });
+export const listFolder = (node: string | undefined, folder: string) =>
+  tryCommandOn(node, "folder.list", { folder });
 
-/** Asks the user for files or folders. Returns no path if the user cancels. */
-export function choosePaths(request: PathRequest): Promise<string[]> {
-  if (insideDesktop()) return chooseInDialog(request);
+/** Asks for files or folders of `node`, or else of this computer. Returns none if the user cancels. */
+export function choosePaths(request: PathRequest, node?: string): Promise<string[]> {
+  // The dialog of the system can show only this computer's files.
+  if (insideDesktop() && !isOtherComputer(node)) return chooseInDialog(request);
   return new Promise((resolve) => {
     prompt?.answer([]);
     const answer = (paths: string[]) => {
       prompt = undefined;
       resolve(paths);
     };
-    prompt = { ...request, answer };
+    prompt = { ...request, node, answer };
   });
 }
 

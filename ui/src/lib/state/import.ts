@@ -2,15 +2,17 @@
 
 import type { Args } from "$lib/ipc/protocol";
 
-import { tryCommand } from "./commands";
+import { tryCommand, tryCommandOn } from "./commands";
 import type { Dropped } from "./files.svelte";
 import { notify } from "./notices.svelte";
 import { saveFile } from "./save";
 
-/** Path of a file on this computer, or the name and text of a file whose folder is unknown. */
+/** Path of a file, or the name and text of a file whose folder is unknown. */
 export type ImportFile = {
   path: string;
   text?: string;
+  /** Computer that reads the file, and becomes the home of its stack; default: this one. */
+  node?: string | undefined;
   /** Project of Compose that is adopted with this file. */
   stack?: string;
   /** Pasted or edited text of a stack, which is planned in place of a file. */
@@ -24,8 +26,10 @@ export const UNREADABLE_DROP =
   "You can't drop a folder in a browser. Choose the folder with the button instead.";
 
 export const identifyFile = (file: ImportFile) => tryCommand("import.identify", file);
-export const planImport = (args: Args<"import.plan">) => tryCommand("import.plan", args);
-export const startImport = (args: Args<"import.start">) => tryCommand("import.start", args);
+export const planImport = (node: string | undefined, args: Args<"import.plan">) =>
+  tryCommandOn(node, "import.plan", args);
+export const startImport = (node: string | undefined, args: Args<"import.start">) =>
+  tryCommandOn(node, "import.start", args);
 
 /** Saves all agents and schedules as a compose file, and names what the file lacks. */
 export async function exportCluster(): Promise<void> {

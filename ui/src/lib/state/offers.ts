@@ -32,6 +32,7 @@ type Place = {
 };
 
 const PLACES: readonly Place[] = [
+  { group: "Cluster", page: "home", commands: ["node.enable_autostart"] },
   {
     group: "Cluster",
     page: "computers",
@@ -243,6 +244,7 @@ export const WITHOUT_SCREEN: readonly CommandName[] = [
 
 /** Commands that the panel sends as a step of an action with another id. */
 export const STEPS: readonly CommandName[] = [
+  "node.manage",
   "agent.pack",
   "agent.update",
   "rebalance.start",

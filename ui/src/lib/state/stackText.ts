@@ -3,11 +3,13 @@
 import type { FileDiff } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { runCommand, tryCommand } from "./commands";
+import { runCommand, tryCommand, tryCommandOn } from "./commands";
 
 export const readStackText = (name: string) => tryCommand("stack.text", { name });
-export const planStack = (args: Args<"stack.plan">) => tryCommand("stack.plan", args);
-export const applyStack = (args: Args<"stack.apply">) => tryCommand("stack.apply", args);
+export const planStack = (node: string | undefined, args: Args<"stack.plan">) =>
+  tryCommandOn(node, "stack.plan", args);
+export const applyStack = (node: string | undefined, args: Args<"stack.apply">) =>
+  tryCommandOn(node, "stack.apply", args);
 export const compareStackFile = (name: string) => tryCommand("stack.compare_file", { name });
 export const compareStackVersions = (name: string, from: number, to: number) =>
   tryCommand("stack.compare_versions", { name, from, to });
