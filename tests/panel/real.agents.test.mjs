@@ -1,17 +1,58 @@
 // Tests agents on real nodes: start, call, crash, the loss of a computer, and dropped files.
 
+import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
+import { drawIcon } from "./replay/icon.mjs";
 import { dropScript, dropText } from "./support/drop.mjs";
 import { expect } from "./support/expect.mjs";
 import { chooseProgram } from "./support/forms.mjs";
 import { expectAccessible, setUpPanel } from "./support/harness.mjs";
+import { findCard, findChip } from "./support/home.mjs";
 import { findAgent, join } from "./support/seed.mjs";
 
 const EXAMPLES = new URL("../../examples/import/", import.meta.url).pathname;
 
 const { real } = setUpPanel();
+
+test("another computer shows the icon of an app, which counts no request for it", async () => {
+  await real(
+    { names: ["studio", "attic"], role: "admin" },
+    async ({ page, other }) => {
+      const icon = drawIcon(1).toString("base64");
+      // The PNG ends in a script, and the link names a host that must not be asked.
+      const script = `
+      echo '<link rel="icon" href="http://192.0.2.1/logo.png">' >index.html
+      (echo ${icon} | base64 -d; echo '<script>') >logo.png
+      exec python3 -m http.server -b 127.0.0.1 "$PORT"`;
+      await other.covey(
+        "start",
+        "wiki",
+        "--port",
+        "0",
+        "--on",
+        "attic",
+        "--",
+        "sh",
+        "-c",
+        script,
+      );
+
+      const image = findChip(findCard(page, "attic"), "wiki").locator("img");
+      await expect.poll(() => image.evaluate((it) => it.naturalWidth)).toBe(64);
+
+      assert.equal(
+        await image.getAttribute("src"),
+        `data:image/png;base64,${icon}`,
+      );
+      assert.equal(
+        (await findAgent(other, "wiki")).traffic.requests_per_min,
+        0,
+      );
+    },
+  );
+});
 
 test("program answers, shows its crash, and survives the loss of its computer", async () => {
   // The call that crashes the program fails, and the browser logs that.

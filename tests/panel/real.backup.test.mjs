@@ -89,8 +89,9 @@ async function startNotes(node) {
 
 /** Sets up the backup from Home, and waits for its end. Returns the text of the saved sheet. */
 async function setUpBackup(page) {
-  await page.getByRole("link", { name: "Set up a backup" }).click();
-  await press(page, "Set up a backup");
+  const checklist = page.getByRole("region", { name: "Checklist" });
+  await checklist.getByRole("button", { name: "Backup: open" }).click();
+  await press(checklist, "Set up a backup");
   await page.getByRole("textbox", { name: "Folder" }).fill(resolvePath("disk"));
   await press(page, "Start backing up");
 

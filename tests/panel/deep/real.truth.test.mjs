@@ -294,8 +294,7 @@ function assertViewIsTrue({ status, agents }) {
 function figureOf({ health_note: note, traffic }) {
   if (note !== undefined) return note;
   const requests = traffic?.requests_per_min;
-  if (requests === undefined) return "up \\d";
-  return requests === 0 ? "up, no requests" : `\\b${requests} requests?/min`;
+  return requests ? `\\b${requests} requests?/min` : "^(?![^]*requests?/min)";
 }
 
 async function assertHomeShows({ status, agents }) {

@@ -91,6 +91,11 @@ export class ReplayNode {
         : this.replyTo(command, args);
     if (reply !== undefined) return { reply };
     if (command === "agent.unsent_edits") return { reply: null };
+    if (command === "agent.icon") return { reply: null };
+    if (command === "node.autostart") {
+      const toView = ({ id }) => ({ node: id, state: "boot" });
+      return { reply: this.rows("nodes").map(toView) };
+    }
     if (command === "leftover.list") return { reply: [] };
     if (command === "stack.list")
       return { reply: { stacks: [], error: null, engines: [] } };

@@ -9,6 +9,7 @@ import {
   nodeId,
   setAgents,
 } from "./generate.mjs";
+import { makeHousehold } from "./household.mjs";
 import { ReplayNode } from "./node.mjs";
 
 const MINUTE_MS = 60_000;
@@ -107,6 +108,9 @@ export const SCENES = {
     setAgents(node, [...node.rows("agents"), renderer]);
     return node;
   },
+
+  /** A server, a desktop and a Raspberry Pi run 30 agents, mostly stacks. */
+  household: makeHousehold,
 
   load: () => makeLargeCluster(50, 1_000),
   many: () => makeLargeCluster(12, 10_000),

@@ -182,7 +182,7 @@ export async function serve(node, { port = 0, token = "test-token" } = {}) {
     response.writeHead(200, {
       "content-type":
         CONTENT_TYPES[extname(filePath)] ?? "application/octet-stream",
-      "content-security-policy": "default-src 'self'",
+      "content-security-policy": "default-src 'self'; img-src 'self' data:",
     });
     createReadStream(filePath).pipe(response);
   }

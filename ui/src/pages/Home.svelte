@@ -1,32 +1,41 @@
 <!--
   @component
-  Home: requests, problems and questions above the picture of the cluster; work in progress, planned
-  work and recent events below it. The frame shows the headline.
+  Home: what waits for a person, work in progress and the checklist above the picture of the cluster;
+  planned work and recent events below it. The frame shows the headline.
 -->
 <script lang="ts">
-  import CirclePlus from "@lucide/svelte/icons/circle-plus";
+  import Plus from "@lucide/svelte/icons/plus";
 
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
+  import AppIcon from "$features/agents/AppIcon.svelte";
   import FirstAgent from "$features/agents/FirstAgent.svelte";
-  import KindIcon from "$features/agents/KindIcon.svelte";
+  import RecentUptime from "$features/agents/RecentUptime.svelte";
   import BackupLine from "$features/backup/BackupLine.svelte";
   import Checks from "$features/doctor/Checks.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import Sentence from "$features/events/Sentence.svelte";
+  import Checklist from "$features/home/Checklist.svelte";
   import ComingUp from "$features/home/ComingUp.svelte";
   import { recentMoveEvents } from "$features/home/moves";
   import Picture from "$features/home/Picture.svelte";
   import Story from "$features/home/Story.svelte";
   import UnderWay from "$features/home/UnderWay.svelte";
+  import Drill from "$features/nodes/Drill.svelte";
   import Problems from "$features/problems/Problems.svelte";
   import RunMarks from "$features/schedules/RunMarks.svelte";
   import FoundStacks from "$features/stacks/FoundStacks.svelte";
   import { foldNotable } from "$lib/format/fold";
   import { operatorReason } from "$lib/state/actions";
+  import { recentStrips } from "$lib/state/availability.svelte";
+  import { backup } from "$lib/state/backup.svelte";
+  import { checklist } from "$lib/state/checklist.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { insideDemo } from "$lib/state/demo.svelte";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
+  import { link } from "$lib/state/link.svelte";
+  import { mayManage } from "$lib/state/management";
   import { overview } from "$lib/state/overview.svelte";
   import { addressed } from "$lib/state/people";
   import { go, pageHref } from "$lib/state/route.svelte";
@@ -40,10 +49,11 @@
   const MAX_RECENT_LINES = 5;
   /** Time without a discovered computer after which the connection is checked. */
   const DISCOVERY_TIMEOUT_MS = 10_000;
-  /** Number of computers that fill a row of cards. With fewer, a card offers to add a computer. */
-  const FULL_ROW = 3;
+  const BACKUP_POLL_MS = 5_300;
   /** Polling interval of the model servers on this computer, which seldom change. */
   const MODELS_POLL_MS = 5_900;
+
+  let found = $state<HTMLElement>();
 
   const nodeName = (id: string) => cluster.nodeName(id);
   const recentFolds = $derived(foldNotable(cluster.recent, MAX_RECENT_LINES));
@@ -56,11 +66,16 @@
     cluster.agentsLoaded && cluster.agents.length === 0 && overview.maps.length === 0,
   );
 
+  const isLive = $derived(link().kind === "live");
+  /** Most steps need an admin, the demo is thrown away, and an outage is no time for them. */
+  const hasChecklist = $derived(mayManage() && !insideDemo() && !hasOutage && !checklist.isClosed);
+
   const searching = $derived(cluster.alone && cluster.nearby.length === 0);
   const finding = $derived(
     searching ? doctor().report?.checks.find(({ fix }) => fix !== null) : undefined,
   );
 
+  $effect(() => (isLive ? backup.start(BACKUP_POLL_MS) : undefined));
   $effect(() => {
     if (!searching) return;
     const timer = setTimeout(() => void runDoctor(), DISCOVERY_TIMEOUT_MS);
@@ -68,54 +83,63 @@
       clearTimeout(timer);
     };
   });
+
+  function showFound() {
+    found?.firstElementChild?.scrollIntoView({ block: "center" });
+    found?.querySelector("button")?.focus();
+  }
 </script>
 
 {#snippet firstAgent()}<FirstAgent reason={operatorReason()} onchoose={openCreate} />{/snippet}
 
-{#snippet addComputer()}
-  <section class="vacancy" aria-labelledby="vacancy">
-    <CirclePlus aria-hidden="true" />
-    <h2 id="vacancy">Add a computer</h2>
-    <p class="quiet">
-      {cluster.alone
-        ? "With a second computer, agents keep running when this one is off."
-        : "While one of two computers is off, sessions, auctions and changes of settings can pause. A third keeps them going."}
-    </p>
-    <div class="nearby">
-      <Discovered />
-      {#if finding}<Checks checks={[finding]} />{/if}
-    </div>
-    <Button small onclick={() => go({ page: "computers", query: { do: "join" } })}>
-      Use an address or an invite
-    </Button>
-  </section>
-{/snippet}
-
-<div class={["home", { outage: hasOutage }]}>
+<div class={["home", { outage: hasOutage, empty: isEmpty }]}>
   <Joining />
+  {#if cluster.alone && cluster.nearby.length > 0}
+    <Section title="Computers nearby" card><Discovered /></Section>
+  {/if}
   <Problems label="Health" {problems} />
   <Questions />
   <Story events={moveEvents}>
     {#snippet sentence(event)}<Sentence parts={event.sentence} {nodeName} />{/snippet}
   </Story>
-  <div class="found"><FoundStacks /></div>
+  <div class="row above">
+    <UnderWay />
+    {#if hasChecklist}
+      <Checklist>
+        {#snippet discovery()}{#if finding}<Checks checks={[finding]} />{/if}{/snippet}
+        {#snippet drill(node)}<Drill {node} reason={operatorReason()} />{/snippet}
+      </Checklist>
+    {/if}
+  </div>
 
-  <Picture
-    {moveEvents}
-    {hasOutage}
-    invitation={isEmpty ? firstAgent : undefined}
-    lastCard={cluster.nodes.length < FULL_ROW ? addComputer : undefined}
-  >
-    {#snippet icon(kind)}<KindIcon {kind} size={16} />{/snippet}
-  </Picture>
+  <div class="picture">
+    <Picture
+      {moveEvents}
+      {hasOutage}
+      invitation={isEmpty ? firstAgent : undefined}
+      onadopt={showFound}
+    >
+      {#snippet icon(agent, small)}<AppIcon {agent} {small} />{/snippet}
+      {#snippet uptime({ id, replica_of })}
+        {@const strips = recentStrips()}
+        {@const cells = strips?.cells.get(replica_of ?? id)}
+        {#if strips && cells}<RecentUptime {cells} spanMs={strips.range.spanS * 1_000} />{/if}
+      {/snippet}
+    </Picture>
+    <Button small onclick={() => go({ page: "computers", query: { do: "join" } })}>
+      <Plus aria-hidden="true" />Add a computer
+    </Button>
+  </div>
+  <div class="found" bind:this={found}><FoundStacks /></div>
   <FoundModels pollMs={MODELS_POLL_MS} />
 
-  <div class="below">
-    <Section title="Under way" card><UnderWay /></Section>
-    <Section title="Coming up" card>
-      <BackupLine />
-      <ComingUp>{#snippet marks(runs)}<RunMarks {runs} />{/snippet}</ComingUp>
-    </Section>
+  <div class="row below">
+    {#if backup.view?.repository || overview.schedules?.length}
+      <Section title="Coming up" card>
+        <BackupLine />
+        <ComingUp>{#snippet marks(runs)}<RunMarks {runs} />{/snippet}</ComingUp>
+      </Section>
+    {/if}
     <Section title="What happened" card>
       {#snippet tools()}<a class="all" href={pageHref("activity")}>All activity</a>{/snippet}
       <RecentEvents folds={recentFolds} now={now()} {nodeName} none="No activity yet." />
@@ -137,59 +161,39 @@
     display: contents;
   }
 
-  .vacancy {
-    display: grid;
-    align-content: center;
-    justify-items: center;
-    gap: var(--space-2);
-    min-width: 0;
-    padding: var(--space-6) var(--space-4);
-    border: var(--border-thin) dashed var(--color-line-strong);
-    border-radius: var(--radius-panel);
+  /* Without agents, the stacks to adopt are the next step, and come before the picture. */
+  .empty .picture,
+  .empty .below {
+    order: 1;
   }
 
-  .vacancy > :global(svg) {
-    width: var(--space-8);
-    height: var(--space-8);
-    color: var(--color-accent);
-    stroke-width: 1.25;
-  }
-
-  .vacancy h2 {
-    font-size: var(--text-lead);
-  }
-
-  .vacancy > p {
-    text-align: center;
-    text-wrap: balance;
-  }
-
-  .nearby {
+  .picture {
     display: grid;
     gap: var(--space-3);
-    width: min(100%, var(--size-inspector));
-    margin: var(--space-2) 0;
-    padding: var(--space-3);
-    border: var(--border-thin) solid var(--color-line);
-    border-radius: var(--radius-card);
-    background: var(--color-surface);
   }
 
-  /* The picture takes most of the spare height. */
-  .home > :global(.cards) {
-    flex-grow: 2;
+  .picture > :global(button) {
+    justify-self: start;
   }
 
-  .below {
-    display: grid;
-    flex-grow: 1;
-    grid-template-columns: repeat(auto-fit, minmax(min(100%, var(--size-editor)), 1fr));
+  .row {
+    display: flex;
+    flex-wrap: wrap;
     gap: var(--space-4);
   }
 
-  .below > :global(section.card) {
-    padding: var(--space-3);
+  .row:not(:has(> :global(*))) {
+    display: none;
+  }
+
+  .row > :global(section.card) {
+    flex: 1 1 var(--size-chart);
+    padding: var(--space-2) var(--space-3) var(--space-3);
     border-radius: var(--radius-panel);
+  }
+
+  .above > :global(section.card:has(ol)) {
+    flex-basis: var(--size-dialog);
   }
 
   .all {
@@ -206,7 +210,19 @@
       display: none;
     }
 
-    .outage .found > :global(*) {
+    .above {
+      display: contents;
+    }
+
+    .above > :global(section.card),
+    .above > :global(section.card:has(ol)) {
+      flex: none;
+    }
+
+    /* The checklist can wait, and so can all work while a computer is lost. */
+    .home:not(.empty) .above > :global(:has(ol)),
+    .outage .above > :global(*),
+    .below {
       order: 1;
     }
   }

@@ -1,19 +1,16 @@
 <!--
   @component
-  Incoming and outgoing join requests, and the question that follows the first join. A part of the
-  pages Home and Computers.
+  Incoming and outgoing join requests. A part of the pages Home and Computers.
 -->
 <script lang="ts">
   import OutgoingRequest from "$features/pairing/OutgoingRequest.svelte";
   import JoinRequest from "$features/pairing/JoinRequest.svelte";
-  import AskAutostart from "$features/settings/AskAutostart.svelte";
   import { updateAdvice } from "$lib/format/node";
   import { pluralize } from "$lib/format/number";
   import { adminReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import * as commands from "$lib/state/commands";
-  import { answerAutostart, shouldAskAutostart, loadSwitches } from "$lib/state/device.svelte";
   import { postpone, withoutPostponed } from "$lib/state/requests.svelte";
 
   type Props = {
@@ -34,8 +31,6 @@
   const ownRequest = $derived(cluster.pairing.own_request);
   const host = $derived(cluster.nearby.find(({ node }) => node === ownRequest?.node));
   const programs = $derived(cluster.self?.programs ?? "own");
-
-  $effect(() => void loadSwitches());
 </script>
 
 {#snippet cards()}
@@ -73,7 +68,6 @@
     onagain={() => commands.askToJoin(ownRequest.node, ownRequest.name)}
   />
 {/if}
-{#if !cluster.alone && shouldAskAutostart()}<AskAutostart onanswer={answerAutostart} />{/if}
 
 <style>
   details {

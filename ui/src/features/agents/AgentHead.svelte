@@ -18,6 +18,7 @@
   import { agentHref, nodeHref, pageHref } from "$lib/state/route.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
+  import AppIcon from "./AppIcon.svelte";
   import KindIcon from "./KindIcon.svelte";
   import NetworkAddress from "./NetworkAddress.svelte";
   import { type AgentGroup, isReplicaSet, formatRunning, worstStatus } from "./rows";
@@ -49,7 +50,7 @@
 
 <header class="agent">
   <div class="line">
-    <h1>{group.id}</h1>
+    <h1><AppIcon {agent} />{group.id}</h1>
     <div class="actions">
       {#if webPage !== undefined}
         <Button small look="primary" onclick={() => open(webPage, "_blank", "noopener")}>
@@ -113,6 +114,11 @@
     display: grid;
     gap: var(--space-2);
     min-width: 0;
+  }
+
+  h1 > :global(:first-child) {
+    margin-right: var(--space-2);
+    vertical-align: middle;
   }
 
   .line,

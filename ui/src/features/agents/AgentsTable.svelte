@@ -3,14 +3,15 @@
   import DataGrid from "$design/DataGrid.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { addressOf, STATUSES } from "$lib/format/agent";
-  import { describeTotals, formatUptime } from "$lib/format/availability";
+  import { pluralize } from "$lib/format/number";
   import type { ProblemView } from "$lib/ipc/bindings";
-  import { weekOf } from "$lib/state/availability.svelte";
+  import { WEEK_MS, weekOf } from "$lib/state/availability.svelte";
 
   import AgentAddress from "./AgentAddress.svelte";
+  import AppIcon from "./AppIcon.svelte";
   import { agentColumns, fitted } from "./columns";
-  import { type AgentGroup, problemsOf, worstStatus } from "./rows";
-  import UptimeStrip from "./UptimeStrip.svelte";
+  import RecentUptime from "./RecentUptime.svelte";
+  import { type AgentGroup, isReplicaSet, problemsOf, worstStatus } from "./rows";
 
   type Props = {
     label?: string;
@@ -94,13 +95,18 @@
           onchange={() => onmark?.(group.id)}
         />
       </label>
+    {:else if key === "name"}
+      <span class="name">
+        <AppIcon small agent={group.agents[0]} />
+        <span class="clip">
+          {isReplicaSet(group)
+            ? `${group.id} · ${pluralize(group.agents.length, "copy", "copies")}`
+            : group.id}
+        </span>
+      </span>
     {:else if key === "uptime"}
       {@const uptime = weekOf(group.id)}
-      {#if uptime}
-        <span class="uptime" title={describeTotals(uptime.week).join(", ")}>
-          <UptimeStrip small cells={uptime.strip} />{formatUptime(uptime.week)}
-        </span>
-      {/if}
+      {#if uptime}<RecentUptime cells={uptime.strip} spanMs={WEEK_MS} />{/if}
     {:else if key === "state"}
       {@const status = worstStatus(group)}
       {@const [problem] = problemsOf(group, problems)}
@@ -124,13 +130,12 @@
     display: flex;
   }
 
-  .uptime {
-    display: grid;
-    grid-template-columns: 45% auto;
+  .name {
+    display: flex;
     align-items: center;
-    width: 100%;
-    font-variant-numeric: tabular-nums;
-    text-align: right;
+    gap: var(--space-2);
+    min-width: 0;
+    font-weight: var(--weight-medium);
   }
 
   .mark {

@@ -7,15 +7,27 @@
     cells: readonly AvailabilityTotals[];
     /** Returns the tooltip of a cell. */
     hint?: (cell: AvailabilityTotals, index: number) => string;
+    /** Time of all cells. With it, the time before the first record stays empty within a cell too. */
+    spanMs?: number;
     small?: boolean;
   };
-  const { cells, hint, small = false }: Props = $props();
+  const { cells, hint, spanMs = 0, small = false }: Props = $props();
+
+  /** Index of the cell in which the records begin. */
+  const first = $derived(cells.findIndex((cell) => recordedMs(cell) > 0));
+
+  function recordedMs(cell: AvailabilityTotals): number {
+    return STATES.reduce((sum, state) => sum + cell[`${state}_ms`], 0);
+  }
 </script>
 
 <!-- The figures and the outages beside the strip say the same in words. -->
 <span class={["strip", { small }]} aria-hidden="true">
   {#each cells as cell, index (index)}
     <span class="cell" title={hint?.(cell, index)}>
+      {#if index === first}
+        <i style:flex-grow={Math.max(0, spanMs / cells.length - recordedMs(cell))}></i>
+      {/if}
       {#each STATES.filter((state) => cell[`${state}_ms`] > 0) as state (state)}
         <i data-state={state} style:flex-grow={cell[`${state}_ms`]}></i>
       {/each}
@@ -46,6 +58,7 @@
   }
 
   [data-state="up"] {
+    min-height: var(--space-half);
     background: var(--color-status-ok);
   }
 

@@ -4,19 +4,13 @@ import type { Column } from "$design/grid";
 import { uptimeShare } from "$lib/format/availability";
 import { byName } from "$lib/format/id";
 import { formatMetric } from "$lib/format/metric";
-import { count, pluralize } from "$lib/format/number";
+import { count } from "$lib/format/number";
 import type { ProblemView } from "$lib/ipc/bindings";
 import { weekOf } from "$lib/state/availability.svelte";
 import { usageOf } from "$lib/state/usage.svelte";
 
 import { protectionOf } from "./protection";
-import {
-  type AgentGroup,
-  attentionRank,
-  describeNodes,
-  isReplicaSet,
-  problemsOf,
-} from "./rows";
+import { type AgentGroup, attentionRank, describeNodes, problemsOf } from "./rows";
 
 /** Columns by importance. A narrow table leaves out the last ones, and clips none. */
 const PRIORITY = [
@@ -82,13 +76,8 @@ export function agentColumns({
     {
       key: "name",
       title: "Name",
-      width: "minmax(104px, 1.5fr)",
+      width: "minmax(128px, 1.5fr)",
       order: (a, b) => byName(a.id, b.id),
-      text: (group) =>
-        isReplicaSet(group)
-          ? `${group.id} · ${pluralize(group.agents.length, "copy", "copies")}`
-          : group.id,
-      look: "strong",
     },
     {
       key: "state",

@@ -1,15 +1,9 @@
 // Protection of an agent's data against the loss of its computer, in a word or two.
 
 import { pluralize } from "$lib/format/number";
+import { DATA_DOUBTS } from "$lib/format/problem";
 import { describePlaces } from "$lib/format/volumes";
 import type { AgentView, ProblemView } from "$lib/ipc/bindings";
-
-/** Problems after which a snapshot may not bring the data back. */
-const DOUBTS: readonly ProblemView["kind"][] = [
-  "snapshot_failing",
-  "data_damaged",
-  "data_unconfirmed",
-];
 
 export type Protection = {
   label: string;
@@ -24,7 +18,7 @@ export function protectionOf(
   agents: readonly AgentView[],
   problems: readonly ProblemView[],
 ): Protection {
-  const doubt = problems.find(({ kind }) => DOUBTS.includes(kind));
+  const doubt = problems.find(({ kind }) => DATA_DOUBTS.includes(kind));
   if (doubt) return { label: "At risk", hint: `${doubt.text}.`, rank: 0 };
 
   const places = agents[0]?.unprotected ?? [];

@@ -1,4 +1,4 @@
-<!-- @component Line on Home that says whether there is a backup, and when the next one runs. -->
+<!-- @component Line on Home that says how the backup is, and when the next one runs. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { clusterStanding } from "$lib/format/backup";
@@ -6,24 +6,16 @@
   import type { BackupView } from "$lib/ipc/bindings";
   import { backup } from "$lib/state/backup.svelte";
   import { now } from "$lib/state/clock.svelte";
-  import { link } from "$lib/state/link.svelte";
   import { pageHref } from "$lib/state/route.svelte";
 
-  const POLL_MS = 5_300;
-
-  const isLive = $derived(link().kind === "live");
-
-  $effect(() => (isLive ? backup.start(POLL_MS) : undefined));
-
-  function describeNext({ repository, progress, next_run }: BackupView): string {
-    if (repository === null) return "Set up a backup";
+  function describeNext({ progress, next_run }: BackupView): string {
     if (progress !== null) return "Show progress";
     if (next_run === null || next_run <= now()) return "Show the backup";
     return `Next backup in ${coarseSpan(next_run - now())}`;
   }
 </script>
 
-{#if backup.view}
+{#if backup.view?.repository}
   <p>
     <StatusMark {...clusterStanding(backup.view, now())} />
     <a href={pageHref("backup")}>{describeNext(backup.view)}</a>
@@ -36,6 +28,9 @@
     flex-wrap: wrap;
     justify-content: space-between;
     column-gap: var(--space-2);
+  }
+
+  p:not(:last-child) {
     margin-bottom: var(--space-2);
     padding-bottom: var(--space-2);
     border-bottom: var(--border-thin) solid var(--color-line);

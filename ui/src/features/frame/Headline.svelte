@@ -3,6 +3,7 @@
   import StatusMark from "$design/StatusMark.svelte";
   import { pluralize } from "$lib/format/number";
   import type { StatusView } from "$lib/ipc/bindings";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { nodeHref, pageHref } from "$lib/state/route.svelte";
 
   type Props = {
@@ -16,18 +17,39 @@
 
   const count = $derived(problems === 0 ? "No problems" : pluralize(problems, "problem"));
   const isCutOff = $derived(status.problems.some(({ kind }) => kind === "cut_off"));
+  const waiting = $derived(
+    (
+      [
+        [problems, "problem"],
+        [status.questions?.length ?? 0, "question"],
+        [
+          cluster.pairing.requests.length + Number(cluster.pairing.own_request !== null),
+          "join request",
+        ],
+        [cluster.alone ? cluster.nearby.filter(({ offers }) => offers).length : 0, "invitation"],
+      ] as const
+    ).flatMap(([number, noun]) => (number > 0 ? pluralize(number, noun) : [])),
+  );
 </script>
 
 <div class={["headline", view]}>
   {#if view === "home"}
     <h1>{status.headline}</h1>
     <p class="quiet">{status.summary}</p>
-    {#if status.verdict}
-      {@const { node, text, is_complete: isComplete } = status.verdict}
-      <a class="verdict" href={nodeHref(node)}>
-        <StatusMark tone={isComplete ? "ok" : "warn"} label={text} />
-      </a>
-    {/if}
+    <div class="answers">
+      {#if status.verdict}
+        {@const { node, text, is_complete: isComplete } = status.verdict}
+        <a class="verdict" href={nodeHref(node)}>
+          <StatusMark tone={isComplete ? "ok" : "warn"} label={text} />
+        </a>
+      {/if}
+      <StatusMark
+        tone={waiting.length === 0 ? "ok" : "active"}
+        label={waiting.length === 0
+          ? "Nothing waits for you."
+          : `Waiting for you: ${waiting.join(", ")}.`}
+      />
+    </div>
   {:else if view === "link"}
     <a href={pageHref("home")}>
       <StatusMark
@@ -70,8 +92,15 @@
     color: var(--color-text-soft);
   }
 
+  .answers {
+    display: flex;
+    flex-wrap: wrap;
+    gap: var(--space-half) var(--space-4);
+    min-width: 0;
+  }
+
   .verdict {
-    justify-self: start;
+    max-width: 100%;
     text-decoration: underline;
   }
 

@@ -2,32 +2,56 @@
 <script lang="ts">
   import GripVertical from "@lucide/svelte/icons/grip-vertical";
 
-  import { keyFigure, kindOf, webPageOf } from "$lib/format/agent";
-  import type { AgentView } from "$lib/ipc/bindings";
+  import { activityOf, webPageOf } from "$lib/format/agent";
+  import type { AgentView, FailoverTargetView } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { agentHref } from "$lib/state/route.svelte";
 
   import Chip from "./Chip.svelte";
   import { HEALTH_MARKS } from "./picture";
+  import { protectionOf } from "./protection";
+  import ProtectionMark from "./ProtectionMark.svelte";
   import type { Scene } from "./scene";
 
-  type Props = { agent: AgentView; scene: Scene };
-  const { agent, scene }: Props = $props();
+  type Props = {
+    agent: AgentView;
+    /** Verdict about the failure of its computer; undefined while unknown. */
+    target?: FailoverTargetView | undefined;
+    scene: Scene;
+  };
+  const { agent, target, scene }: Props = $props();
 
   const mark = $derived(HEALTH_MARKS[agent.health]);
   const isMovable = $derived(scene.canMove && agent.health !== "stopped");
   const isPointed = $derived(agent.node !== null && scene.pointed === agent.node);
+  const protection = $derived(
+    target &&
+      protectionOf(agent, target, {
+        problems: cluster.problems,
+        nodeName: (id) => cluster.nodeName(id),
+        now: now(),
+      }),
+  );
   const figure = $derived.by(() => {
     if (isPointed && agent.health === "healthy") {
       return agent.takeover ? `would go to ${cluster.nodeName(agent.takeover.node)}` : "would stop";
     }
     if (agent.moving_to !== undefined) return `moving to ${cluster.nodeName(agent.moving_to)}`;
     if (agent.health_note !== undefined) return agent.health_note;
-    return agent.health === "healthy" ? keyFigure(agent, now()) : mark.label.toLowerCase();
+    if (agent.health !== "healthy") return mark.label.toLowerCase();
+
+    // The strip and the marks already tell that an idle agent is up and protected.
+    const weakness = protection?.level === "full" ? undefined : protection?.label.toLowerCase();
+    return activityOf(agent) ?? weakness ?? "";
   });
   const isLit = $derived(scene.moves.has(agent.id) || scene.dragged === agent.id);
 </script>
+
+{#snippet below()}
+  {@render scene.uptime(agent)}
+  {#if protection}<ProtectionMark name={agent.id} {protection} />{/if}
+{/snippet}
 
 <Chip
   name={agent.id}
@@ -36,11 +60,12 @@
   {figure}
   look={agent.health === "unhealthy" ? "bad" : isLit ? "lit" : "plain"}
   {mark}
+  {below}
   data-row="agent {agent.id}"
   data-movable={isMovable ? "" : undefined}
   onpointerdown={isMovable ? (press) => scene.grab(press, agent) : undefined}
 >
-  <span class="kind">{@render scene.icon(kindOf(agent))}</span>
+  <span class="kind">{@render scene.icon(agent, false)}</span>
   {#if isMovable}
     <button
       type="button"
@@ -59,7 +84,7 @@
 
   button {
     position: absolute;
-    inset: calc(-1 * var(--space-1));
+    inset: 0;
     display: grid;
     place-items: center;
     opacity: 0;

@@ -16,10 +16,12 @@
     figure: string;
     look: "plain" | "bad" | "lit" | "dashed" | "dashed-lit";
     mark?: { tone: Tone; label: string };
+    /** Second line. */
+    below?: Snippet;
     /** The icon. */
     children: Snippet;
   };
-  const { name, href, webPage, figure, look, mark, children, ...rest }: Props = $props();
+  const { name, href, webPage, figure, look, mark, below, children, ...rest }: Props = $props();
 </script>
 
 <li class={look} {...rest}>
@@ -44,14 +46,17 @@
     <span class="figure">{figure}</span>
   </span>
   {#if mark}<StatusMark {...mark} bare />{/if}
+  {#if below}<div class="below">{@render below()}</div>{/if}
 </li>
 
 <style>
   li {
     position: relative;
-    display: flex;
+    display: grid;
+    grid-template-columns: auto minmax(0, 1fr) auto;
+    align-content: center;
     align-items: center;
-    gap: var(--space-2);
+    column-gap: var(--space-2);
     min-height: var(--size-row);
     padding: var(--space-1) var(--space-2);
     border: var(--border-thin) solid var(--color-line);
@@ -69,7 +74,40 @@
   }
 
   li > :global(.status) {
-    flex: none;
+    justify-content: center;
+    width: var(--size-icon);
+  }
+
+  li:has(> .below) {
+    padding-block: var(--size-meter);
+  }
+
+  li:has(> .below) .icon {
+    grid-row: span 2;
+  }
+
+  .below {
+    display: grid;
+    grid-column: 2 / -1;
+    grid-template-columns: minmax(0, 1fr) var(--size-icon);
+    align-items: center;
+    column-gap: var(--space-2);
+    min-height: var(--line-body);
+    color: var(--color-text-quiet);
+    font-size: var(--text-tiny);
+  }
+
+  .below :global(.strip.small) {
+    gap: var(--space-half);
+    height: var(--space-2);
+  }
+
+  .below :global(.strip.small [data-state="down"]) {
+    min-height: 65%;
+  }
+
+  .below > :global(.anchor) {
+    grid-column: 2;
   }
 
   .icon {
@@ -79,10 +117,15 @@
     color: var(--color-text-quiet);
   }
 
-  :is(.icon, .open) :global(svg) {
+  .icon :global(svg) {
     width: var(--size-icon);
     height: var(--size-icon);
     stroke-width: 1.75;
+  }
+
+  .open :global(svg) {
+    width: var(--space-3);
+    height: var(--space-3);
   }
 
   /* A long name pushes the figure to a second line, so that neither is clipped. */
@@ -91,7 +134,7 @@
     flex: 1;
     flex-wrap: wrap;
     align-items: baseline;
-    column-gap: var(--space-2);
+    column-gap: var(--space-1);
     min-width: 0;
     overflow-wrap: anywhere;
   }
@@ -105,14 +148,23 @@
   .open {
     display: inline-flex;
     align-self: center;
-    margin: calc(-1 * var(--space-1));
-    padding: var(--space-1);
+    margin: calc(-1 * var(--size-meter));
+    padding: var(--size-meter);
+    color: var(--color-line-control);
+  }
+
+  li:hover .open {
+    color: var(--color-link);
   }
 
   .figure {
     margin-left: auto;
     color: var(--color-text-quiet);
     font-size: var(--text-small);
+  }
+
+  .figure:empty {
+    display: none;
   }
 
   .bad {

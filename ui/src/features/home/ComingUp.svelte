@@ -3,14 +3,12 @@
   import CalendarClock from "@lucide/svelte/icons/calendar-clock";
   import type { Snippet } from "svelte";
 
-  import Button from "$design/Button.svelte";
   import { describeCron } from "$lib/format/schedule";
   import { coarseSpan } from "$lib/format/time";
   import type { ScheduledRun } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { overview } from "$lib/state/overview.svelte";
-  import { go, pageHref } from "$lib/state/route.svelte";
+  import { pageHref } from "$lib/state/route.svelte";
 
   import Entry from "./Entry.svelte";
   import More from "./More.svelte";
@@ -30,9 +28,7 @@
   const inSentence = (text: string) => text.charAt(0).toLowerCase() + text.slice(1);
 </script>
 
-{#if schedules === undefined}
-  <p class="quiet">Not known at the moment.</p>
-{:else if schedules.length > 0}
+{#if schedules?.length}
   {@const limit = rowLimit(schedules.length, MAX_ENTRIES)}
   <ul>
     {#each isOpen ? schedules : schedules.slice(0, limit) as { name, cron, next, runs } (name)}
@@ -48,22 +44,11 @@
     {/each}
   </ul>
   <More hidden={schedules.length - limit} bind:isOpen />
-{:else}
-  <p class="quiet">No jobs are scheduled.</p>
-  <Button
-    small
-    reason={operatorReason()}
-    onclick={() => go({ page: "jobs", query: { do: "schedule" } })}>New schedule</Button
-  >
 {/if}
 
 <style>
   ul {
     display: grid;
     gap: var(--space-2);
-  }
-
-  p {
-    margin-bottom: var(--space-3);
   }
 </style>

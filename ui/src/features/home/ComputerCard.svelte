@@ -21,6 +21,7 @@
   import Running from "./Running.svelte";
   import type { Scene } from "./scene";
   import Standby from "./Standby.svelte";
+  import Unadopted from "./Unadopted.svelte";
   import Vitals from "./Vitals.svelte";
 
   type Props = {
@@ -30,10 +31,12 @@
     /** Names of the computers to which the link is broken. */
     unlinked: readonly string[];
     scene: Scene;
+    /** Takes a whole row of the picture. */
+    isWide: boolean;
     /** Replaces the list of agents. */
     invitation?: Snippet | undefined;
   };
-  const { node, hosted, unlinked, scene, invitation }: Props = $props();
+  const { node, hosted, unlinked, scene, isWide, invitation }: Props = $props();
 
   const departures = $derived([...scene.moves.values()].filter(({ from }) => from === node.id));
   const condition = $derived(
@@ -49,6 +52,7 @@
   aria-label={node.name}
   data-computer={node.id}
   class={{
+    wide: isWide,
     absent: !hosted,
     lost: isLost,
     lit: scene.dropTarget === node.id || (hosted && scene.pointed === node.id),
@@ -63,10 +67,11 @@
     <Vitals {node} />
     <div class={["rows", { invitation }]}>
       {#if invitation}{@render invitation()}{:else}
-        <Running node={node.id} agents={hosted.running} {scene} />
+        <Running {node} agents={hosted.running} {scene} />
       {/if}
       {#if departures.length > 0}<Ghosts moves={departures} {scene} />{/if}
     </div>
+    <Unadopted node={node.id} onadopt={scene.showFound} />
     {#if hosted.standby.length > 0}<Standby agents={hosted.standby} {scene} />{/if}
   {:else}
     <div class="absence">
@@ -100,6 +105,27 @@
     border-radius: var(--radius-panel);
     background: var(--color-surface);
     transition: border-color var(--motion-calm);
+  }
+
+  .wide {
+    grid-column: 1 / -1;
+  }
+
+  /* The measurements lie beside the name, which leaves the first screen to the agents. */
+  @media (width >= 1024px) {
+    .wide {
+      display: grid;
+      grid-template-columns: var(--size-card) minmax(0, 1fr);
+      column-gap: var(--space-6);
+    }
+
+    .wide > :global(:not(header, .frame)) {
+      grid-column: 1 / -1;
+    }
+
+    .wide > :global(.frame) {
+      grid-area: 1 / 2;
+    }
   }
 
   .absent {

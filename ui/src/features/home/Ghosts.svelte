@@ -1,6 +1,5 @@
 <!-- @component Outlines of the agents that recently left a computer. -->
 <script lang="ts">
-  import { kindOf } from "$lib/format/agent";
   import { pluralize } from "$lib/format/number";
   import { cluster } from "$lib/state/cluster.svelte";
 
@@ -28,7 +27,7 @@
         look="dashed"
         data-row="ghost {move.name}"
         title="Runs on {cluster.nodeName(move.to)} now"
-        >{@render scene.icon(agent ? kindOf(agent) : "program")}</Chip
+        >{#if agent}{@render scene.icon(agent, true)}{/if}</Chip
       >
     {/each}
     {#if moves.length > limit}

@@ -39,7 +39,9 @@
     const found = findRow(grid, ref);
     if (found === undefined) return undefined;
     const [row, card] = [boxOf(found.row), boxOf(found.card)];
-    const endsAtCard = kind === "broken" || !found.isShown;
+    // A line to a row that has neighbours would cross them.
+    const hasNeighbours = row.right - row.left < (card.right - card.left) / 2;
+    const endsAtCard = kind === "broken" || !found.isShown || hasNeighbours;
     return { card, row: endsAtCard ? { ...row, left: card.left, right: card.right } : row };
   }
 

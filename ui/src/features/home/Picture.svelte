@@ -5,6 +5,7 @@
 
   import type { EventView, NodeView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
+  import { followStrips, recentStrips } from "$lib/state/availability.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { followVitals } from "$lib/state/vitals.svelte";
@@ -33,17 +34,21 @@
     /** `true` while a problem about a lost computer stands above the picture. */
     hasOutage: boolean;
     icon: Scene["icon"];
+    uptime: Scene["uptime"];
     /** Replaces the list of agents in the card of this computer. */
     invitation: Snippet | undefined;
-    /** Card after the computers. */
-    lastCard: Snippet | undefined;
+    onadopt: () => void;
   };
-  const { moveEvents, hasOutage, icon, invitation, lastCard }: Props = $props();
+  const { moveEvents, hasOutage, icon, uptime, invitation, onadopt }: Props = $props();
 
   /** Maximum number of computers that are drawn as cards: two rows on a desktop. */
   const MAX_CARDS = 8;
   /** Minimum width of a card with its gap, in pixels. Two figures fit side by side. */
   const CARD_WIDTH = 284;
+  /** Number of agents from which a card takes a whole row, and shows them side by side. */
+  const WIDE_FROM = 8;
+  /** Number of agents up to which their uptime is polled. One report covers them all. */
+  const MAX_STRIPS = 500;
   /** Maximum age of a move that is animated. Older moves precede the opening of the page. */
   const TRAVEL_MAX_AGE_MS = 3_000;
   /** Time in which the computers may still disagree about a lost computer. */
@@ -84,9 +89,18 @@
   const pointed = $derived(dragged === undefined && !cluster.alone ? pointedNode : undefined);
   const canMove = $derived(operatorReason() === null && placements.byNode.size > 1);
   const connections = $derived(hasTiles ? [] : connectionsOf(placements, moves, broken, pointed));
-  const columns = $derived(
-    columnCount(cluster.nodes.length + (lastCard ? 1 : 0), Math.floor(width / CARD_WIDTH)),
+  const wideNodes = $derived(cluster.nodes.filter(isWide));
+  const narrowNodes = $derived(cluster.nodes.filter((node) => !isWide(node)));
+  /** The card of a lost computer is narrow, and must stay on the first screen. */
+  const orderedNodes = $derived(
+    hasOutage ? [...narrowNodes, ...wideNodes] : [...wideNodes, ...narrowNodes],
   );
+  const columns = $derived(columnCount(narrowNodes.length, Math.floor(width / CARD_WIDTH)));
+  const hasStrips = $derived(cluster.agents.length > 0 && cluster.agents.length <= MAX_STRIPS);
+
+  function isWide({ id }: NodeView): boolean {
+    return !hasTiles && (tallies[id]?.agents ?? 0) >= WIDE_FROM;
+  }
 
   const accepts = (host: string | null | undefined, node: string) =>
     node !== host && cluster.nodeById.get(node)?.state === "alive";
@@ -106,13 +120,17 @@
     dragged,
     dropTarget,
     canMove,
+    range: recentStrips()?.range.label,
     icon,
+    uptime,
+    showFound: onadopt,
     point: (node) => (pointedNode = node),
     grab: (press, { id, node: host }) => drag.begin(press, id, (node) => accepts(host, node)),
     askToMove,
   });
 
   $effect(followVitals);
+  $effect(() => (hasStrips ? followStrips() : undefined));
   // The figures of tiles update in turns, a quarter each second.
   $effect(() => cluster.seeNodes(hasTiles && openedId !== undefined ? [openedId] : null));
   $effect(() => {
@@ -131,6 +149,7 @@
     hosted={placements.byNode.get(node.id)}
     unlinked={unlinkedOf(node.id).map((id) => cluster.nodeName(id))}
     {scene}
+    isWide={isWide(node)}
     invitation={node.this ? invitation : undefined}
   />
 {/snippet}
@@ -159,8 +178,7 @@
       {/each}
     </div>
   {:else}
-    {#each cluster.nodes as node (node.id)}{@render card(node)}{/each}
-    {@render lastCard?.()}
+    {#each orderedNodes as node (node.id)}{@render card(node)}{/each}
     {#if grid && connections.length > 0}<Lines {grid} {connections} />{/if}
   {/if}
 </div>

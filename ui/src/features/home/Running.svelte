@@ -3,39 +3,85 @@
   import Play from "@lucide/svelte/icons/play";
 
   import { pluralize } from "$lib/format/number";
-  import type { AgentView } from "$lib/ipc/bindings";
+  import type { AgentView, FailoverTargetView, NodeView } from "$lib/ipc/bindings";
+  import { cluster } from "$lib/state/cluster.svelte";
+  import { tryCommand } from "$lib/state/commands";
   import { maps } from "$lib/state/maps.svelte";
+  import { repeat } from "$lib/state/repeat";
   import { pageHref } from "$lib/state/route.svelte";
 
   import AgentChip from "./AgentChip.svelte";
   import Chip from "./Chip.svelte";
   import More from "./More.svelte";
   import { mostImportant, rowLimit } from "./picture";
+  import { continues, describeLoss } from "./protection";
   import type { Scene } from "./scene";
 
-  type Props = { node: string; agents: readonly AgentView[]; scene: Scene };
+  type Props = { node: NodeView; agents: readonly AgentView[]; scene: Scene };
   const { node, agents, scene }: Props = $props();
 
+  /** Number of agents in a card that is one agent wide. */
   const MAX_AGENTS = 12;
+  /** Number of agents in a wider card: all apps of a usual server. */
+  const MAX_AGENTS_WIDE = 36;
   const MAX_MAPS = 2;
+  /** Width from which agents may lie side by side, as on a phone, in pixels. */
+  const WIDE_PX = 320;
+  /** Polling interval of the verdicts. A change of their sum is read at once. */
+  const POLL_MS = 15_000;
 
   let isOpen = $state(false);
-  const running = $derived(maps.rows.filter((map) => (map.running[node] ?? 0) > 0));
-  const agentLimit = $derived(rowLimit(agents.length, MAX_AGENTS));
-  const mapLimit = $derived(rowLimit(running.length, MAX_MAPS));
-  const shownAgents = $derived(
-    mostImportant(agents, isOpen ? Infinity : agentLimit, ({ id }) => scene.moves.has(id)),
+  let width = $state(0);
+  let targets = $state.raw<ReadonlyMap<string, FailoverTargetView>>(new Map());
+
+  const id = $derived(node.id);
+  const verdictKey = $derived(
+    agents.length === 0 ? null : `${agents.length} ${node.verdict?.text}`,
   );
+  /** The node also judges the stopped agents whose data it has. */
+  const verdicts = $derived(agents.flatMap((agent) => targets.get(agent.id) ?? []));
+  const running = $derived(maps.rows.filter((map) => (map.running[id] ?? 0) > 0));
+  const agentLimit = $derived(
+    rowLimit(agents.length, width >= WIDE_PX ? MAX_AGENTS_WIDE : MAX_AGENTS),
+  );
+  const mapLimit = $derived(rowLimit(running.length, MAX_MAPS));
+  const shownAgents = $derived(mostImportant(agents, isOpen ? Infinity : agentLimit, standsOut));
+
+  $effect(() => {
+    if (verdictKey === null) return undefined;
+
+    const request = { node: id };
+    return repeat(
+      POLL_MS,
+      () => tryCommand("node.what_if", request),
+      (result) => {
+        targets = new Map(result.ok ? result.value.map((target) => [target.agent, target]) : []);
+      },
+    );
+  });
+
+  function standsOut(agent: AgentView): boolean {
+    const target = targets.get(agent.id);
+    return scene.moves.has(agent.id) || (target !== undefined && !continues(target));
+  }
 </script>
 
 {#if agents.length + running.length > 0}
-  <ul aria-label="Running">
-    {#each shownAgents as agent (agent.id)}<AgentChip {agent} {scene} />{/each}
+  {#if verdicts.length > 0}
+    <p class="caption quiet">
+      <span>{describeLoss(node.name, verdicts, (id) => cluster.nodeName(id))}</span>
+      {#if scene.range !== undefined}<span>Uptime, last {scene.range}</span>{/if}
+    </p>
+  {/if}
+  <ul aria-label="Running" bind:clientWidth={width}>
+    {#each shownAgents as agent (agent.id)}
+      <AgentChip {agent} target={targets.get(agent.id)} {scene} />
+    {/each}
     {#each isOpen ? running : running.slice(0, mapLimit) as map, i (i)}
       <Chip
         name={map.name}
         href={pageHref("jobs")}
-        figure={pluralize(map.running[node] ?? 0, "job")}
+        figure={pluralize(map.running[id] ?? 0, "job")}
         look="plain"
         mark={{ tone: "active", label: "Running" }}><Play aria-hidden="true" /></Chip
       >
@@ -43,18 +89,45 @@
   </ul>
   <More hidden={agents.length - agentLimit + running.length - mapLimit} bind:isOpen />
 {:else if scene.canMove}
-  <p class="quiet">Nothing runs here. Drag an agent onto this card.</p>
+  <p class="empty quiet">Nothing runs here. Drag an agent onto this card.</p>
 {:else}
-  <p class="quiet">Nothing runs here.</p>
+  <p class="empty quiet">Nothing runs here.</p>
 {/if}
 
 <style>
   ul {
     display: grid;
+    grid-template-columns: repeat(auto-fill, minmax(min(100%, var(--size-card)), 1fr));
     gap: var(--size-meter);
   }
 
-  p {
+  /* On a phone, two agents share a row, and leave their figures to their own pages. */
+  @media (width < 640px) {
+    ul:has(> :global(:nth-child(3))) {
+      grid-template-columns: repeat(2, minmax(0, 1fr));
+    }
+
+    ul:has(> :global(:nth-child(3))) > :global(li) {
+      column-gap: var(--space-1);
+      padding-inline: var(--space-1);
+      font-size: var(--text-small);
+    }
+
+    ul:has(> :global(:nth-child(3))) :global(:is(.share, .plain .figure)) {
+      display: none;
+    }
+  }
+
+  .caption {
+    display: flex;
+    flex-wrap: wrap;
+    justify-content: space-between;
+    column-gap: var(--space-4);
+    font-size: var(--text-small);
+    overflow-wrap: anywhere;
+  }
+
+  .empty {
     padding: var(--space-3) var(--space-2);
     font-size: var(--text-small);
     text-align: center;

@@ -6,20 +6,19 @@
   import Play from "@lucide/svelte/icons/play";
   import Workflow from "@lucide/svelte/icons/workflow";
 
-  import Button from "$design/Button.svelte";
+  import Section from "$design/Section.svelte";
   import { count, pluralize } from "$lib/format/number";
   import { reservedTime, targetName } from "$lib/format/reservation";
   import { sessionTitle } from "$lib/format/session";
   import { coarseSpan } from "$lib/format/time";
   import type { MapView, ReservationView } from "$lib/ipc/bindings";
-  import { operatorReason } from "$lib/state/actions";
   import { formatRoute } from "$lib/state/address";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { overview } from "$lib/state/overview.svelte";
   import { personName } from "$lib/state/people";
   import { reservations } from "$lib/state/reservations.svelte";
-  import { go, pageHref } from "$lib/state/route.svelte";
+  import { pageHref } from "$lib/state/route.svelte";
 
   import Entry from "./Entry.svelte";
   import More from "./More.svelte";
@@ -43,7 +42,7 @@
       icon: MessagesSquare,
       name: sessionTitle(session),
       href: formatRoute({ page: "sessions", id: String(session.id) }),
-      text: `${count(session.answered)} of ${count(session.participants)} answered`,
+      text: `session, ${count(session.answered)} of ${count(session.participants)} answered`,
       aside: `ends in ${coarseSpan(session.remaining_ms)}`,
       progress: null,
     })),
@@ -51,7 +50,7 @@
       icon: Gavel,
       name: lot,
       href: formatRoute({ page: "auctions", id: String(auction) }),
-      text: bids === 0 ? "no bids yet" : pluralize(bids, "bid"),
+      text: `auction, ${bids === 0 ? "no bids yet" : pluralize(bids, "bid")}`,
       aside: `closes in ${coarseSpan(remaining_ms ?? 0)}`,
       progress: null,
     })),
@@ -87,33 +86,24 @@
 </script>
 
 {#if entries.length > 0}
-  <ul>
-    {#each isOpen ? entries : entries.slice(0, limit) as { progress, ...entry }, i (i)}
-      {#if progress === null}
-        <Entry {...entry} />
-      {:else}
-        <Entry {...entry}><progress value={progress} aria-label={entry.name}></progress></Entry>
-      {/if}
-    {/each}
-  </ul>
-  <More hidden={entries.length - limit} bind:isOpen />
-{:else if overview.isComplete}
-  <p class="quiet">No job, session or auction is running.</p>
-  <Button small reason={operatorReason()} onclick={() => go({ page: "jobs", query: { do: "run" } })}
-    >Run a job</Button
-  >
-{:else}
-  <p class="quiet">Not known at the moment.</p>
+  <Section title="Under way" card>
+    <ul>
+      {#each isOpen ? entries : entries.slice(0, limit) as { progress, ...entry }, i (i)}
+        {#if progress === null}
+          <Entry {...entry} />
+        {:else}
+          <Entry {...entry}><progress value={progress} aria-label={entry.name}></progress></Entry>
+        {/if}
+      {/each}
+    </ul>
+    <More hidden={entries.length - limit} bind:isOpen />
+  </Section>
 {/if}
 
 <style>
   ul {
     display: grid;
-    gap: var(--space-3);
-  }
-
-  p {
-    margin-bottom: var(--space-3);
+    gap: var(--space-2);
   }
 
   progress {

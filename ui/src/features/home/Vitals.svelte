@@ -89,9 +89,21 @@
 
   @container (width > 440px) {
     .vitals {
-      --local-height: var(--size-tabs);
+      --local-height: var(--space-8);
 
       gap: var(--space-3) var(--space-5);
+    }
+  }
+
+  @container (width > 600px) {
+    .vitals {
+      --local-height: var(--space-6);
+
+      grid-template-columns: repeat(4, minmax(0, 1fr));
+    }
+
+    .single > :global(:first-child) {
+      grid-column: span 2;
     }
   }
 

@@ -2,7 +2,6 @@
 
 import type { Snippet } from "svelte";
 
-import type { ShownKind } from "$lib/format/agent";
 import type { AgentView } from "$lib/ipc/bindings";
 
 import type { Move } from "./moves";
@@ -18,7 +17,12 @@ export type Scene = {
   readonly dropTarget: string | undefined;
   /** True if the user may move agents, and a second computer exists. */
   readonly canMove: boolean;
-  readonly icon: Snippet<[ShownKind]>;
+  /** Range of the strips in words, such as "7 d"; undefined without strips. */
+  readonly range: string | undefined;
+  readonly icon: Snippet<[agent: AgentView, isSmall: boolean]>;
+  readonly uptime: Snippet<[AgentView]>;
+  /** Shows the stacks that can be adopted. */
+  showFound: () => void;
   point: (node: string | undefined) => void;
   grab: (press: PointerEvent, agent: AgentView) => void;
   askToMove: (name: string) => void;

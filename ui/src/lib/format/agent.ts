@@ -98,6 +98,7 @@ export const kindOf = ({ kind, runtime }: Pick<AgentView, "kind" | "runtime">): 
   runtime.kind === "project" && !runtime.standalone ? "stack" : kind;
 
 const DAY_MS = 86_400_000;
+const IDLE = "up, no requests";
 
 /** Returns the one figure that the owner of an agent cares for, or else its uptime or status. */
 export function keyFigure(
@@ -113,6 +114,15 @@ export function keyFigure(
   return `up ${days > 0 ? pluralize(days, "day") : coarseSpan(now - agent.since)}`;
 }
 
+/** Returns what an agent does for its clients; undefined while it is idle. */
+export function activityOf({
+  kind,
+  traffic = {},
+}: Pick<AgentView, "kind" | "traffic">): string | undefined {
+  const figure = trafficFigure(kind, traffic);
+  return figure === IDLE ? undefined : figure;
+}
+
 function trafficFigure(kind: AgentKind, traffic: AgentTraffic): string | undefined {
   const { requests_per_min: requests, connections = 0, tokens_per_s: tokens, tools } = traffic;
   if (tokens !== undefined) return `${pluralize(tokens, "token")}/s`;
@@ -121,7 +131,7 @@ function trafficFigure(kind: AgentKind, traffic: AgentTraffic): string | undefin
   if (requests) return `${pluralize(requests, "request")}/min`;
   if (connections > 0) return kind === "model" ? "answering" : pluralize(connections, "connection");
   // A TCP service without counted connections may have clients on its own computer.
-  return requests === 0 ? "up, no requests" : undefined;
+  return requests === 0 ? IDLE : undefined;
 }
 
 /**

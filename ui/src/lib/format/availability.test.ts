@@ -1,6 +1,12 @@
 import { expect, test } from "vitest";
 
-import { describeData, describeTotals, formatUptime, recordedPeriods } from "./availability";
+import {
+  describeData,
+  describeTotals,
+  formatRecentUptime,
+  formatUptime,
+  recordedPeriods,
+} from "./availability";
 
 const NONE = { up_ms: 0, down_ms: 0, stopped_ms: 0, unknown_ms: 0 };
 
@@ -30,4 +36,11 @@ test("uptime is labelled with no period that is longer than its records", () => 
   expect(labelsAfter(0.001)).toEqual(["Since"]);
   expect(labelsAfter(3)).toEqual(["24 hours", "Since"]);
   expect(labelsAfter(30)).toEqual(["24 hours", "7 days", "30 days"]);
+});
+
+test("a minute of records is no week without an outage", () => {
+  const minute = { up_ms: 60_000, down_ms: 0, stopped_ms: 0, unknown_ms: 0 };
+
+  expect(formatRecentUptime(minute, 7 * 86_400_000)).toBe("1 min");
+  expect(formatRecentUptime(minute, 60_000)).toBe("100 %");
 });

@@ -35,6 +35,21 @@ export function formatUptime({ up_ms, down_ms }: AvailabilityTotals): string {
   return `${(Math.floor((up_ms * 10_000) / (up_ms + down_ms)) / 100).toFixed(2)} %`;
 }
 
+/**
+ * Formats the uptime of the last `spanMs`. Records that cover less than half of that time earn no
+ * "100 %", and show how long the agent was up.
+ */
+export function formatRecentUptime(totals: AvailabilityTotals, spanMs: number): string {
+  const isShort = totals.down_ms === 0 && totals.up_ms > 0 && totals.up_ms < spanMs / 2;
+  return isShort ? coarseSpan(Math.max(totals.up_ms, 1_000)) : formatUptime(totals);
+}
+
+export function sumOf(cells: readonly AvailabilityTotals[]): AvailabilityTotals {
+  const sum = { up_ms: 0, down_ms: 0, stopped_ms: 0, unknown_ms: 0 };
+  for (const cell of cells) for (const state of STATES) sum[`${state}_ms`] += cell[`${state}_ms`];
+  return sum;
+}
+
 /** Formats a duration, with two units from an hour on: `1 h 55 min`. */
 export function formatLength(ms: number): string {
   if (ms < 1_000) return "< 1 s";

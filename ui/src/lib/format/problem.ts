@@ -8,6 +8,13 @@ import { groupBy } from "./text";
 /** Number of problems that are shown before the rest is folded. */
 const MAX_SHOWN = 4;
 
+/** Problems after which a snapshot may not bring the data back. */
+export const DATA_DOUBTS: readonly ProblemView["kind"][] = [
+  "snapshot_failing",
+  "data_damaged",
+  "data_unconfirmed",
+];
+
 export const isNotice = ({ severity }: Pick<ProblemView, "severity">): boolean =>
   severity === "notice";
 

@@ -1,6 +1,6 @@
 // Availability of agents, and the time ranges of an agent's page.
 
-import type { AgentAvailability } from "$lib/ipc/bindings";
+import type { AgentAvailability, AvailabilityTotals } from "$lib/ipc/bindings";
 
 import { tryCommand } from "./commands";
 import { Expiry } from "./expiry";
@@ -17,7 +17,8 @@ export const AGENT_RANGES = [
 
 export type AgentRange = (typeof AGENT_RANGES)[number];
 
-const [, , DAY, WEEK] = AGENT_RANGES;
+const [QUARTER, HOUR, DAY, WEEK] = AGENT_RANGES;
+export const WEEK_MS = WEEK.spanS * 1_000;
 /** Polling interval of the list. The figure of a week changes slowly. */
 const LIST_POLL_MS = 15_000;
 
@@ -45,4 +46,32 @@ export function followWeeks(): () => void {
     },
   );
   return expiry.hold(stop);
+}
+
+/** Strips of all agents over one range. */
+export type Strips = { range: AgentRange; cells: ReadonlyMap<string, AvailabilityTotals[]> };
+
+let strips = $state.raw<Strips>();
+let stripRange: AgentRange = WEEK;
+const stripExpiry = new Expiry(() => (strips = undefined));
+
+export const recentStrips = (): Strips | undefined => strips;
+
+/** Polls the strips of the last week, or of less in a young cluster. Returns a function that stops. */
+export function followStrips(): () => void {
+  return stripExpiry.hold(repeat(LIST_POLL_MS, readStrips, (result) => (strips = result)));
+}
+
+async function readStrips(): Promise<Strips | undefined> {
+  const range = stripRange;
+  const result = await tryCommand("agent.availability", { span_s: range.spanS });
+  if (!result.ok) return undefined;
+
+  // The longest range that the oldest agent fills.
+  const { to, agents } = result.value;
+  const ageMs = agents.reduce((most, { since }) => Math.max(most, to - (since ?? to)), 0);
+  stripRange = [WEEK, DAY, HOUR].find(({ spanS }) => spanS * 1_000 <= ageMs) ?? QUARTER;
+  if (stripRange !== range) return readStrips();
+
+  return { range, cells: new Map(agents.map(({ name, strip }) => [name, strip])) };
 }

@@ -47,8 +47,6 @@ class Overview {
   workflows = $derived(
     this.#workflows?.filter(({ state }) => state === "running" || state === "undoing") ?? [],
   );
-  /** True if empty lists mean that no work is in progress. */
-  isComplete = $derived([this.#sessions, this.#auctions, this.#workflows].every(Boolean));
 
   readonly #isLive = $derived(link().kind === "live" && cluster.loaded);
   readonly #clusterId = $derived(cluster.status?.cluster);
