@@ -846,6 +846,12 @@ export type AlertTargetOutcome = { target: string,
 error: string | null, };
 
 /**
+ * Lets the admins of the cluster manage this computer, or withdraws that consent. Leaving the
+ * cluster withdraws it too.
+ */
+export type AllowManagement = { on: boolean, };
+
+/**
  * Allowance, for display.
  */
 export type AllowanceView = { account: Account, amount: Credits, 
@@ -992,7 +998,7 @@ max: number, } | { "code": "no_answer" } | { "code": "stopping" } | { "code": "s
 /**
  * Endangered data, as sentences.
  */
-risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: SnapshotError, } | { "code": "backup_rejected", reason: string, });
+risks: Array<string>, } | { "code": "exec_rejected", reason: string, } | { "code": "wake_rejected", reason: WakeError, } | { "code": "data_rejected", reason: SnapshotError, } | { "code": "backup_rejected", reason: string, } | { "code": "management_rejected", reason: ManagementError, });
 
 /**
  * Application event.
@@ -1698,7 +1704,11 @@ repository: string | null,
 /**
  * Address that was used until backups were turned off. Covey can still open it.
  */
-former_repository: string | null, computer: string | null, 
+former_repository: string | null, 
+/**
+ * Name of the computer on which the repository was found last, if it is a folder.
+ */
+computer: string | null, 
 /**
  * Options in effect; the defaults before the first set-up.
  */
@@ -2421,6 +2431,11 @@ description: string,
 keywords: Array<string>, };
 
 /**
+ * Reply of the command that another computer has run.
+ */
+export type CommandReply = { reply: unknown, };
+
+/**
  * Places a sealed bid. Other nodes learn only the commitment until the bid is revealed.
  */
 export type CommitBid = { auction: number, 
@@ -2444,7 +2459,8 @@ key?: string, };
 export type CompareImport = { plan: ImportPlan, };
 
 /**
- * Compares a stack's original files on this computer's disk with its compose text.
+ * Compares a stack's original files with its compose text. They must be on this computer, or on one
+ * that the caller manages.
  */
 export type CompareStackFile = { name: string, };
 
@@ -3350,6 +3366,11 @@ total: number, step: EditsStep, };
 export type EditsStep = { "kind": "restart" } | { "kind": "send" } | { "kind": "choose", reason: string, };
 
 /**
+ * Installs the service that starts Covey on this computer. The running node is not affected.
+ */
+export type EnableAutostart = Record<symbol, never>;
+
+/**
  * Ends the demo if it is running, and deletes its files.
  */
 export type EndDemo = Record<symbol, never>;
@@ -3388,7 +3409,7 @@ to: number, };
 /**
  * Content of an event.
  */
-export type EventKind = { "kind": "management_allowed", on: boolean, } | { "kind": "admin_requested", node: string, action: string, target: Excerpt | null, } | { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, 
+export type EventKind = { "kind": "node_started", version: string, } | { "kind": "node_renamed", old: string, new: string, } | { "kind": "programs_allowed", cluster: boolean, 
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
@@ -3400,7 +3421,7 @@ by?: string,
 /**
  * Paired device on which that person answered.
  */
-device?: string, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, } | { "kind": "domain_set", domain: string, } | { "kind": "domain_removed", domain: string, } | { "kind": "domain_certified", domain: string, } | { "kind": "address_set", ip: string, stack: string | null, } | { "kind": "address_removed", ip: string, stack: string | null, } | { "kind": "address_raised", ip: string, stack: string | null, } | { "kind": "internet_opened", name: string, } | { "kind": "internet_closed", name: string, } | { "kind": "data_compared", name: string, loss: DataLoss, };
+device?: string, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, } | { "kind": "domain_set", domain: string, } | { "kind": "domain_removed", domain: string, } | { "kind": "domain_certified", domain: string, } | { "kind": "address_set", ip: string, stack: string | null, } | { "kind": "address_removed", ip: string, stack: string | null, } | { "kind": "address_raised", ip: string, stack: string | null, } | { "kind": "internet_opened", name: string, } | { "kind": "internet_closed", name: string, } | { "kind": "data_compared", name: string, loss: DataLoss, } | { "kind": "management_allowed", on: boolean, } | { "kind": "admin_requested", node: string, action: string, target: Excerpt | null, };
 
 /**
  * Replication lag of a member.
@@ -4056,7 +4077,11 @@ stacks: Array<FoundStack>,
 /**
  * Reason why the container engine of this computer could not be read.
  */
-error: string | null, engines: Array<string>, };
+error: string | null, 
+/**
+ * Computers whose container engine has answered, this computer first.
+ */
+engines: Array<string>, };
 
 /**
  * Message of a subscription.
@@ -4151,6 +4176,15 @@ export type GetAddressStatus = Record<symbol, never>;
 export type GetAgentHistory = { 
 /**
  * Name of the agent, or of one of its replicas.
+ */
+name: string, };
+
+/**
+ * Reads the icon of an app as a `data:` URL of a PNG or ICO image; `null` if it has none.
+ */
+export type GetAgentIcon = { 
+/**
+ * Name of the agent.
  */
 name: string, };
 
@@ -4495,7 +4529,8 @@ export type GetSessionSubject = { session: number, };
 export type GetSnapshotDisk = Record<symbol, never>;
 
 /**
- * Reads the progress of the adoptions and releases on this computer.
+ * Reads the progress of the adoptions and releases on this computer, and on those that the
+ * caller manages.
  */
 export type GetStackProgress = Record<symbol, never>;
 
@@ -5787,6 +5822,11 @@ limit?: number,
 stale?: boolean, };
 
 /**
+ * Lists how Covey starts on each computer that answers.
+ */
+export type ListAutostart = Record<symbol, never>;
+
+/**
  * Lists the agents in a backup, including removed ones.
  */
 export type ListBackupAgents = { 
@@ -6239,6 +6279,25 @@ name: string,
  * Default `false`.
  */
 linearizable: boolean, };
+
+/**
+ * Runs a command on another computer, which has agreed to be managed.
+ */
+export type ManageNode = { node: string, 
+/**
+ * Name of a command that acts on the files or the profile of one computer, such as
+ * `folder.list`, `stack.adopt`, `backup.setup` or `node.rename`.
+ */
+command: string, 
+/**
+ * Arguments of that command.
+ */
+arguments: unknown, };
+
+/**
+ * Reason why a command did not run on another computer.
+ */
+export type ManagementError = { "kind": "no_consent", node: string, } | { "kind": "role", node: string, required_role: Role, } | { "kind": "local_command", command: string, } | { "kind": "catching_up", node: string, };
 
 /**
  * Job of a map.
@@ -7232,7 +7291,7 @@ export type NodeState = "alive" | "suspect" | "down" | "left" | "sleeping" | "re
 /**
  * Member as seen by this node.
  */
-export type NodeView = { managed?: boolean, id: string, name: string, 
+export type NodeView = { id: string, name: string, 
 /**
  * `true` for the reporting node.
  */
@@ -7318,6 +7377,10 @@ portable?: boolean,
  * `true` if the computer is portable and reported that it has left its home networks.
  */
 away?: boolean, 
+/**
+ * `true` if the computer lets admins manage it from their own computers.
+ */
+managed?: boolean, 
 /**
  * CPU temperature in degrees Celsius; `None` if not measured.
  */
@@ -13111,8 +13174,8 @@ export type Commands = {
   "agent.methods": { args: GetAgentMethods; reply: Array<MethodProfile> };
   "agent.calls": { args: GetCalls; reply: CallGraph };
   "agent.locks": { args: GetAgentLocks; reply: Array<LockView> };
-  "agent.icon": { args: GetAgentServices; reply: string | null };
   "agent.services": { args: GetAgentServices; reply: Array<ServiceView> };
+  "agent.icon": { args: GetAgentIcon; reply: string | null };
   "stack.service": { args: ActOnService; reply: null };
   "agent.state": { args: GetAgentState; reply: AgentStateText };
   "agent.list": { args: ListAgents; reply: Array<AgentView> };
@@ -13184,16 +13247,16 @@ export type Commands = {
   "succession.get": { args: GetSuccession; reply: SuccessionView };
   "succession.accept": { args: AcceptSuccessor; reply: null };
   "node.links": { args: ListLinks; reply: Array<NodeLinks> };
-  "node.autostart": { args: ListArchives; reply: Array<AutostartView> };
-  "node.enable_autostart": { args: ListArchives; reply: null };
+  "node.autostart": { args: ListAutostart; reply: Array<AutostartView> };
+  "node.enable_autostart": { args: EnableAutostart; reply: null };
   "node.what_if": { args: WhatIfLost; reply: Array<FailoverTargetView> };
   "node.drill": { args: StartDrill; reply: null };
   "node.log": { args: ReadNodeLog; reply: Array<string> };
   "node.rename": { args: RenameNode; reply: null };
   "node.label": { args: LabelNode; reply: null };
   "node.programs": { args: SetPrograms; reply: null };
-  "node.allow_management": { args: { on: boolean }; reply: null };
-  "node.manage": { args: { node: string; command: string; arguments: unknown }; reply: { reply: unknown } };
+  "node.allow_management": { args: AllowManagement; reply: null };
+  "node.manage": { args: ManageNode; reply: CommandReply };
   "node.portable": { args: SetPortable; reply: null };
   "node.home": { args: SetHome; reply: null };
   "demo.start": { args: StartDemo; reply: DemoStarted };
@@ -13456,6 +13519,7 @@ export const COMMANDS = [
   {"description":"Show who calls which agent, with rates, errors and response times.","keywords":["map","graph","callers","latency","slow"],"name":"agent.calls","role":"observer","tier":"read","title":"Show calls between agents"},
   {"description":"List the locks that an agent holds or awaits, with their holders.","keywords":["lease","blocked","deadlock","waiting"],"name":"agent.locks","role":"observer","tier":"read","title":"Show an agent's locks"},
   {"description":"Show the state, restarts and memory of each service of a stack.","keywords":["compose","containers","stack","health"],"name":"agent.services","role":"observer","tier":"read","title":"Show a stack's services"},
+  {"description":"Return the icon that the web page of an agent names.","keywords":["favicon","logo"],"name":"agent.icon","role":"observer","tier":"read","title":"Show an app's icon"},
   {"description":"Start, stop or restart one service of a stack, while the others keep running.","keywords":["compose","container"],"name":"stack.service","role":"operator","tier":"t1","title":"Restart one service"},
   {"description":"Show the state that an agent exports, without secrets.","keywords":["inspect","memory","snapshot"],"name":"agent.state","role":"operator","tier":"read","title":"Show an agent's state"},
   {"description":"List all agents of the cluster.","keywords":["ls","show"],"name":"agent.list","role":"observer","tier":"read","title":"List agents"},
@@ -13527,7 +13591,6 @@ export const COMMANDS = [
   {"description":"List the computers that made themselves admins, and those that have not confirmed it.","keywords":["lost","last admin"],"name":"succession.get","role":"observer","tier":"read","title":"Show the succession of admins"},
   {"description":"Make this computer an admin after all admins are lost, or confirm another one.","keywords":["last admin","take over","recover","successor","stolen"],"name":"succession.accept","role":"observer","tier":"t2","title":"Replace a lost admin"},
   {"description":"List the links between all members, as each of them measures its own.","keywords":["latency","round trip","network","wifi"],"name":"node.links","role":"observer","tier":"read","title":"List links"},
-  {"description":"Return the icon that the web page of an agent names.","keywords":["favicon","logo"],"name":"agent.icon","role":"observer","tier":"read","title":"Show an app's icon"},
   {"description":"List the computers on which Covey starts by itself after a reboot.","keywords":["boot","login","service"],"name":"node.autostart","role":"observer","tier":"read","title":"Show how Covey starts"},
   {"description":"Install the service that starts Covey with this computer.","keywords":["autostart","reboot","systemd"],"name":"node.enable_autostart","role":"observer","tier":"t0","title":"Start Covey at boot"},
   {"description":"List the new computer of each agent if this computer were lost, or the reason for none.","keywords":["what if","failover","plan","refuge"],"name":"node.what_if","role":"observer","tier":"read","title":"Preview the loss of a computer"},
@@ -13536,8 +13599,8 @@ export const COMMANDS = [
   {"description":"Change the name of this computer.","keywords":["name"],"name":"node.rename","role":"observer","tier":"t0","title":"Rename this computer"},
   {"description":"Replace the labels of this computer, which agents can require.","keywords":["tag","constraint"],"name":"node.label","role":"observer","tier":"t0","title":"Label this computer"},
   {"description":"Choose between agents of this computer's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
-  {"description":"x.","keywords":["remote"],"name":"node.allow_management","role":"observer","tier":"t1","title":"Let admins manage this computer"},
-  {"description":"x.","keywords":["remote"],"name":"node.manage","role":"admin","tier":"t0","title":"Run a command on another computer"},
+  {"description":"Let admins adopt stacks, choose folders and change this computer from their own computers.","keywords":["remote","server","headless","consent"],"name":"node.allow_management","role":"observer","tier":"t1","title":"Let admins manage this computer"},
+  {"description":"Run a command on a computer that lets admins manage it.","keywords":["remote","server","headless"],"name":"node.manage","role":"admin","tier":"t0","title":"Run a command on another computer"},
   {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
   {"description":"Name the current network as a home of this computer, or forget it.","keywords":["away","trust","router","wifi"],"name":"node.home","role":"observer","tier":"t1","title":"Mark this network as home"},
   {"description":"Run a throwaway cluster of three computers on this one.","keywords":["sample","example","tour","tutorial"],"name":"demo.start","role":"observer","tier":"t0","title":"Try the demo"},
@@ -13706,7 +13769,7 @@ export const COMMANDS = [
   {"description":"List the lines in which the files on this computer differ from the text that runs.","keywords":["yaml","diff","compose"],"name":"stack.compare_file","role":"operator","tier":"read","title":"Compare a stack with its file"},
   {"description":"Overwrite the compose and environment files of a stack with the text that runs.","keywords":["yaml","write","compose"],"name":"stack.save_file","role":"operator","tier":"t1","title":"Save a stack to its file"},
   {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"operator","tier":"read","title":"List the stacks of Compose"},
-  {"description":"Show the step of each adoption and release on this computer.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
+  {"description":"Show the step of each adoption and release here, and on the computers that you manage.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
   {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"operator","tier":"t0","title":"Cancel an adoption"},
   {"description":"Plan the adoption of several stacks of Docker Compose, and their order.","keywords":["docker","compose","all"],"name":"stack.preview_adoptions","role":"operator","tier":"read","title":"Preview adoptions"},
   {"description":"Take over several stacks of Docker Compose with their data, one after another.","keywords":["docker","compose","all"],"name":"stack.adopt","role":"operator","tier":"t1","title":"Adopt stacks"},
@@ -13753,4 +13816,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: 68372254e3f55ddb
+// Checksum of this file and its sources: e19c6a434b95ad19
