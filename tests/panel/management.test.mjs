@@ -74,6 +74,35 @@ test("stacks of a server can be adopted and added once it agrees", async () => {
   });
 });
 
+test("plan of an adoption warns until Covey starts at boot on the server", async () => {
+  await replay("three", {}, async ({ page, node }) => {
+    const { name } = node.row("nodes", SERVER);
+    const stacks = [WIKI, { ...WIKI, name: "notes" }];
+    const preview = {
+      stacks: [],
+      notes: [],
+      outlook: null,
+      without_failover: {},
+    };
+    let state = "off";
+    node.stub("stack.list", { stacks, error: null, engines: [SERVER] });
+    node.stub("node.autostart", () => [{ node: SERVER, state }]);
+    node.stub("node.manage", ({ command }) => {
+      if (command === "node.enable_autostart") state = "boot";
+      return { reply: command === "stack.preview_adoptions" ? preview : null };
+    });
+    node.patch("nodes", SERVER, { managed: true });
+    await page.reload();
+
+    await press(page, "Adopt all…");
+    const dialog = page.getByRole("dialog");
+    await expect(dialog).toContainText(`After a reboot of ${name}`);
+    await press(dialog, `Start at boot on ${name}`);
+
+    await expect(dialog).not.toContainText("After a reboot");
+  });
+});
+
 test("backup folder is chosen on the server, and the server is renamed", async () => {
   await replay("three", {}, async ({ page, node, go }) => {
     const { name } = node.row("nodes", SERVER);

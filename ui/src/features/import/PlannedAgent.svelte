@@ -114,7 +114,7 @@
   {/each}
   {#if progress === undefined}
     {#if agent.adoption}
-      <AdoptionAdvice>
+      <AdoptionAdvice node={draft.node}>
         {agent.adoption.is_running
           ? "Covey takes a snapshot while the stack runs, and then restarts it once, on the same images and files."
           : "The stack doesn't run now. Covey starts it on its existing data."}

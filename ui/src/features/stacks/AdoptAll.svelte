@@ -100,7 +100,7 @@
           </label>
         {/each}
       </div>
-      <AdoptionAdvice>
+      <AdoptionAdvice {node}>
         Covey takes a snapshot while a stack runs, and then restarts it once, on the same images and
         files. If that fails, the stack stays under Compose, and the others continue.
       </AdoptionAdvice>

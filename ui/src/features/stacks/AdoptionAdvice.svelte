@@ -2,8 +2,24 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
 
-  type Props = { children: Snippet };
-  const { children }: Props = $props();
+  import Folded from "$design/Folded.svelte";
+  import Note from "$design/Note.svelte";
+  import Autostart from "$features/home/Autostart.svelte";
+  import { checklist } from "$lib/state/checklist.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
+
+  type Props = {
+    /** Computer of the stacks; undefined for this one. */
+    node: string | undefined;
+    children: Snippet;
+  };
+  const { node, children }: Props = $props();
+
+  const id = $derived(node ?? cluster.self?.id ?? "");
+  const name = $derived(cluster.nodeName(id));
+  const state = $derived(checklist.setup?.autostart.find((it) => it.node === id)?.state);
+
+  $effect(() => checklist.follow());
 </script>
 
 <section aria-label="Adoption">
@@ -16,16 +32,25 @@
     raise that; the stack's page then says so.
   </p>
   <p>
-    After a reboot, an adopted stack starts only when Covey does, so make sure that Covey starts
-    with your computer. Make later changes in Covey, because <code>docker compose up</code> can take the
-    stack down.
+    Make later changes in Covey, because <code>docker compose up</code> can take the stack down.
   </p>
-  <p>
-    In backup scripts, replace <code>docker exec</code>, which fails during a snapshot, with
-    <code>covey exec STACK --service SERVICE -- COMMAND</code>. Replace
-    <code>docker compose stop</code> and <code>start</code>, which can leave a service off, with
-    <code>covey stop STACK</code> and <code>covey start STACK</code>.
-  </p>
+  {#if checklist.setup && state !== "boot"}
+    <div class="warning">
+      <Note tone="warn">
+        After a reboot of {name}, an adopted stack stays off until
+        {state === "login" ? "you log in there" : "Covey runs there"}.
+      </Note>
+      <Autostart starters={[{ id, name, state }]} />
+    </div>
+  {/if}
+  <Folded label="If your scripts use Docker commands">
+    <p>
+      In backup scripts, replace <code>docker exec</code>, which fails during a snapshot, with
+      <code>covey exec STACK --service SERVICE -- COMMAND</code>. Replace
+      <code>docker compose stop</code> and <code>start</code>, which can leave a service off, with
+      <code>covey stop STACK</code> and <code>covey start STACK</code>.
+    </p></Folded
+  >
 </section>
 
 <style>
@@ -33,5 +58,14 @@
     display: grid;
     gap: var(--space-2);
     margin: var(--space-2) 0;
+  }
+
+  .warning {
+    display: grid;
+    justify-items: start;
+    gap: var(--space-2);
+    padding: var(--space-2) var(--space-3);
+    border-radius: var(--radius-control);
+    background: var(--color-soft-warn);
   }
 </style>
