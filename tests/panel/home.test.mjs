@@ -23,7 +23,7 @@ test("computer shows where its agents would go, and which have a copy there", as
     keepSite(node);
     await findChip(page, "echo-0").waitFor({ state: "detached" });
     await findCard(page, "calm-lynx")
-      .getByText("Ready to take over 1 agent")
+      .getByText("1 agent moves here if its computer fails")
       .click();
     await findChip(findCard(page, "calm-lynx"), "site", "Ready to take over")
       .getByText("has a copy")

@@ -24,27 +24,46 @@ for (const viewport of [
   test(`first screen at ${viewport.width} px says what is broken, what would stop, and what waits`, async () => {
     await replay("household", { viewport }, async ({ page, node }) => {
       await findChip(page, "frigate")
-        .getByRole("button", { name: "Unprotected" })
+        .getByRole("button", { name: "No failover or backup" })
         .waitFor();
-      await expect(page.locator("main li img")).toHaveCount(24);
+      // A phone folds most of the server's apps.
+      const icons = viewport.width < 640 ? 9 : 24;
+      await expect(page.locator("main li img")).toHaveCount(icons);
       await saveScreenshots(page, node, viewport);
 
       for (const text of [
         "29 of 30 agents are healthy",
         "paperless doesn't work",
-        "If attic fails, 23 of 24 agents continue.",
+        /^If attic fails, frigate stops\.$/,
         "Waiting for you: 1 problem.",
-        "If attic fails, frigate is down. The rest continues on studio.",
-        "Upgrade Nextcloud?",
-        "studio's GPU tonight",
+        "The rest continues on studio. Up to 1 min of changes may be lost.",
+        "no failover or backup",
+        "Open now: 1 session and 1 auction (no answer needed)",
       ]) {
-        const { y, height } = await page.getByText(text).boundingBox();
-        assert.ok(y + height <= viewport.height, text);
+        const { y, height } = await page.getByText(text).first().boundingBox();
+        assert.ok(y + height <= viewport.height, String(text));
+      }
+      for (const name of ["attic", "studio", "pi"]) {
+        const link = page.getByRole("link", { name, exact: true }).first();
+        await expect(link).toBeInViewport();
       }
       await expectAccessible(page);
     });
   });
 }
+
+test("phone folds healthy apps, and leads to the checklist below the computers", async () => {
+  const viewport = { width: 390, height: 844 };
+  await replay("household", { viewport }, async ({ page }) => {
+    await page
+      .getByRole("button", { name: "Show 18 more, all healthy" })
+      .click();
+    await expect(findChip(findCard(page, "attic"), "\\S+")).toHaveCount(24);
+
+    await page.getByRole("button", { name: "Finish setting up" }).click();
+    await expect(findChecklist(page)).toBeInViewport();
+  });
+});
 
 test("each app has its icon or a letter, its uptime, and a mark that gives its reasons", async () => {
   await replay("household", {}, async ({ page, node }) => {
@@ -52,13 +71,15 @@ test("each app has its icon or a letter, its uptime, and a mark that gives its r
     await expect(findChip(server, "\\S+")).toHaveCount(24);
     await findChip(server, "radicale").locator("[data-letter=R]").waitFor();
     await expect(findChip(server, "paperless")).toContainText("99.80 %");
-    await expect(findChip(server, "mealie")).toContainText("2 d");
+    await expect(findChip(server, "wiki")).not.toContainText("%");
     const reports = node.requestsOf("agent.availability");
     assert.ok(reports.every(({ name }) => name === undefined));
 
-    await page.getByRole("button", { name: "Unprotected: frigate" }).click();
+    await page
+      .getByRole("button", { name: "No failover or backup: frigate" })
+      .click();
     await expect(page.getByRole("dialog")).toHaveText(
-      /frigate is down.*Only attic has \/mnt\/cameras.*no backup/s,
+      /frigate stops.*Only attic has \/mnt\/cameras.*no backup/s,
     );
     await page.keyboard.press("Escape");
 
@@ -92,7 +113,7 @@ test("checklist sets up the server's start, ends in the drill, and goes away", a
     const [{ node: target, command }] = node.requestsOf("node.manage");
     assert.deepEqual([target, command], [SERVER, "node.enable_autostart"]);
 
-    for (const step of ["Start at boot", "Notifications", "Address"]) {
+    for (const step of ["Start at boot", "Notifications", "App address"]) {
       await expect(list.locator("[aria-current]")).toContainText(step);
       await press(/^Skip$/);
     }

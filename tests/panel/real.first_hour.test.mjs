@@ -82,7 +82,9 @@ test("six clicks lead to a web service that survives the loss of its computer", 
         findCard(page, "kitchen"),
       ];
       await findChip(lost, "hello").waitFor();
-      await survivor.getByText("Ready to take over 1 agent").waitFor();
+      await survivor
+        .getByText("1 agent moves here if its computer fails")
+        .waitFor();
       const newTab = page.context().waitForEvent("page");
       await click(lost.getByRole("link", { name: "Open hello" }));
       const tab = await newTab;

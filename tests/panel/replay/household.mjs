@@ -210,4 +210,18 @@ function addActivity(node) {
       { origin: SERVER, agoMs: hours * HOUR_MS, sentence },
     );
   }
+
+  const [{ rule, subject, text }] = node.row("status").problems;
+  emit(
+    node,
+    {
+      kind: "problem_opened",
+      rule,
+      subject,
+      severity: "critical",
+      text,
+      episode: 1,
+    },
+    { origin: SERVER, agoMs: HOUR_MS / 3, sentence: [text] },
+  );
 }

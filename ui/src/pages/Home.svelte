@@ -1,7 +1,7 @@
 <!--
   @component
-  Home: what waits for a person, work in progress and the checklist above the picture of the cluster;
-  planned work and recent events below it. The frame shows the headline.
+  Home: what waits for a person, the picture of the cluster, and below it the checklist, the work in
+  progress, planned work and recent events. The frame shows the headline.
 -->
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
@@ -18,6 +18,7 @@
   import Checklist from "$features/home/Checklist.svelte";
   import ComingUp from "$features/home/ComingUp.svelte";
   import { recentMoveEvents } from "$features/home/moves";
+  import OpenNow from "$features/home/OpenNow.svelte";
   import Picture from "$features/home/Picture.svelte";
   import Story from "$features/home/Story.svelte";
   import UnderWay from "$features/home/UnderWay.svelte";
@@ -26,6 +27,7 @@
   import RunMarks from "$features/schedules/RunMarks.svelte";
   import FoundStacks from "$features/stacks/FoundStacks.svelte";
   import { foldNotable } from "$lib/format/fold";
+  import { splitSummary } from "$lib/format/summary";
   import { operatorReason } from "$lib/state/actions";
   import { recentStrips } from "$lib/state/availability.svelte";
   import { backup } from "$lib/state/backup.svelte";
@@ -47,6 +49,8 @@
   import Questions from "./Questions.svelte";
 
   const MAX_RECENT_LINES = 5;
+  /** Number of agents up to which setting up matters more than their state. */
+  const FEW_AGENTS = 3;
   /** Time without a discovered computer after which the connection is checked. */
   const DISCOVERY_TIMEOUT_MS = 10_000;
   const BACKUP_POLL_MS = 5_300;
@@ -54,6 +58,7 @@
   const MODELS_POLL_MS = 5_900;
 
   let found = $state<HTMLElement>();
+  let work = $state<HTMLElement>();
 
   const nodeName = (id: string) => cluster.nodeName(id);
   const recentFolds = $derived(foldNotable(cluster.recent, MAX_RECENT_LINES));
@@ -69,6 +74,8 @@
   const isLive = $derived(link().kind === "live");
   /** Most steps need an admin, the demo is thrown away, and an outage is no time for them. */
   const hasChecklist = $derived(mayManage() && !insideDemo() && !hasOutage && !checklist.isClosed);
+  const isBeginning = $derived(cluster.agentsLoaded && cluster.agents.length <= FEW_AGENTS);
+  const leftOut = $derived(splitSummary(cluster.status?.summary ?? "").leftOut);
 
   const searching = $derived(cluster.alone && cluster.nearby.length === 0);
   const finding = $derived(
@@ -88,9 +95,21 @@
     found?.firstElementChild?.scrollIntoView({ block: "center" });
     found?.querySelector("button")?.focus();
   }
+
+  function showChecklist() {
+    work?.scrollIntoView({ block: "center" });
+    work?.querySelector<HTMLElement>("[aria-current]")?.focus();
+  }
 </script>
 
 {#snippet firstAgent()}<FirstAgent reason={operatorReason()} onchoose={openCreate} />{/snippet}
+
+{#snippet steps()}
+  <Checklist>
+    {#snippet discovery()}{#if finding}<Checks checks={[finding]} />{/if}{/snippet}
+    {#snippet drill(node)}<Drill {node} reason={operatorReason()} />{/snippet}
+  </Checklist>
+{/snippet}
 
 <div class={["home", { outage: hasOutage, empty: isEmpty }]}>
   <Joining />
@@ -102,15 +121,13 @@
   <Story events={moveEvents}>
     {#snippet sentence(event)}<Sentence parts={event.sentence} {nodeName} />{/snippet}
   </Story>
-  <div class="row above">
-    <UnderWay />
-    {#if hasChecklist}
-      <Checklist>
-        {#snippet discovery()}{#if finding}<Checks checks={[finding]} />{/if}{/snippet}
-        {#snippet drill(node)}<Drill {node} reason={operatorReason()} />{/snippet}
-      </Checklist>
+  <div class="pointers">
+    <OpenNow />
+    {#if hasChecklist && !isBeginning && checklist.setup}
+      <button type="button" onclick={showChecklist}>Finish setting up</button>
     {/if}
   </div>
+  {#if hasChecklist && isBeginning}<div class="row">{@render steps()}</div>{/if}
 
   <div class="picture">
     <Picture
@@ -123,12 +140,17 @@
       {#snippet uptime({ id, replica_of })}
         {@const strips = recentStrips()}
         {@const cells = strips?.cells.get(replica_of ?? id)}
-        {#if strips && cells}<RecentUptime {cells} spanMs={strips.range.spanS * 1_000} />{/if}
+        {#if strips && cells}<RecentUptime quiet {cells} spanMs={strips.range.spanS * 1_000} />{/if}
       {/snippet}
     </Picture>
+    {#if leftOut !== ""}<p class="quiet">{leftOut}</p>{/if}
     <Button small onclick={() => go({ page: "computers", query: { do: "join" } })}>
       <Plus aria-hidden="true" />Add a computer
     </Button>
+  </div>
+  <div class="row work" bind:this={work}>
+    <UnderWay />
+    {#if hasChecklist && !isBeginning}{@render steps()}{/if}
   </div>
   <div class="found" bind:this={found}><FoundStacks /></div>
   <FoundModels pollMs={MODELS_POLL_MS} />
@@ -163,6 +185,7 @@
 
   /* Without agents, the stacks to adopt are the next step, and come before the picture. */
   .empty .picture,
+  .empty .work,
   .empty .below {
     order: 1;
   }
@@ -176,13 +199,37 @@
     justify-self: start;
   }
 
+  .picture > p {
+    font-size: var(--text-small);
+    overflow-wrap: anywhere;
+  }
+
+  .pointers {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+    justify-content: space-between;
+    column-gap: var(--space-4);
+    margin-block: calc(-1 * var(--space-2));
+    font-size: var(--text-small);
+  }
+
+  .pointers button {
+    min-height: var(--size-control-small);
+    color: var(--color-link);
+  }
+
+  .pointers button:hover {
+    text-decoration: underline;
+  }
+
   .row {
     display: flex;
     flex-wrap: wrap;
     gap: var(--space-4);
   }
 
-  .row:not(:has(> :global(*))) {
+  :is(.row, .pointers):not(:has(> :global(*))) {
     display: none;
   }
 
@@ -192,7 +239,7 @@
     border-radius: var(--radius-panel);
   }
 
-  .above > :global(section.card:has(ol)) {
+  .work > :global(section.card:has(ol)) {
     flex-basis: var(--size-dialog);
   }
 
@@ -205,25 +252,10 @@
       padding: 0 var(--space-page) var(--space-3);
     }
 
-    /* The problem tells of the same moves, and the computers must stay on the first screen. */
-    .outage > :global(.story) {
+    /* The computers must stay on the first screen, and the problem tells of the same moves. */
+    .outage > :global(.story),
+    .outage .pointers {
       display: none;
-    }
-
-    .above {
-      display: contents;
-    }
-
-    .above > :global(section.card),
-    .above > :global(section.card:has(ol)) {
-      flex: none;
-    }
-
-    /* The checklist can wait, and so can all work while a computer is lost. */
-    .home:not(.empty) .above > :global(:has(ol)),
-    .outage .above > :global(*),
-    .below {
-      order: 1;
     }
   }
 </style>

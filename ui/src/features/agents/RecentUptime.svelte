@@ -5,15 +5,22 @@
 
   import UptimeStrip from "./UptimeStrip.svelte";
 
-  type Props = { cells: readonly AvailabilityTotals[]; spanMs: number };
-  const { cells, spanMs }: Props = $props();
+  type Props = {
+    cells: readonly AvailabilityTotals[];
+    spanMs: number;
+    /** Shows the figure only after an outage. */
+    quiet?: boolean;
+  };
+  const { cells, spanMs, quiet = false }: Props = $props();
 
   const totals = $derived(sumOf(cells));
 </script>
 
 <span class="uptime" title={describeTotals(totals).join(", ")}>
   <UptimeStrip small {cells} {spanMs} />
-  <span class="share">{formatRecentUptime(totals, spanMs)}</span>
+  <span class="share"
+    >{quiet && totals.down_ms === 0 ? "" : formatRecentUptime(totals, spanMs)}</span
+  >
 </span>
 
 <style>

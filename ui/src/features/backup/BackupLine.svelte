@@ -1,4 +1,4 @@
-<!-- @component Line on Home that says how the backup is, and when the next one runs. -->
+<!-- @component Line on Home that says when the next backup runs, and how the last one went. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
   import { clusterStanding } from "$lib/format/backup";
@@ -17,8 +17,8 @@
 
 {#if backup.view?.repository}
   <p>
-    <StatusMark {...clusterStanding(backup.view, now())} />
     <a href={pageHref("backup")}>{describeNext(backup.view)}</a>
+    <span class="quiet"><StatusMark {...clusterStanding(backup.view, now())} /></span>
   </p>
 {/if}
 
@@ -37,6 +37,12 @@
   }
 
   a {
+    color: inherit;
+    font-weight: var(--weight-strong);
+  }
+
+  span {
+    min-width: 0;
     font-size: var(--text-small);
   }
 </style>

@@ -1,10 +1,14 @@
 <!-- @component State of the cluster at the top of each page: the headline on Home, a link elsewhere. -->
 <script lang="ts">
   import StatusMark from "$design/StatusMark.svelte";
+  import { nodeStatus } from "$lib/format/node";
   import { pluralize } from "$lib/format/number";
+  import { splitSummary } from "$lib/format/summary";
   import type { StatusView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
   import { nodeHref, pageHref } from "$lib/state/route.svelte";
+
+  import Verdict from "./Verdict.svelte";
 
   type Props = {
     status: StatusView;
@@ -15,6 +19,16 @@
   };
   const { status, problems, view }: Props = $props();
 
+  /** Number of computers up to which each is named. */
+  const MAX_NAMED = 5;
+
+  const summary = $derived(splitSummary(status.summary));
+  /** The node's sentence says more than a mark about a computer that is not on. */
+  const hasNames = $derived(
+    !cluster.alone &&
+      cluster.nodes.length <= MAX_NAMED &&
+      cluster.nodes.every(({ state }) => state === "alive"),
+  );
   const count = $derived(problems === 0 ? "No problems" : pluralize(problems, "problem"));
   const isCutOff = $derived(status.problems.some(({ kind }) => kind === "cut_off"));
   const waiting = $derived(
@@ -35,16 +49,20 @@
 <div class={["headline", view]}>
   {#if view === "home"}
     <h1>{status.headline}</h1>
-    <p class="quiet">{status.summary}</p>
+    <p class="quiet">
+      <span class={{ unseen: hasNames }}>{summary.computers}</span>
+      {#each hasNames ? cluster.nodes : [] as node (node.id)}
+        {@const { tone, label } = nodeStatus(node)}
+        <a class="computer" href={nodeHref(node.id)} title={label}
+          ><StatusMark {tone} label={node.name} /></a
+        >
+      {/each}
+      {summary.data}
+    </p>
     <div class="answers">
-      {#if status.verdict}
-        {@const { node, text, is_complete: isComplete } = status.verdict}
-        <a class="verdict" href={nodeHref(node)}>
-          <StatusMark tone={isComplete ? "ok" : "warn"} label={text} />
-        </a>
-      {/if}
+      {#if status.verdict}<Verdict verdict={status.verdict} />{/if}
       <StatusMark
-        tone={waiting.length === 0 ? "ok" : "active"}
+        tone={waiting.length === 0 ? "ok" : "warn"}
         label={waiting.length === 0
           ? "Nothing waits for you."
           : `Waiting for you: ${waiting.join(", ")}.`}
@@ -99,9 +117,10 @@
     min-width: 0;
   }
 
-  .verdict {
+  .computer {
     max-width: 100%;
-    text-decoration: underline;
+    margin-right: var(--space-4);
+    vertical-align: top;
   }
 
   @media (width < 640px) {

@@ -10,7 +10,7 @@
 
   import Chip from "./Chip.svelte";
   import { HEALTH_MARKS } from "./picture";
-  import { protectionOf } from "./protection";
+  import { continues, protectionOf } from "./protection";
   import ProtectionMark from "./ProtectionMark.svelte";
   import type { Scene } from "./scene";
 
@@ -33,6 +33,9 @@
         now: now(),
       }),
   );
+  const weakness = $derived(
+    protection?.level === "full" ? undefined : protection?.label.toLowerCase(),
+  );
   const figure = $derived.by(() => {
     if (isPointed && agent.health === "healthy") {
       return agent.takeover ? `would go to ${cluster.nodeName(agent.takeover.node)}` : "would stop";
@@ -41,11 +44,16 @@
     if (agent.health_note !== undefined) return agent.health_note;
     if (agent.health !== "healthy") return mark.label.toLowerCase();
 
-    // The strip and the marks already tell that an idle agent is up and protected.
-    const weakness = protection?.level === "full" ? undefined : protection?.label.toLowerCase();
+    // Where a failover is possible, the lack of one matters more than the traffic.
+    if (target && !continues(target) && !cluster.alone) return weakness ?? "";
     return activityOf(agent) ?? weakness ?? "";
   });
   const isLit = $derived(scene.moves.has(agent.id) || scene.dragged === agent.id);
+  const look = $derived.by(() => {
+    if (agent.health === "unhealthy") return "bad";
+    if (isLit) return "lit";
+    return figure === weakness ? "weak" : "plain";
+  });
 </script>
 
 {#snippet below()}
@@ -58,10 +66,11 @@
   href={agentHref(agent.id)}
   webPage={agent.node === null || agent.health === "stopped" ? undefined : webPageOf(agent)}
   {figure}
-  look={agent.health === "unhealthy" ? "bad" : isLit ? "lit" : "plain"}
+  {look}
   {mark}
   {below}
   data-row="agent {agent.id}"
+  data-exception={agent.health !== "healthy" || weakness !== undefined ? "" : undefined}
   data-movable={isMovable ? "" : undefined}
   onpointerdown={isMovable ? (press) => scene.grab(press, agent) : undefined}
 >

@@ -14,7 +14,7 @@
     /** URL that a link beside the name opens in a new tab. */
     webPage?: string | undefined;
     figure: string;
-    look: "plain" | "bad" | "lit" | "dashed" | "dashed-lit";
+    look: "plain" | "weak" | "bad" | "lit" | "dashed" | "dashed-lit";
     mark?: { tone: Tone; label: string };
     /** Second line. */
     below?: Snippet;
@@ -27,25 +27,32 @@
 <li class={look} {...rest}>
   <span class="icon">{@render children()}</span>
   <span class="texts">
-    {#if href === undefined}
-      <span class="name">{name}</span>
-    {:else}
-      <a class="name" {href} draggable="false">{name}</a>
-    {/if}
-    {#if webPage !== undefined}
-      <a
-        class="open"
-        href={webPage}
-        target="_blank"
-        rel="noopener"
-        draggable="false"
-        aria-label="Open {name}"
-        title="Open {webPage}"><ExternalLink aria-hidden="true" /></a
-      >
-    {/if}
+    <span class="title">
+      {#if href === undefined}
+        <span class="name clip" title={name}>{name}</span>
+      {:else}
+        <a class="name clip" {href} title={name} draggable="false">{name}</a>
+      {/if}
+      {#if webPage !== undefined}
+        <a
+          class="open"
+          href={webPage}
+          target="_blank"
+          rel="noopener"
+          draggable="false"
+          aria-label="Open {name}"
+          title="Open {webPage}"><ExternalLink aria-hidden="true" /></a
+        >
+      {/if}
+    </span>
     <span class="figure">{figure}</span>
   </span>
-  {#if mark}<StatusMark {...mark} bare />{/if}
+  <!-- Only exceptions get a mark, so that they stand out among many chips. -->
+  {#if mark?.tone === "ok"}
+    <span class="unseen">{mark.label}</span>
+  {:else if mark}
+    <StatusMark {...mark} bare />
+  {/if}
   {#if below}<div class="below">{@render below()}</div>{/if}
 </li>
 
@@ -69,7 +76,8 @@
       border-color var(--motion-calm);
   }
 
-  .plain:hover {
+  .plain:hover,
+  .weak:hover {
     border-color: var(--color-line-strong);
   }
 
@@ -102,6 +110,10 @@
     height: var(--space-2);
   }
 
+  .below :global(.strip.small [data-state="up"]) {
+    opacity: 0.5;
+  }
+
   .below :global(.strip.small [data-state="down"]) {
     min-height: 65%;
   }
@@ -128,7 +140,7 @@
     height: var(--space-3);
   }
 
-  /* A long name pushes the figure to a second line, so that neither is clipped. */
+  /* A long name pushes the figure to a second line, so that the figure stays whole. */
   .texts {
     display: flex;
     flex: 1;
@@ -137,6 +149,16 @@
     column-gap: var(--space-1);
     min-width: 0;
     overflow-wrap: anywhere;
+  }
+
+  .texts:has(+ .unseen) {
+    grid-column: 2 / -1;
+  }
+
+  .title {
+    display: flex;
+    gap: var(--space-1);
+    min-width: 0;
   }
 
   .name {
@@ -165,6 +187,10 @@
 
   .figure:empty {
     display: none;
+  }
+
+  .weak .figure {
+    color: var(--color-text-yellow);
   }
 
   .bad {

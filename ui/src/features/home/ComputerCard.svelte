@@ -125,6 +125,7 @@
 
     .wide > :global(.frame) {
       grid-area: 1 / 2;
+      align-self: center;
     }
   }
 

@@ -5,9 +5,8 @@
   import { count, percent, pluralize } from "$lib/format/number";
   import type { NodeView } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
-  import { readVitals } from "$lib/state/vitals.svelte";
 
-  import { describeAbsence } from "./computer";
+  import { cpuLoad, describeAbsence } from "./computer";
   import Gauge from "./Gauge.svelte";
   import type { Tally } from "./picture";
 
@@ -22,7 +21,7 @@
   const { node, tally, look, onopen }: Props = $props();
 
   const { tone, label } = $derived(nodeStatus(node));
-  const cpu = $derived(readVitals(node).cpu);
+  const cpu = $derived(cpuLoad(node));
   const memory = $derived(node.memory_mib > 0 ? node.used_mib / node.memory_mib : null);
   const fault = $derived.by(() => {
     if (tally?.unhealthy) return `${count(tally.unhealthy)} unhealthy`;

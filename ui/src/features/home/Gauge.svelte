@@ -3,8 +3,8 @@
   type Props = {
     label: string;
     value: string;
-    /** Between 0 and 1. */
-    share: number;
+    /** Between 0 and 1; undefined for a figure that has no upper limit, and so no bar. */
+    share?: number;
   };
   const { label, value, share }: Props = $props();
 
@@ -14,12 +14,12 @@
 
 <div>
   <p><span class="quiet">{label}</span> <span class="number">{value}</span></p>
-  <div class="track">
-    <div
-      class={["fill", { high: share >= NEARLY_FULL }]}
-      style:translate="{Math.round(100 * Math.min(1, share)) - 100}%"
-    ></div>
-  </div>
+  {#if share !== undefined}<div class="track">
+      <div
+        class={["fill", { high: share >= NEARLY_FULL }]}
+        style:translate="{Math.round(100 * Math.min(1, share)) - 100}%"
+      ></div>
+    </div>{/if}
 </div>
 
 <style>

@@ -2,13 +2,18 @@
 <script lang="ts">
   import { count } from "$lib/format/number";
 
-  type Props = { hidden: number; isOpen: boolean };
-  let { hidden, isOpen = $bindable() }: Props = $props();
+  type Props = {
+    hidden: number;
+    isOpen: boolean;
+    /** What holds for all hidden rows, such as "all healthy". */
+    note?: string | undefined;
+  };
+  let { hidden, isOpen = $bindable(), note }: Props = $props();
 </script>
 
 {#if hidden > 0}
   <button type="button" aria-expanded={isOpen} onclick={() => (isOpen = !isOpen)}>
-    {isOpen ? "Show fewer" : `Show ${count(hidden)} more`}
+    {isOpen ? "Show fewer" : `Show ${count(hidden)} more${note === undefined ? "" : `, ${note}`}`}
   </button>
 {/if}
 

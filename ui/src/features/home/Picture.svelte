@@ -8,7 +8,6 @@
   import { followStrips, recentStrips } from "$lib/state/availability.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { followVitals } from "$lib/state/vitals.svelte";
 
   import ComputerCard from "./ComputerCard.svelte";
   import ComputerTile from "./ComputerTile.svelte";
@@ -120,6 +119,7 @@
     dragged,
     dropTarget,
     canMove,
+    isPhone: phone.current,
     range: recentStrips()?.range.label,
     icon,
     uptime,
@@ -129,7 +129,6 @@
     askToMove,
   });
 
-  $effect(followVitals);
   $effect(() => (hasStrips ? followStrips() : undefined));
   // The figures of tiles update in turns, a quarter each second.
   $effect(() => cluster.seeNodes(hasTiles && openedId !== undefined ? [openedId] : null));

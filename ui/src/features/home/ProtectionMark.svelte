@@ -53,14 +53,16 @@
     stroke-width: 1.75;
   }
 
-  [data-level="partial"] {
-    background: var(--color-soft-warn);
-    color: var(--color-text-yellow);
+  [data-level="full"]:not(:hover, :focus-visible) :global(svg) {
+    color: var(--color-line-control);
+    opacity: 0.6;
+    scale: 0.85;
   }
 
-  [data-level="none"] {
-    background: var(--color-soft-bad);
-    color: var(--color-text-bad);
+  /* Red is kept for what is down now. */
+  button:not([data-level="full"]) {
+    background: var(--color-soft-warn);
+    color: var(--color-text-yellow);
   }
 
   p {

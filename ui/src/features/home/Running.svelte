@@ -24,8 +24,10 @@
   const MAX_AGENTS = 12;
   /** Number of agents in a wider card: all apps of a usual server. */
   const MAX_AGENTS_WIDE = 36;
+  /** Number of agents on a phone, where the next computer must not be screens away. */
+  const MAX_AGENTS_PHONE = 6;
   const MAX_MAPS = 2;
-  /** Width from which agents may lie side by side, as on a phone, in pixels. */
+  /** Width from which agents may lie side by side, in pixels. */
   const WIDE_PX = 320;
   /** Polling interval of the verdicts. A change of their sum is read at once. */
   const POLL_MS = 15_000;
@@ -41,11 +43,15 @@
   /** The node also judges the stopped agents whose data it has. */
   const verdicts = $derived(agents.flatMap((agent) => targets.get(agent.id) ?? []));
   const running = $derived(maps.rows.filter((map) => (map.running[id] ?? 0) > 0));
-  const agentLimit = $derived(
-    rowLimit(agents.length, width >= WIDE_PX ? MAX_AGENTS_WIDE : MAX_AGENTS),
+  const maxAgents = $derived(
+    scene.isPhone ? MAX_AGENTS_PHONE : width >= WIDE_PX ? MAX_AGENTS_WIDE : MAX_AGENTS,
   );
+  const agentLimit = $derived(rowLimit(agents.length, maxAgents));
   const mapLimit = $derived(rowLimit(running.length, MAX_MAPS));
   const shownAgents = $derived(mostImportant(agents, isOpen ? Infinity : agentLimit, standsOut));
+  const hidesOnlyHealthy = $derived(
+    running.length === mapLimit && countUnwell(agents) === countUnwell(shownAgents),
+  );
 
   $effect(() => {
     if (verdictKey === null) return undefined;
@@ -60,6 +66,10 @@
     );
   });
 
+  function countUnwell(list: readonly AgentView[]): number {
+    return list.filter(({ health }) => health !== "healthy").length;
+  }
+
   function standsOut(agent: AgentView): boolean {
     const target = targets.get(agent.id);
     return scene.moves.has(agent.id) || (target !== undefined && !continues(target));
@@ -68,10 +78,7 @@
 
 {#if agents.length + running.length > 0}
   {#if verdicts.length > 0}
-    <p class="caption quiet">
-      <span>{describeLoss(node.name, verdicts, (id) => cluster.nodeName(id))}</span>
-      {#if scene.range !== undefined}<span>Uptime, last {scene.range}</span>{/if}
-    </p>
+    <p class="caption quiet">{describeLoss(node.name, verdicts, (id) => cluster.nodeName(id))}</p>
   {/if}
   <ul aria-label="Running" bind:clientWidth={width}>
     {#each shownAgents as agent (agent.id)}
@@ -87,7 +94,16 @@
       >
     {/each}
   </ul>
-  <More hidden={agents.length - agentLimit + running.length - mapLimit} bind:isOpen />
+  <div class="foot">
+    <More
+      hidden={agents.length - agentLimit + running.length - mapLimit}
+      note={hidesOnlyHealthy ? "all healthy" : undefined}
+      bind:isOpen
+    />
+    {#if agents.length > 0 && scene.range !== undefined}
+      <span class="legend quiet">Strips: uptime, last {scene.range}</span>
+    {/if}
+  </div>
 {:else if scene.canMove}
   <p class="empty quiet">Nothing runs here. Drag an agent onto this card.</p>
 {:else}
@@ -101,30 +117,37 @@
     gap: var(--size-meter);
   }
 
-  /* On a phone, two agents share a row, and leave their figures to their own pages. */
+  /* On a phone, two agents share a row and show no figures. An exception has a row for its words. */
   @media (width < 640px) {
-    ul:has(> :global(:nth-child(3))) {
+    ul {
+      grid-auto-flow: dense;
       grid-template-columns: repeat(2, minmax(0, 1fr));
-    }
-
-    ul:has(> :global(:nth-child(3))) > :global(li) {
-      column-gap: var(--space-1);
-      padding-inline: var(--space-1);
       font-size: var(--text-small);
     }
 
-    ul:has(> :global(:nth-child(3))) :global(:is(.share, .plain .figure)) {
+    ul > :global(:is([data-exception], .lit, :only-child, :not([data-row]))) {
+      grid-column: 1 / -1;
+    }
+
+    ul > :global([data-row]:not([data-exception], .lit, :only-child) :is(.share, .figure)) {
       display: none;
     }
   }
 
   .caption {
-    display: flex;
-    flex-wrap: wrap;
-    justify-content: space-between;
-    column-gap: var(--space-4);
     font-size: var(--text-small);
     overflow-wrap: anywhere;
+  }
+
+  .foot {
+    display: flex;
+    flex-wrap: wrap;
+    align-items: center;
+  }
+
+  .legend {
+    margin-left: auto;
+    font-size: var(--text-tiny);
   }
 
   .empty {

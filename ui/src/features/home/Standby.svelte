@@ -25,7 +25,10 @@
 </script>
 
 <details bind:open={isOpen}>
-  <summary class="quiet">Ready to take over {pluralize(agents.length, "agent")}</summary>
+  <summary class="quiet">
+    {pluralize(agents.length, "agent")}
+    {agents.length === 1 ? "moves here if its" : "move here if their"} computer fails
+  </summary>
   <ul aria-label="Ready to take over">
     {#each isOpen ? mostImportant(agents, Infinity, hasSnapshot) : [] as agent (agent.id)}
       <Chip

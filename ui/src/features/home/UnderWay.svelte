@@ -11,7 +11,7 @@
   import { reservedTime, targetName } from "$lib/format/reservation";
   import { sessionTitle } from "$lib/format/session";
   import { coarseSpan } from "$lib/format/time";
-  import type { MapView, ReservationView } from "$lib/ipc/bindings";
+  import type { MapView, ReservationView, SessionRow } from "$lib/ipc/bindings";
   import { formatRoute } from "$lib/state/address";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
@@ -42,7 +42,7 @@
       icon: MessagesSquare,
       name: sessionTitle(session),
       href: formatRoute({ page: "sessions", id: String(session.id) }),
-      text: `session, ${count(session.answered)} of ${count(session.participants)} answered`,
+      text: describeSession(session),
       aside: `ends in ${coarseSpan(session.remaining_ms)}`,
       progress: null,
     })),
@@ -50,13 +50,20 @@
       icon: Gavel,
       name: lot,
       href: formatRoute({ page: "auctions", id: String(auction) }),
-      text: `auction, ${bids === 0 ? "no bids yet" : pluralize(bids, "bid")}`,
+      text: `up for auction, with ${bids === 0 ? "no bids" : pluralize(bids, "bid")} so far`,
       aside: `closes in ${coarseSpan(remaining_ms ?? 0)}`,
       progress: null,
     })),
     ...reservations.current.filter(({ phase }) => phase === "booked").map(describeReservation),
   ]);
   const limit = $derived(rowLimit(entries.length, MAX_ENTRIES));
+
+  function describeSession({ id, answered, participants }: SessionRow): string {
+    if (cluster.status?.questions?.some(({ session }) => session === id)) {
+      return "session that waits for your answer";
+    }
+    return `session: ${count(answered)} of ${count(participants)} have answered`;
+  }
 
   function describeReservation(view: ReservationView) {
     return {

@@ -2,21 +2,14 @@
 <script lang="ts">
   import { percent } from "$lib/format/number";
   import type { NodeView } from "$lib/ipc/bindings";
-  import { readVitals, samplesOf } from "$lib/state/vitals.svelte";
 
-  import { formatRate, formatUsage } from "./computer";
+  import { cpuLoad, formatRate, formatUsage } from "./computer";
   import Gauge from "./Gauge.svelte";
-  import Sparkline from "./Sparkline.svelte";
 
   type Props = { node: NodeView };
   const { node }: Props = $props();
 
-  /** Lowest top edge of the network's line in bytes a second, so that idle traffic looks idle. */
-  const NETWORK_FULL = 100_000;
-
-  const { cpu, gpu, network } = $derived(readVitals(node));
-  /** True if the CPU is the only line, which then fills its row. */
-  const isSingle = $derived(cpu !== null && gpu === null && network === null);
+  const gpuLoads = $derived(node.gpus?.flatMap(({ percent }) => percent ?? []) ?? []);
   const vram = $derived.by(() => {
     const gpus = (node.gpus ?? []).filter(({ used_mib }) => used_mib !== undefined);
     return {
@@ -32,37 +25,20 @@
   {/if}
 {/snippet}
 
-{#snippet traffic()}
-  {#if network !== null}
-    <Sparkline
-      label="Network"
-      value={formatRate(network)}
-      samples={samplesOf(node.id, "network")}
-      full={NETWORK_FULL}
-    />
-  {/if}
+{#snippet load(label: string, value: number | null)}
+  {#if value !== null}<Gauge {label} value={percent(value)} share={value / 100} />{/if}
 {/snippet}
 
 <div class="frame">
-  <div class={["vitals", { late: node.state === "suspect", single: isSingle }]}>
-    {#if cpu !== null}
-      <Sparkline label="CPU" value={percent(cpu)} samples={samplesOf(node.id, "cpu")} full={100} />
-    {/if}
-    {#if gpu === null}
-      {@render traffic()}
-    {:else}
-      <Sparkline
-        label="GPU"
-        value={percent(gpu)}
-        samples={samplesOf(node.id, "gpu")}
-        full={100}
-        tone="moving"
-      />
-    {/if}
+  <div class={["vitals", { late: node.state === "suspect" }]}>
+    {@render load("CPU", cpuLoad(node))}
     {@render usage("Memory", node.used_mib, node.memory_mib)}
+    {@render load("GPU", gpuLoads.length > 0 ? Math.max(...gpuLoads) : null)}
     {@render usage("VRAM", vram.used, vram.total)}
-    {#if gpu !== null && network !== null}<div class="low">{@render traffic()}</div>{/if}
     {@render usage("Disk", node.disk_used_mib, node.disk_mib)}
+    {#if node.network_bytes_per_s !== undefined}
+      <Gauge label="Network" value={formatRate(node.network_bytes_per_s)} />
+    {/if}
   </div>
 </div>
 
@@ -79,31 +55,15 @@
     line-height: var(--line-tight);
   }
 
-  .single > :global(:first-child) {
-    grid-column: 1 / -1;
-  }
-
-  .low {
-    --local-height: var(--size-meter);
-  }
-
   @container (width > 440px) {
     .vitals {
-      --local-height: var(--space-8);
-
-      gap: var(--space-3) var(--space-5);
+      column-gap: var(--space-5);
     }
   }
 
   @container (width > 600px) {
     .vitals {
-      --local-height: var(--space-6);
-
       grid-template-columns: repeat(4, minmax(0, 1fr));
-    }
-
-    .single > :global(:first-child) {
-      grid-column: span 2;
     }
   }
 

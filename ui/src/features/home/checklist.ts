@@ -58,7 +58,7 @@ export function autostartAdvice({ name, state }: Starter): string {
     case "needs_linger":
       return `On ${name}, Covey waits for a login. Run there: sudo loginctl enable-linger $USER`;
     case "unknown":
-      return `Covey can't tell what starts it on ${name}. Skip this if you have seen to that.`;
+      return `Covey can't tell what starts it on ${name}. Make sure that it starts at boot.`;
     case undefined:
       return `${name} hasn't answered.`;
     case "boot":
@@ -108,7 +108,7 @@ export function stepsOf(facts: Facts): Step[] {
     },
     {
       key: "address",
-      title: "Address",
+      title: "App address",
       isDone: address !== undefined,
       text:
         address === undefined
@@ -134,7 +134,11 @@ function backupStep({ repository, last_complete }: Facts["backup"]): Step {
 }
 
 function drillStep({ server, computers }: Facts): Step {
-  const step = { key: "drill", title: "Drill", isDone: server?.drill?.state === "passed" } as const;
+  const step = {
+    key: "drill",
+    title: "Failover drill",
+    isDone: server?.drill?.state === "passed",
+  } as const;
   if (server?.drill !== undefined) return { ...step, text: "" };
   if (server?.verdict?.drill_warning !== undefined) {
     const text = `See a failover work: the stacks of ${server.name} move to another computer, and come back.`;

@@ -25,6 +25,10 @@ export function formatRate(bytesPerS: number): string {
   return kib < 1_000 ? `${amount(kib)} KiB/s` : `${amount(kib / 1_024)} MiB/s`;
 }
 
+/** Returns the load of all CPUs together in percent; null if it is not measured. */
+export const cpuLoad = ({ cpus, cpu_percent }: NodeView): number | null =>
+  cpus > 0 ? Math.min(100, cpu_percent / cpus) : null;
+
 export const isArm = ({ arch }: NodeView): boolean => /^(arm|aarch)/.test(arch);
 
 /** Returns the line below the name: `This computer · Linux`. */

@@ -22,7 +22,7 @@ test("only an agent that continues and has a whole, recent backup is protected",
     "partial: Partial failover",
   );
   expect(judge({ backup }, stranded)).toBe("partial: No failover");
-  expect(judge({ unprotected }, stranded)).toBe("none: Unprotected");
+  expect(judge({ unprotected }, stranded)).toBe("none: No failover or backup");
 });
 
 test("damaged snapshot overrules a good verdict", () => {
@@ -31,15 +31,16 @@ test("damaged snapshot overrules a good verdict", () => {
   expect(judge({ backup }, moving, [damage])).toBe("none: At risk");
 });
 
-test("card names the agents that would be down", () => {
+test("card names the agents that would stop, and the largest loss", () => {
   const describe = (...targets: FailoverTargetView[]) => describeLoss("attic", targets, nodeName);
+  const synchronous = { ...moving, max_loss_s: 0 };
 
-  expect(describe(moving)).toBe("If attic fails, everything continues on studio.");
+  expect(describe(synchronous)).toBe("If attic fails, everything continues on studio.");
   expect(describe(stranded)).toBe("If attic fails, nothing here continues.");
-  expect(describe(moving, { ...moving, to: "pi" }, stranded)).toBe(
-    "If attic fails, wiki is down. The rest continues elsewhere.",
+  expect(describe(moving, { ...synchronous, to: "pi" }, stranded)).toBe(
+    "If attic fails, wiki stops. The rest continues elsewhere. Up to 1 min of changes may be lost.",
   );
-  expect(describe({ ...moving, without_services: ["a"] })).toBe(
+  expect(describe({ ...synchronous, without_services: ["a"] })).toBe(
     "If attic fails, everything continues on studio, except some services of wiki.",
   );
 });

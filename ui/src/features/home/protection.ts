@@ -9,7 +9,7 @@ import type { AgentView, FailoverTargetView, ProblemView } from "$lib/ipc/bindin
 
 export type Protection = {
   level: "full" | "partial" | "none";
-  /** Weakest point in two words, or "Protected". */
+  /** Weakest point in a few words, or "Protected". */
   label: string;
   /** Explanation, as sentences. */
   reasons: string[];
@@ -43,7 +43,9 @@ export function protectionOf(
       DATA_DOUBTS.includes(kind) && "agent" in subject && subject.agent === agent.id,
   );
   if (doubt) return { level: "none", label: "At risk", reasons: [`${doubt.text}.`, ...reasons] };
-  if (!failover.exists && !backup.exists) return { level: "none", label: "Unprotected", reasons };
+  if (!failover.exists && !backup.exists) {
+    return { level: "none", label: "No failover or backup", reasons };
+  }
 
   const gap = failover.gap ?? backup.gap;
   return { level: gap === undefined ? "full" : "partial", label: gap ?? "Protected", reasons };
@@ -56,7 +58,7 @@ function failoverOf(
 ): Safeguard {
   const start = `If ${nodeName(node ?? "")} fails, ${id}`;
   if (!continues(target)) {
-    const reasons = [`${start} is down.`, ...target.waiting.map(sentence)];
+    const reasons = [`${start} stops.`, ...target.waiting.map(sentence)];
     return { exists: false, gap: "No failover", reasons };
   }
 
@@ -94,7 +96,7 @@ function backupOf(agent: AgentView, target: FailoverTargetView, now: number): Sa
   };
 }
 
-/** Says where the agents of a computer would continue, and which would not. */
+/** Says where the agents of a computer would continue, which would not, and what they may lose. */
 export function describeLoss(
   computer: string,
   targets: readonly FailoverTargetView[],
@@ -108,10 +110,13 @@ export function describeLoss(
   const place = only && others.length === 0 ? `on ${nodeName(only)}` : "elsewhere";
   const partial = moving.filter((it) => it.without_services?.length).map(({ agent }) => agent);
   const except = partial.length > 0 ? `, except some services of ${list(partial)}` : "";
-  if (stranded.length === 0) return `If ${computer} fails, everything continues ${place}${except}.`;
+  const lossS = Math.max(...moving.map(({ max_loss_s = 0 }) => max_loss_s));
+  const loss = lossS > 0 ? ` Up to ${formatLength(lossS * 1_000)} of changes may be lost.` : "";
+  const rest = `continues ${place}${except}.${loss}`;
+  if (stranded.length === 0) return `If ${computer} fails, everything ${rest}`;
 
-  const verb = stranded.length === 1 ? "is" : "are";
-  return `If ${computer} fails, ${list(stranded)} ${verb} down. The rest continues ${place}${except}.`;
+  const verb = stranded.length === 1 ? "stops" : "stop";
+  return `If ${computer} fails, ${list(stranded)} ${verb}. The rest ${rest}`;
 }
 
 const list = (names: readonly string[]): string =>

@@ -17,6 +17,7 @@ export type Scene = {
   readonly dropTarget: string | undefined;
   /** True if the user may move agents, and a second computer exists. */
   readonly canMove: boolean;
+  readonly isPhone: boolean;
   /** Range of the strips in words, such as "7 d"; undefined without strips. */
   readonly range: string | undefined;
   readonly icon: Snippet<[agent: AgentView, isSmall: boolean]>;
