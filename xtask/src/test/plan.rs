@@ -93,7 +93,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::domain::variants::",
         "::floor::variants::",
         "::exclusive::agent_of_a_killed_node",
-        "::exclusive::start_waits",
+        "::exclusive::start_needs_a_majority",
         "::failover::outage_of_five_seconds",
         "::generated::missing_sync",
         "::stacks::in_place::",
