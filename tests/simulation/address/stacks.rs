@@ -13,7 +13,29 @@ use super::{
     home::{Home, IP, ROUTER, SOON},
     problem,
 };
-use crate::harness::{each_seed, machine_of, name, start_agent, starts};
+use crate::{
+    failover_groups::household::Household,
+    harness::{each_seed, machine_of, name, start_agent, starts},
+};
+
+#[test]
+fn drill_warns_of_a_standby_that_cannot_hold_the_address() {
+    let mut home = Home::around(Household::new(0).world);
+    let node = home.world.id(0);
+    let warning = |home: &Home| home.node(1).drill_plan(node).unwrap().warning;
+    home.set_address(AddressUse::Cluster);
+    assert!(!warning(&home).contains("will fail"), "{}", warning(&home));
+
+    home.computers[1].is_allowed = false;
+    home.run_for(SOON);
+    let text = warning(&home);
+    assert!(text.contains("will fail") && text.contains("needs your permission"), "{text}");
+
+    home.run(0, Command::StartDrill { node });
+    home.run_for(SOON * 6);
+    let (_, result) = &home.node(1).drill_view(node).unwrap().stacks[0];
+    assert!(result.contains(&IP.to_string()) && result.contains("Settings"), "{result}");
+}
 
 #[test]
 fn address_outlives_the_node_and_follows_the_stack_for_every_seed() {

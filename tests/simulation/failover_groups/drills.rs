@@ -6,7 +6,7 @@ use covey_node_logic::{
     Command, CommandError, Input,
     node::{DrillState, DrillView},
 };
-use covey_types::agent::Requirement;
+use covey_types::{agent::Requirement, alert::ProblemKind};
 
 use super::household::{Household, LATER, MOVABLE, SOON};
 use crate::harness::{each_seed, name, starts};
@@ -29,6 +29,20 @@ fn drill_visits_the_standby_and_leaves_a_report() {
     let report = report(&home);
     assert_eq!((report.state, report.stacks.len()), (DrillState::Passed, MOVABLE.len()));
     assert_eq!([starts(&home.world, &name("wiki")), starts(&home.world, &name("zigbee"))], [3, 1]);
+}
+
+#[test]
+fn drill_raises_no_notice_about_the_original_folders() {
+    let mut home = Household::new(0);
+    home.execute(Command::StartDrill { node: home.world.id(0) });
+    home.run_for(Duration::from_secs(10)).unwrap();
+
+    home.world.write_unasked(1, &name("wiki"));
+    home.run_for(Duration::from_secs(15)).unwrap();
+
+    home.assert_on(&MOVABLE, Some(1));
+    let problems = home.world.node(1).unwrap().problems();
+    assert!(problems.iter().all(|it| it.kind != ProblemKind::OriginalsDiffer), "{problems:?}");
 }
 
 #[test]

@@ -10,3 +10,6 @@ mod view;
 
 pub use plan::DrillPlan;
 pub use view::{DrillState, DrillView};
+
+/// Remedy for a cluster's address that does not follow the stacks.
+const ADDRESS_ADVICE: &str = "For the fix, see Settings, Address and domain (or covey address).";

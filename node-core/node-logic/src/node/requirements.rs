@@ -4,7 +4,11 @@
 //! checks the requirements that this module lists, and reports the unmet ones. The node publishes
 //! them, so that placement can avoid this node without trying a start here.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use covey_types::{
     agent::{AgentPhase, AgentSpec, Requirement, Runtime, RuntimeKind, UnmetRequirements},
@@ -113,7 +117,7 @@ impl Node {
     /// Returns the node that the cluster's address follows, because it runs the stacks.
     #[must_use]
     pub fn main_site(&self) -> Option<NodeId> {
-        self.supervision.main_site(self.local_view())
+        self.supervision.main_site(&BTreeMap::new(), self.local_view())
     }
 
     /// Returns the stacks that a move of the whole group of `name` takes along, and the running ones

@@ -276,11 +276,15 @@ impl Supervision {
         &self.relations.failover_groups
     }
 
-    /// Returns the node that runs most stacks of the largest failover group.
+    /// Returns the node that runs most stacks of the largest failover group after `moves`.
     #[must_use]
-    pub fn main_site(&self, view: LocalView<'_>) -> Option<NodeId> {
+    pub fn main_site(
+        &self,
+        moves: &BTreeMap<&Name, NodeId>,
+        view: LocalView<'_>,
+    ) -> Option<NodeId> {
         let no_candidates = [];
-        self.decision_inputs(view, &no_candidates).main_site()
+        self.decision_inputs(view, &no_candidates).main_site(moves)
     }
 
     /// Returns the reachable voters of the Raft group.

@@ -45,6 +45,21 @@ impl Node {
         holders.max().map(|(_, node)| node)
     }
 
+    /// Returns the reason why the cluster's address `ip` cannot move to a member, if one is known.
+    pub(in crate::node) fn cluster_address_fault(
+        &self,
+        to: NodeId,
+        ip: Ipv4Addr,
+    ) -> Option<String> {
+        let usage = AddressUse::Cluster;
+        if let Some(obstacle) = self.address_obstacle(to, &usage, ip) {
+            let is_lasting = obstacle != Obstacle::NoReport;
+            return is_lasting.then(|| format!("{} {obstacle}", self.computer_name(to)));
+        }
+
+        self.is_long_vacant(ip).then(|| self.explain_vacancy(&usage, ip).1)
+    }
+
     /// Returns a problem for each address that has lacked a holder for a while.
     pub(in crate::node) fn virtual_address_problems(&self) -> Vec<ProblemView> {
         let mut problems = Vec::new();

@@ -2,8 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use covey_types::ids::{Name, NodeId};
+use covey_types::{
+    address::AddressUse,
+    ids::{Name, NodeId},
+};
 
+use super::ADDRESS_ADVICE;
 use crate::{
     node::{FailoverTargetView, Node, headline::list_or_count, machine::local_view},
     outbox::CommandError,
@@ -87,13 +91,15 @@ impl Node {
         moving: &[&FailoverTargetView],
         staying: &[&FailoverTargetView],
     ) -> String {
+        let failure = self.foreseen_address_failure(to, moving);
         let (home, to) = (self.computer_name(home), self.computer_name(to));
         let names = Vec::from_iter(moving.iter().map(|target| target.agent.as_str()));
-        let mut sentences = vec![format!(
+        let mut sentences = Vec::from_iter(failure);
+        sentences.push(format!(
             "Covey moves {} to {to}, checks the result, and moves everything back to {home}. Each \
              move is a short interruption, and loses no data.",
             list_or_count(&names, "stacks")
-        )];
+        ));
 
         let groups = self.supervision.failover_groups();
         let mut stopping = Vec::new();
@@ -124,6 +130,25 @@ impl Node {
         sentences.join(" ")
     }
 
+    /// Says that the drill will fail, if the cluster's address has to follow the stacks but cannot.
+    fn foreseen_address_failure(
+        &self,
+        to: NodeId,
+        moving: &[&FailoverTargetView],
+    ) -> Option<String> {
+        let ip = self.virtual_ip(&AddressUse::Cluster)?;
+        let cause = self.cluster_address_fault(to, ip)?;
+
+        let moves = moving.iter().map(|target| (&target.agent, to)).collect();
+        let has_to_follow = self.supervision.main_site(&moves, self.local_view()) == Some(to);
+        has_to_follow.then(|| {
+            format!(
+                "This drill will fail, because the address {ip} can't follow the stacks: {cause}. \
+                 {ADDRESS_ADVICE}"
+            )
+        })
+    }
+
     /// Begins a drill. The pins and the record are written in one step, so none exists alone.
     pub(in crate::node) fn start_drill(
         &mut self,
@@ -151,6 +176,13 @@ impl Node {
         };
         self.store_drill(home, drill);
         Ok(())
+    }
+
+    /// Returns `true` if a drill of `home` has moved a stack, and has yet to bring it back.
+    pub(in crate::node) fn is_in_drill(&self, name: &Name, home: NodeId) -> bool {
+        self.drill_of(home).is_some_and(|drill| {
+            drill.phase != DrillPhase::Ended && drill.stacks.iter().any(|it| it.name == *name)
+        })
     }
 
     pub(super) fn drill_of(&self, home: NodeId) -> Option<&DrillRecord> {

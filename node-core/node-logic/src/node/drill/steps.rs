@@ -10,6 +10,7 @@ use covey_types::{
     ids::{Name, NodeId},
 };
 
+use super::ADDRESS_ADVICE;
 use crate::{
     node::{Node, machine::local_view},
     outbox::CommandError,
@@ -116,14 +117,16 @@ impl Node {
         }
 
         let usage = AddressUse::Cluster;
-        let lacks_address = self.virtual_ip(&usage).is_some()
-            && self.main_site() == Some(drill.to)
-            && self.address_holder(&usage) != Some(drill.to);
+        let missing_address = self.virtual_ip(&usage).filter(|_| {
+            self.main_site() == Some(drill.to) && self.address_holder(&usage) != Some(drill.to)
+        });
+        let address_fault = missing_address
+            .map(|ip| format!("the address {ip} did not follow it. {ADDRESS_ADVICE}"));
 
         for stack in drill.stacks.iter_mut().filter(|stack| stack.fault.is_none()) {
             let fault = match self.arrival(&stack.name, drill.to, Duration::MAX) {
                 Arrival::Failed(reason) => Some(reason),
-                _ if lacks_address => Some("the floating IP did not follow it".to_owned()),
+                _ if address_fault.is_some() => address_fault.clone(),
                 Arrival::Pending => None,
                 Arrival::Works { has_answered } => {
                     stack.has_answered |= has_answered;

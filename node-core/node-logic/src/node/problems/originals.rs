@@ -24,7 +24,10 @@ impl Node {
         if let Some(conflict) = lineage.undecided_originals() {
             return Some(edited_problem(name, conflict, computer));
         }
-        if !lineage.are_originals_outdated() {
+
+        // A drill brings the stack back by itself, unless the home has gone offline.
+        let returns_soon = self.is_in_drill(name, home) && self.membership.is_present(home);
+        if !lineage.are_originals_outdated() || returns_soon {
             return None;
         }
 

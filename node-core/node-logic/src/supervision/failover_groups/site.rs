@@ -88,9 +88,9 @@ impl<'a> DecisionInputs<'a> {
 
     /// Returns the node that runs the largest failover group. While that group is apart, it is the
     /// node with its proxies and DNS servers, whose ports no other node can forward, and otherwise the
-    /// node with most of its movable stacks.
+    /// node with most of its movable stacks. The stacks in `moves` count for the node given there.
     #[must_use]
-    pub fn main_site(&self) -> Option<NodeId> {
+    pub fn main_site(&self, moves: &BTreeMap<&Name, NodeId>) -> Option<NodeId> {
         let mut sizes: BTreeMap<NodeId, usize> = BTreeMap::new();
         for (_, member) in self.groups().members() {
             *sizes.entry(member.home).or_default() += 1;
@@ -100,6 +100,7 @@ impl<'a> DecisionInputs<'a> {
         let mut counts: BTreeMap<NodeId, (usize, usize)> = BTreeMap::new();
         for (name, member) in self.groups().members().filter(|(_, it)| it.home == home) {
             if let Some((host, _)) = self.host_of(name) {
+                let host = moves.get(name).copied().unwrap_or(host);
                 let (entrances, movable) = counts.entry(host).or_default();
                 *entrances += usize::from(member.importance <= Importance::Proxy);
                 *movable += usize::from(!member.is_pinned);
