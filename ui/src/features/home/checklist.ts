@@ -1,7 +1,13 @@
 // Steps that make a cluster safe to rely on, judged from the state of the whole cluster.
 
 import { isReachable } from "$lib/format/node";
-import type { AgentView, AutostartState, BackupView, NodeView } from "$lib/ipc/bindings";
+import type {
+  AddressView,
+  AgentView,
+  AutostartState,
+  BackupView,
+  NodeView,
+} from "$lib/ipc/bindings";
 import type { Route } from "$lib/state/address";
 
 export type StepKey = "autostart" | "backup" | "notifications" | "computer" | "address" | "drill";
@@ -24,7 +30,7 @@ export type Facts = {
   backup: Pick<BackupView, "repository" | "last_complete">;
   hasNotifications: boolean;
   computers: number;
-  address: string | undefined;
+  address: Pick<AddressView, "ip" | "state" | "note"> | undefined;
   /** Computer whose failure matters most. */
   server: Pick<NodeView, "name" | "verdict" | "drill"> | undefined;
 };
@@ -58,7 +64,7 @@ export function autostartAdvice({ name, state }: Starter): string {
     case "needs_linger":
       return `On ${name}, Covey waits for a login. Run there: sudo loginctl enable-linger $USER`;
     case "unknown":
-      return `Covey can't tell what starts it on ${name}. Make sure that it starts at boot.`;
+      return `Covey can't tell what starts it on ${name}. If nothing does, stop Covey there and run: covey autostart install`;
     case undefined:
       return `${name} hasn't answered.`;
     case "boot":
@@ -106,16 +112,7 @@ export function stepsOf(facts: Facts): Step[] {
         to: { page: "computers", query: { do: "join" } },
       },
     },
-    {
-      key: "address",
-      title: "App address",
-      isDone: address !== undefined,
-      text:
-        address === undefined
-          ? "Give your apps one IP address, so that phones and TVs still find them after a failover."
-          : `The address ${address} moves to a computer that works.`,
-      action: { label: "Choose an address", to: { page: "settings", query: { tab: "address" } } },
-    },
+    addressStep(address),
     drillStep(facts),
   ];
 }
@@ -131,6 +128,25 @@ function backupStep({ repository, last_complete }: Facts["backup"]): Step {
 
   const action = { label: "Show the backup", to: { page: "backup" } } as const;
   return { ...step, text: "The first backup isn't complete yet.", action };
+}
+
+function addressStep(address: Facts["address"]): Step {
+  const step = { key: "address", title: "App address", isDone: false } as const;
+  const to = { page: "settings", query: { tab: "address" } } as const;
+  if (address === undefined) {
+    const text =
+      "Optional: give your apps one IP address, so that phones and TVs still find them after a failover. This needs one sudo command on each server.";
+    return { ...step, text, action: { label: "Choose an address", to } };
+  }
+
+  const { ip, state, note } = address;
+  if (state !== "held") {
+    const action = { label: "See what is missing", to };
+    return { ...step, text: `The address ${ip} doesn't work yet.`, action };
+  }
+
+  const outlook = note ?? "If its computer fails, another one takes it over.";
+  return { ...step, isDone: true, text: `The address ${ip} works. ${outlook}` };
 }
 
 function drillStep({ server, computers }: Facts): Step {

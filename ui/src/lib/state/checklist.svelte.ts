@@ -1,6 +1,6 @@
 // Facts for the checklist on Home that no other store has, and the choices made in this window.
 
-import type { AutostartView } from "$lib/ipc/bindings";
+import type { AddressView, AutostartView } from "$lib/ipc/bindings";
 
 import { cluster } from "./cluster.svelte";
 import { runCommandOn, tryCommand } from "./commands";
@@ -16,7 +16,7 @@ const CLOSED = "closed";
 type Setup = {
   autostart: readonly AutostartView[];
   hasNotifications: boolean;
-  address: string | undefined;
+  address: AddressView | undefined;
 };
 
 class Checklist {
@@ -73,7 +73,7 @@ async function readSetup(): Promise<Setup | undefined> {
   return {
     autostart: autostart.value,
     hasNotifications: Boolean(targets?.value),
-    address: addresses.value.addresses.find(({ stack }) => stack === null)?.ip,
+    address: addresses.value.addresses.find(({ stack }) => stack === null),
   };
 }
 
