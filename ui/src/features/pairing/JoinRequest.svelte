@@ -43,7 +43,7 @@
   const whyDefault = $derived(
     newcomer === "admin"
       ? "With a second admin, you stay in control if one computer is lost."
-      : "You have two admins already, which is enough.",
+      : "Choose Admin if it should hold the backup folder or the cluster's address, or manage other computers from its window.",
   );
   let busy = $state(false);
   const isAccepted = $derived(request.progress === "accepted");
@@ -52,7 +52,8 @@
     if (busy) return "In progress.";
     if (isAccepted) return "Already accepted.";
     const isEarly = request.host !== null && request.progress === "open";
-    return reason ?? (isEarly ? `Press Codes match on ${request.name} first.` : null);
+    const advice = `Press Codes match on ${request.name} first, or run covey accept ${request.digits} there.`;
+    return reason ?? (isEarly ? advice : null);
   });
 
   async function respond(send: () => unknown) {
@@ -67,7 +68,8 @@
     <h2 {id}><strong>{request.name}</strong> wants to join</h2>
     <p class="soft">
       {#if isAccepted}
-        Accepted. Press Codes match on {request.name} to finish.
+        Accepted. To finish, press Codes match on {request.name}, or run
+        <code>covey accept {request.digits}</code> there.
       {:else}
         A {osLabel(request.os)} computer. Accept only if its screen shows the same code.
       {/if}
