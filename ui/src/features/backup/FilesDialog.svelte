@@ -6,12 +6,14 @@
   import FileTable from "$features/data/FileTable.svelte";
   import FolderDialog from "$features/data/FolderDialog.svelte";
   import { shortSnapshot } from "$lib/format/data";
+  import { describeFile, folderToEnter } from "$lib/format/dataPath";
   import { formatDateMinute } from "$lib/format/time";
   import type { StoredAgent } from "$lib/ipc/bindings";
   import { backup as store } from "$lib/state/backup.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { tryCommandOn } from "$lib/state/commands";
+  import { fileLabel } from "$lib/state/dataPaths";
   import { Place } from "$lib/state/place";
 
   import Notes from "./Notes.svelte";
@@ -32,21 +34,29 @@
   let downloadPath = $state<string>();
   let fault = $state<string | null>(null);
   let hasLiveFolder = $state(false);
+  let isAtTop = $state(false);
 
   const name = $derived(agent.name);
   const when = $derived(formatDateMinute(agent.time));
   const computer = $derived(cluster.nodeName(node ?? cluster.status?.node ?? ""));
   const keepsData = $derived(Boolean(cluster.agent(name)?.data));
 
-  const describe = (path: string) =>
-    path === "" ? `the files of ${name}` : path.slice(path.lastIndexOf("/") + 1);
+  const describe = (path: string) => (path === "" ? `the files of ${name}` : fileLabel(name, path));
 
   async function read(path: string) {
     const result = await tryCommandOn(node, "backup.files", { backup, snapshot, path });
-    if (result.ok && path === "")
+    isAtTop = path === "";
+    if (result.ok && isAtTop)
       hasLiveFolder = result.value.entries.some((file) => file.name === "live");
     return result;
   }
+
+  /** Opens the data of an existing agent at once, since it is all that can be put back. */
+  const enter: typeof folderToEnter = (path, entries) => {
+    if (path !== "") return folderToEnter(path, entries);
+    const hasData = entries.some((file) => file.name === "data");
+    return keepsData && hasData && !hasLiveFolder ? "data" : undefined;
+  };
 
   async function download(path: string, folder: string): Promise<string | null> {
     const place = new Place();
@@ -81,11 +91,13 @@
 </script>
 
 <Modal title="{name} on {when}" wide {onclose}>
-  <p class="quiet">
-    Your files are in <code>data/</code>.
-    {#if hasLiveFolder}Folders without snapshots are in <code>live/</code>.{/if}
-  </p>
-  <FileTable {name} now={now()} {read}>
+  {#if isAtTop}
+    <p class="quiet">
+      Your files are in <code>data/</code>.
+      {#if hasLiveFolder}Folders without snapshots are in <code>live/</code>.{/if}
+    </p>
+  {/if}
+  <FileTable {name} now={now()} {read} {enter}>
     {#snippet actions(path)}
       {#if keepsData && path.startsWith("data/")}
         <Confirm
@@ -126,7 +138,7 @@
     action="Download"
     {computer}
     {node}
-    first="~/Downloads/{path === '' ? name : describe(path)}-{shortSnapshot(snapshot)}"
+    first="~/Downloads/{path === '' ? name : describeFile(path, [])}-{shortSnapshot(snapshot)}"
     onsubmit={(folder) => download(path, folder)}
     onclose={() => (downloadPath = undefined)}
   />

@@ -9,6 +9,7 @@
   import type { PathChange, FileChanges } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
   import { readChanges } from "$lib/state/data";
+  import { pathLabel } from "$lib/state/dataPaths";
 
   type Props = {
     name: string;
@@ -53,7 +54,7 @@
     <tbody>
       {#each shownChanges as change (change.path)}
         <tr>
-          <th scope="row"><span><Breakable text={change.path} /></span></th>
+          <th scope="row"><span><Breakable text={pathLabel(name, change.path)} /></span></th>
           <td><span>{(isEarlier ? LATER_CHANGES : CHANGES)[change.kind]}</span></td>
           {#if actions}<td class="number">{@render actions(change)}</td>{/if}
         </tr>

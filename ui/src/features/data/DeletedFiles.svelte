@@ -7,6 +7,7 @@
   import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
   import { tryCommand } from "$lib/state/commands";
+  import { pathLabel } from "$lib/state/dataPaths";
 
   import RestoreFile from "./RestoreFile.svelte";
 
@@ -33,7 +34,9 @@
   let incompleteCount = $state(0);
 
   const matches = $derived(
-    files.filter(({ path }) => path.toLowerCase().includes(query.trim().toLowerCase())),
+    files.filter(({ path }) =>
+      pathLabel(name, path).toLowerCase().includes(query.trim().toLowerCase()),
+    ),
   );
 
   // Searches one snapshot at a time, including those that arrive while the dialog is open.
@@ -65,7 +68,10 @@
     {#each matches.slice(0, MAX_ROWS) as { path, snapshot } (path)}
       {@const when = formatTime(snapshot.taken, now)}
       <li>
-        <p><Breakable text={path} /> <span class="quiet">last in the snapshot of {when}</span></p>
+        <p>
+          <Breakable text={pathLabel(name, path)} />
+          <span class="quiet">last in the snapshot of {when}</span>
+        </p>
         <RestoreFile {name} id={snapshot.id} {when} {path} {reason} onstart={onclose} />
       </li>
     {/each}

@@ -4,37 +4,54 @@
 
   import Button from "$design/Button.svelte";
   import Table from "$design/Table.svelte";
+  import { folderToEnter } from "$lib/format/dataPath";
   import { bytes, count } from "$lib/format/number";
   import { formatDateTime, formatTime } from "$lib/format/time";
   import type { FileListing } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
+  import { fileLabel } from "$lib/state/dataPaths";
 
   type Props = {
     name: string;
     /** Lists the folder at `path`. */
     read: (path: string) => Promise<Result<FileListing>>;
+    /** Returns the folder to show instead of a listing. */
+    enter?: typeof folderToEnter;
     now: number;
     actions: Snippet<[path: string]>;
   };
-  const { name, read, now, actions }: Props = $props();
+  const { name, read, enter = folderToEnter, now, actions }: Props = $props();
 
   let folders = $state.raw<readonly string[]>([]);
   let listing = $state.raw<Result<FileListing>>();
+  /** False after a step back up, which would otherwise lead down again. */
+  let mayEnter = true;
 
   $effect(() => {
     let isCurrent = true;
     listing = undefined;
-    void read(folders.join("/")).then((result) => {
-      if (isCurrent) listing = result;
+    const path = folders.join("/");
+    void read(path).then((result) => {
+      if (!isCurrent) return;
+
+      const next = mayEnter && result.ok ? enter(path, result.value.entries) : undefined;
+      if (next === undefined) listing = result;
+      else open([...folders, next]);
     });
     return () => (isCurrent = false);
   });
+
+  function open(next: readonly string[]) {
+    mayEnter = next.length > folders.length;
+    folders = next;
+  }
 </script>
 
 <nav aria-label="Folder">
   {#each [name, ...folders] as folder, depth (depth)}
-    <Button small look="ghost" onclick={() => (folders = folders.slice(0, depth))}>
-      {folder}/
+    {@const parents = folders.slice(0, depth)}
+    <Button small look="ghost" onclick={() => open(parents)}>
+      {depth === 0 ? folder : fileLabel(name, parents.join("/"))}/
     </Button>
   {/each}
 </nav>
@@ -51,11 +68,13 @@
     </thead>
     <tbody>
       {#each entries as { name: file, kind, size, modified } (file)}
+        {@const path = [...folders, file].join("/")}
+        {@const label = fileLabel(name, path)}
         <tr>
-          <th scope="row" title={file}>
+          <th scope="row" title={label}>
             {#if kind === "folder"}
-              <button type="button" onclick={() => (folders = [...folders, file])}>{file}/</button>
-            {:else}{file}{/if}
+              <button type="button" onclick={() => open([...folders, file])}>{label}/</button>
+            {:else}{label}{/if}
           </th>
           <td class="number spare">
             <!-- A backup does not know the sizes of its folders. -->
@@ -64,7 +83,7 @@
           <td class="roomy" title={modified ? formatDateTime(modified) : undefined}>
             {modified ? formatTime(modified, now) : ""}
           </td>
-          <td class="number">{@render actions([...folders, file].join("/"))}</td>
+          <td class="number">{@render actions(path)}</td>
         </tr>
       {/each}
     </tbody>

@@ -4,6 +4,7 @@
   import { shortSnapshot } from "$lib/format/data";
   import { commandLineOf, shellQuote } from "$lib/format/shell";
   import { restore } from "$lib/state/data";
+  import { fileLabel, pathLabel } from "$lib/state/dataPaths";
 
   type Props = {
     name: string;
@@ -23,8 +24,11 @@
 </script>
 
 <Confirm
-  action="Restore {path.slice(path.lastIndexOf('/') + 1)}"
-  sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. A database comes back with its journal. All other files stay as they are."
+  action="Restore {fileLabel(name, path)}"
+  sentence="Stops {name}, puts back {pathLabel(
+    name,
+    path,
+  )} as of {when}, and starts it again if it ran. A database comes back with its journal. All other files stay as they are."
   {reason}
   line="{commandLineOf('data.restore', name, shortSnapshot(id))} --path {shellQuote(path)}"
   {onconfirm}>Restore…</Confirm

@@ -12,6 +12,7 @@
   import type { DataHistory, SnapshotView } from "$lib/ipc/bindings";
   import type { Result } from "$lib/state/commands";
   import { download, followHistory, putFolder } from "$lib/state/data";
+  import { pathLabel } from "$lib/state/dataPaths";
 
   import Conflict from "./Conflict.svelte";
   import DeletedFiles from "./DeletedFiles.svelte";
@@ -128,7 +129,7 @@
   {@const shortId = shortSnapshot(snapshot.id)}
   <FolderDialog
     title="Download"
-    sentence="Saves {path === '' ? 'all files' : path} as of {snapshotTime(
+    sentence="Saves {path === '' ? 'all files' : pathLabel(name, path)} as of {snapshotTime(
       snapshot.taken,
       now,
     )} in a new or empty folder. {name} is not changed."

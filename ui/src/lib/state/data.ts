@@ -9,6 +9,7 @@ import type {
 import { pluralize } from "$lib/format/number";
 
 import { tryCommand, runCommand, type Result } from "./commands";
+import { pathLabel } from "./dataPaths";
 import { notify } from "./notices.svelte";
 import { changing, starting } from "./outcome";
 import { repeat } from "./repeat";
@@ -33,7 +34,7 @@ export const readChanges = (name: string, from: string, to: string) =>
 
 /** Restores a snapshot, or one path of it. `timeText` is the snapshot's time for the notice. */
 export function restore(name: string, snapshot: string, timeText: string, path?: string) {
-  const target = path ?? name;
+  const target = path === undefined ? name : pathLabel(name, path);
   const change = changing(name, `Restoring ${target}`, `${target} restored as of ${timeText}`);
   const args = { name, snapshot, ...(path === undefined ? {} : { path }) };
   return runCommand(change, "data.restore", args);
