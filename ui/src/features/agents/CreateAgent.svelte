@@ -305,7 +305,7 @@
             {/if}
             {restrictedCount} of {pluralize(otherNodes.length, "other computer")}
             {restrictedCount === 1 ? "does" : "do"} not accept agents from other computers. To change
-            that, open Covey on each one, and see Hosting on that computer's page.
+            that, see Hosting on each one's page under Computers.
           </p>
         {/if}
       {/if}

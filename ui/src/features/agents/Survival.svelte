@@ -164,8 +164,8 @@
         >
       {:else if remedy}
         <p class="quiet">
-          To allow them, open Covey on {remedy.node.name}, and go to Computers, {remedy.node.name},
-          Hosting.
+          To allow them, change Hosting on
+          <a href={nodeHref(remedy.node.id)}>the page of {remedy.node.name}</a>.
         </p>
       {/if}
     {/if}

@@ -3,7 +3,7 @@
 import type { Column } from "$design/grid";
 import { uptimeShare } from "$lib/format/availability";
 import { byName } from "$lib/format/id";
-import { formatMetric } from "$lib/format/metric";
+import { formatCpuShare, formatMetric } from "$lib/format/metric";
 import { count } from "$lib/format/number";
 import type { ProblemView } from "$lib/ipc/bindings";
 import { weekOf } from "$lib/state/availability.svelte";
@@ -41,14 +41,15 @@ type Sources = {
 const restarts = ({ agents }: AgentGroup): number =>
   agents.reduce((sum, agent) => sum + agent.restarts, 0);
 
-const usageColumn = (key: "cpu" | "memory", unit: "percent" | "bytes") =>
+const usageColumn = (key: "cpu" | "memory") =>
   ({
     key,
     align: "end",
     order: (a, b) => (usageOf(a.agents)[key] ?? -1) - (usageOf(b.agents)[key] ?? -1),
     text: ({ agents }) => {
       const value = usageOf(agents)[key];
-      return value === undefined ? "–" : formatMetric(unit, value);
+      if (value === undefined) return "–";
+      return key === "cpu" ? formatCpuShare(value) : formatMetric("bytes", value);
     },
   }) satisfies Partial<Column<AgentGroup>>;
 
@@ -107,8 +108,8 @@ export function agentColumns({
       text: locationOf,
       hint: (group) => describeNodes(group, nodeName),
     },
-    { ...usageColumn("cpu", "percent"), title: "CPU", width: "48px" },
-    { ...usageColumn("memory", "bytes"), title: "Memory", width: "60px" },
+    { ...usageColumn("cpu"), title: "CPU", width: "52px" },
+    { ...usageColumn("memory"), title: "Memory", width: "60px" },
     {
       key: "address",
       title: "Address",

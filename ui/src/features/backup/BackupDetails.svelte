@@ -52,7 +52,11 @@
       <dd>{view.next_run > now() ? `In ${coarseSpan(view.next_run - now())}` : "Due now"}</dd>
     {/if}
     <dt>Last check</dt>
-    <dd>{describe(view.last_check, "no damage found")}</dd>
+    <dd>
+      {view.last_check === null
+        ? "None yet. Every week, Covey looks for damage that has occurred since."
+        : describe(view.last_check, "no damage found")}
+    </dd>
   </Properties>
 
   <footer>

@@ -105,9 +105,9 @@
     {/if}
   </div>
 {:else if scene.canMove}
-  <p class="empty quiet">Nothing runs here. Drag an agent onto this card.</p>
+  <p class="empty quiet">No agent runs here. Drag one onto this card.</p>
 {:else}
-  <p class="empty quiet">Nothing runs here.</p>
+  <p class="empty quiet">No agent runs here.</p>
 {/if}
 
 <style>

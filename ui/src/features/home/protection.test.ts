@@ -35,13 +35,13 @@ test("card names the agents that would stop, and the largest loss", () => {
   const describe = (...targets: FailoverTargetView[]) => describeLoss("attic", targets, nodeName);
   const synchronous = { ...moving, max_loss_s: 0 };
 
-  expect(describe(synchronous)).toBe("If attic fails, everything continues on studio.");
-  expect(describe(stranded)).toBe("If attic fails, nothing here continues.");
+  expect(describe(synchronous)).toBe("If attic fails, all agents continue on studio.");
+  expect(describe(stranded)).toBe("If attic fails, no agent here continues.");
   expect(describe(moving, { ...synchronous, to: "pi" }, stranded)).toBe(
     "If attic fails, wiki stops. The rest continues elsewhere. Up to 1 min of changes may be lost.",
   );
   expect(describe({ ...synchronous, without_services: ["a"] })).toBe(
-    "If attic fails, everything continues on studio, except some services of wiki.",
+    "If attic fails, all agents continue on studio, except some services of wiki.",
   );
 });
 

@@ -104,7 +104,7 @@ export function describeLoss(
 ): string {
   const stranded = targets.filter((target) => !continues(target)).map(({ agent }) => agent);
   const moving = targets.filter(continues);
-  if (moving.length === 0) return `If ${computer} fails, nothing here continues.`;
+  if (moving.length === 0) return `If ${computer} fails, no agent here continues.`;
 
   const [only, ...others] = new Set(moving.map(({ to }) => to));
   const place = only && others.length === 0 ? `on ${nodeName(only)}` : "elsewhere";
@@ -112,11 +112,11 @@ export function describeLoss(
   const except = partial.length > 0 ? `, except some services of ${list(partial)}` : "";
   const lossS = Math.max(...moving.map(({ max_loss_s = 0 }) => max_loss_s));
   const loss = lossS > 0 ? ` Up to ${formatLength(lossS * 1_000)} of changes may be lost.` : "";
-  const rest = `continues ${place}${except}.${loss}`;
-  if (stranded.length === 0) return `If ${computer} fails, everything ${rest}`;
+  const rest = `${place}${except}.${loss}`;
+  if (stranded.length === 0) return `If ${computer} fails, all agents continue ${rest}`;
 
   const verb = stranded.length === 1 ? "stops" : "stop";
-  return `If ${computer} fails, ${list(stranded)} ${verb}. The rest ${rest}`;
+  return `If ${computer} fails, ${list(stranded)} ${verb}. The rest continues ${rest}`;
 }
 
 const list = (names: readonly string[]): string =>

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { ImportPlan, ImportStep } from "$lib/ipc/bindings";
 
-import { accessText, needsOf, sentencesOf, summaryOf } from "./plan";
+import { accessText, needsOf, sentencesOf, stackWordsOf, summaryOf } from "./plan";
 
 const secret = { kind: "secret", name: "KEY" } as const;
 const plan: ImportPlan = {
@@ -54,4 +54,13 @@ test("summary tells a first start from a change and from no change", () => {
   expect(summaryOf([step("add")], [step("add")], undefined)).toBe("Covey starts 1 agent.");
   expect(summaryOf([step("keep")], [], undefined)).toBe("Your cluster already matches this file.");
   expect(summaryOf(changes, changes, outcomes)).toBe("0 of 2 changes applied.");
+});
+
+test("plan of an edited stack says that services restart", () => {
+  const agents = [{ spec: { name: "web", runtime: { kind: "project" } } }];
+  const step = { name: "web", action: "change" } as ImportStep;
+
+  const words = stackWordsOf({ ...plan, agents } as ImportPlan, [step], undefined);
+
+  expect(words?.summary).toContain("The changed services restart");
 });

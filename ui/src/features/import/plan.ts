@@ -154,7 +154,13 @@ export function stackWordsOf(
 
   const [button, planned, done] = words;
   const label = `${button} ${step.name}`;
-  if (outcomes === undefined) return { label, summary: `Covey ${planned} the stack ${step.name}.` };
+  if (outcomes === undefined) {
+    const isUpdate = words === STACK_WORDS.change;
+    const effect = isUpdate
+      ? " The changed services restart, or all if a mount with snapshots is added or removed."
+      : "";
+    return { label, summary: `Covey ${planned} the stack ${step.name}.${effect}` };
+  }
 
   if (outcomes.some(isCancelled)) return { label, summary: "You cancelled the copy." };
 

@@ -5,12 +5,14 @@
   import StatusMark from "$design/StatusMark.svelte";
   import { describeState, describeUsage } from "$lib/format/container";
   import { containersOf, followContainers } from "$lib/state/containers.svelte";
+  import { guideHref } from "$lib/state/guides";
 
   type Props = { node: string };
   const { node }: Props = $props();
 
   /** Number of rows that leave the rest of the page in view. */
   const OPEN_ROWS = 10;
+  const CONTAINER_GUIDE = "how-to/run-container.md";
 
   let isUnfolded = $state(false);
 
@@ -40,6 +42,12 @@
     {#if omitted > 0 && (isUnfolded || groups.length <= OPEN_ROWS)}<p class="quiet">
         {omitted} more are not listed.
       </p>{/if}
+    {#if groups.some((group) => !group.is_stack)}
+      <p class="quiet">
+        Covey adopts only compose stacks, so give a single container a compose file, or
+        <a href={guideHref(CONTAINER_GUIDE)} aria-haspopup="dialog">start it again with Covey</a>.
+      </p>
+    {/if}
   </Section>
 {/if}
 
@@ -54,6 +62,10 @@
 
   strong {
     overflow-wrap: anywhere;
+  }
+
+  a {
+    text-decoration: underline;
   }
 
   span {

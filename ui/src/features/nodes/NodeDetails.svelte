@@ -75,18 +75,8 @@
     </dd>
   {/if}
 </Properties>
-{#if !node.this}
-  <p class="quiet note">
-    To change its name, hosting, labels or laptop setting, open Covey on {node.name} itself.
-  </p>
-{/if}
 
 <style>
-  .note {
-    margin-top: var(--space-3);
-    font-size: var(--text-small);
-  }
-
   a {
     text-decoration: underline;
   }

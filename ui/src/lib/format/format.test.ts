@@ -4,6 +4,7 @@ import type { Port } from "$lib/ipc/bindings";
 
 import { addressOf, exitSentence, lanAddressOf, statusOf } from "./agent";
 import { codeDigits, fingerprint, nameFault } from "./id";
+import { formatCpuShare } from "./metric";
 import { bytes, pluralize, memory, formatMicros } from "./number";
 import { firstProblems } from "./problem";
 import { coarseSpan, ago, countdown, period, span } from "./time";
@@ -14,6 +15,10 @@ test("duration shows its largest unit, and two units below ten minutes", () => {
   expect(span(3_599_000)).toBe("59 min");
   expect(span(90_000_000)).toBe("1 d");
   expect(span(-5)).toBe("0 s");
+});
+
+test("tiny use of CPUs fits a narrow column", () => {
+  expect([0, 0.023, 0.234].map(formatCpuShare)).toEqual(["0 %", "< 0.1 %", "0.23 %"]);
 });
 
 test("coarse duration shows only its largest unit", () => {

@@ -80,11 +80,9 @@ export function formatMetric(unit: MetricUnit, value: number | null | undefined)
   }
 }
 
-/** Formats a share of a computer's CPUs, which is often tiny. */
+/** Formats a use of CPUs, which is often tiny. */
 export function formatCpuShare(percent: number): string {
-  return percent > 0 && percent < 0.01
-    ? "< 0.01 %"
-    : formatMetric("percent", Number(percent.toFixed(2)));
+  return percent > 0 && percent < 0.1 ? "< 0.1 %" : formatMetric("percent", percent);
 }
 
 /** Returns the top of a scale: 100 for percentages and temperatures, or a round number above all values. */

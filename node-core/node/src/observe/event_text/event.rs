@@ -61,7 +61,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" started, version {version}")]
         }
         EventKind::NodeRenamed { old, new } => {
-            sentence![origin, format!(" was renamed from {old} to {new}")]
+            // A reference to the node would show its present name.
+            sentence![format!("{old} was renamed to {new}")]
         }
         EventKind::ProgramsAllowed { cluster: true, confined: true } => {
             sentence![origin, " accepts confined agents and containers from other computers"]

@@ -37,6 +37,13 @@ fn first_start_and_generated_secret_need_no_internal_term() {
 }
 
 #[test]
+fn renaming_mentions_each_name_once() {
+    let renamed = json!({ "kind": "node_renamed", "old": "attic", "new": "studio" });
+
+    assert_eq!(text(&renamed), "attic was renamed to studio");
+}
+
+#[test]
 fn approval_is_answered_with_yes_or_no() {
     for (answer, shown) in [("true", "yes"), ("false", "no"), ("7", "7")] {
         let answered =
