@@ -30,11 +30,8 @@
   /** Computers on which Docker answers; undefined until known. */
   let engines = $state.raw<readonly string[]>();
 
-  // Without a manageable computer that has Docker, the form shows what one of them still needs.
   const node = $derived(
-    chosenNode ??
-      suggestedComputer("operator", (id) => engines?.includes(id) ?? false) ??
-      engines?.[0],
+    chosenNode ?? suggestedComputer("operator", (id) => engines?.includes(id) ?? false),
   );
   const lacksDocker = $derived(engines?.includes(node ?? cluster.status?.node ?? "") === false);
   const statedName = $derived(/^name:\s*["']?([\w-]+)/mu.exec(text)?.[1]?.replaceAll("_", "-"));
@@ -79,7 +76,7 @@
       />
       <ComputerChoice
         hint={lacksDocker
-          ? "Docker doesn't answer on that computer."
+          ? "Docker doesn't answer there, so the stack would run away from its folders. Choose a computer with Docker."
           : "The stack runs there, and keeps its folders there."}
         bind:value={() => node, (id) => (chosenNode = id)}
       />
