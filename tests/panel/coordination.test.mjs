@@ -62,9 +62,9 @@ test("coordination shows the voters, and reports a lost quorum at once", async (
 
 test("survivor of two computers is not offered a recovery at first", async () => {
   await replay("minority", {}, async ({ page, node }) => {
-    const { problems } = node.row("status");
+    const [{ consequences }] = node.row("status").problems;
     const survivor = {
-      ...problems.find(({ kind }) => kind === "no_quorum"),
+      ...consequences.find(({ kind }) => kind === "no_quorum"),
       severity: "notice",
       text: "Jobs and schedules continue on this computer",
     };
@@ -90,6 +90,7 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
     const problem = page.getByText(
       "Too few computers are reachable: the cluster needs 2 and has 1",
     );
+    await page.getByText(/^Show \d+ details$/).click();
     await problem.waitFor();
     await expect(problem, "Home lists it once").toHaveCount(1);
     await go("#/settings?tab=developer");

@@ -97,7 +97,7 @@ test("tasks spread over all computers, and two windows show the same counts", as
         );
         assert.deepEqual(
           rows
-            .map((cells) => JSON.parse(cells[7]).did.page)
+            .map((cells) => Number(/page: (\d+)/.exec(cells[5])[1]))
             .toSorted((a, b) => a - b),
           Array.from({ length: TASKS }, (_, index) => index + 1),
         );

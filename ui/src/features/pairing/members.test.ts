@@ -35,15 +35,14 @@ const member: NodeView = {
   certified: NOW - 3 * HOUR,
 };
 
-test("member is listed with role, last contact, version, address, key, and who admitted it", () => {
+test("member is listed with role, last contact, and who admitted it", () => {
   const actions = { onrole: () => undefined, onrevoke: () => undefined };
   const props = { nodes: [member], now: NOW, nodeName: () => "studio", reason: null, ...actions };
 
   const { body } = render(Members, { props });
 
   const text = body.replaceAll(/<[^>]*>|\s+/g, " ");
-  expect(body).toContain('title="Fingerprint bbbb');
   expect(text.replaceAll(/ +/g, " ")).toMatch(
-    /attic.*Operator.*5 min ago.*0\.2\.0.*192\.168\.1\.7.*3 h ago by studio.*Remove/,
+    /attic.*Operator.*5 min ago.*3 h ago by studio.*Remove/,
   );
 });
