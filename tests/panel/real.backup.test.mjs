@@ -132,7 +132,6 @@ async function openFiles(page) {
     await dates.getByRole("option").last().getAttribute("value"),
   );
   await press(page, "Files…");
-  await press(page, "data/");
 }
 
 /** Asserts that the secrets of the sheet are not in the page, its address or its storage. */
