@@ -1,7 +1,9 @@
 // The household starts its services, models and jobs, and uses them.
 
+import { writeFileSync } from "node:fs";
 import { get } from "node:http";
 
+import { drawIcon } from "../../replay/icon.mjs";
 import { waitUntil } from "../../support/seed.mjs";
 import {
   findDialog,
@@ -31,6 +33,9 @@ const PATHS = [
 ];
 
 export async function prepare() {
+  for (const [index, name] of Object.keys(VISITS).entries())
+    writeFileSync(`/srv/${name}.png`, drawIcon(index));
+
   await Promise.all([
     kitchen.run("covey adopt library --yes"),
     startServices(),
@@ -165,7 +170,7 @@ export const pictures = {
   async "sync-replication"(page) {
     await attic.run("covey agent set notes data.synchronous=true");
     await show(page, "#/agents/notes?tab=data", { ...WINDOW, height: 472 });
-    await see(page, "with every confirmed HTTP write");
+    await see(page, "Copies each write over HTTP");
     await see(page, "Not covered");
     await photograph(page, "sync-replication");
 

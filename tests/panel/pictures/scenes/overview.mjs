@@ -39,7 +39,11 @@ export const pictures = {
 
   async load(page) {
     const to = Date.now();
-    await show(page, `#/load?from=${to - CHART_MS}&to=${to}`, CHART_WINDOW);
+    await show(page, `#/load?from=${to - CHART_MS}&to=${to}`, {
+      ...CHART_WINDOW,
+      width: 1_180,
+      height: 1_040,
+    });
     await see(page, "film");
     return page;
   },
