@@ -90,7 +90,7 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
     const problem = page.getByText(
       "Too few computers are reachable: the cluster needs 2 and has 1",
     );
-    await page.getByText(/^Show \d+ details$/).click();
+    await page.getByRole("button", { name: /Show \d+ details/ }).click();
     await problem.waitFor();
     await expect(problem, "Home lists it once").toHaveCount(1);
     await go("#/settings?tab=developer");

@@ -7,12 +7,11 @@
   import Labels from "$features/pairing/Labels.svelte";
   import ManagementSwitch from "$features/pairing/ManagementSwitch.svelte";
   import ProgramsSwitch from "$features/pairing/ProgramsSwitch.svelte";
-  import type { NodeView } from "$lib/ipc/bindings";
   import { cluster } from "$lib/state/cluster.svelte";
   import { labelNode, setHome, setPortable, setPrograms } from "$lib/state/commands";
   import { manageFault, mayManage } from "$lib/state/management";
 
-  type Props = { node: NodeView };
+  type Props = { node: (typeof cluster.nodes)[number] };
   const { node }: Props = $props();
 
   const fault = $derived(manageFault(node.id, "observer"));

@@ -1,6 +1,6 @@
 //! Failed adoptions, stacks that are down, Compose by habit, and the kinds of release.
 
-use std::{fs, path::Path};
+use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 
 use covey_cluster::{
     Computer, EngineKind, Household, Image,
@@ -267,9 +267,13 @@ fn window_of_another_computer_adopts_and_releases() {
 
 #[test]
 fn new_stack_gets_its_folders_on_the_chosen_computer() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else {
         return;
     };
+    desk.node.kill();
+    fs::set_permissions(home.path(""), fs::Permissions::from_mode(0o777)).unwrap();
+    desk.node.set_env("HOME", home.path("").to_str().unwrap());
+    desk.node.start();
     home.registry.publish("web:1", Image::Busybox);
     let attic = home.pair_second(&desk);
     super::remote::agree(&desk, &attic, "on");
@@ -285,4 +289,5 @@ fn new_stack_gets_its_folders_on_the_chosen_computer() {
         .shell(Path::new("/"), "covey stack cat notes --json; covey status");
     assert!(output.contains(&desk.node.id().to_string()), "{output}");
     assert!(!output.contains("out of date"), "{output}");
+    assert!(home.path("covey-stacks/notes/data").is_dir());
 }

@@ -15,7 +15,7 @@ use crate::{
 #[tokio::test]
 async fn admin_manages_a_computer_only_while_it_agrees() {
     let site = Site::new();
-    let (desktop, server) = pair(&site, "admin").await;
+    let (desktop, server) = Box::pin(pair(&site, "admin")).await;
     let refusal = rejection(ManagementError::NoConsent { node: server.node.id() }).cause;
 
     assert_eq!(rename(&desktop, &server, "before").await, Err(refusal.clone()));
@@ -54,7 +54,7 @@ async fn lower_role_is_refused_also_if_its_software_lies() {
 #[tokio::test]
 async fn admin_gets_no_key_and_cannot_pass_a_request_on() {
     let site = Site::new();
-    let (desktop, server) = pair(&site, "admin").await;
+    let (desktop, server) = Box::pin(pair(&site, "admin")).await;
     agree(&server, true).await;
 
     for command in
@@ -70,7 +70,7 @@ async fn admin_gets_no_key_and_cannot_pass_a_request_on() {
 #[tokio::test]
 async fn request_that_was_held_back_fails_after_a_withdrawal() {
     let site = Site::new();
-    let (desktop, server) = pair(&site, "admin").await;
+    let (desktop, server) = Box::pin(pair(&site, "admin")).await;
     agree(&server, true).await;
     let mut tunnel = open(&desktop, &server, "node.rename").await.unwrap();
 
@@ -87,7 +87,7 @@ async fn former_admin_cannot_finish_or_repeat_a_request() {
     let removal = ("member.revoke", json!({ "lost": true, "force": true }));
     for (command, mut arguments) in [demotion, removal] {
         let site = Site::new();
-        let (desktop, server) = pair(&site, "admin").await;
+        let (desktop, server) = Box::pin(pair(&site, "admin")).await;
         agree(&server, true).await;
         assert_eq!(rename(&desktop, &server, "attic").await, Ok(()));
         let mut held = open(&desktop, &server, "node.rename").await.unwrap();
@@ -107,7 +107,7 @@ async fn former_admin_cannot_finish_or_repeat_a_request() {
 #[tokio::test]
 async fn paired_device_manages_no_computer() {
     let site = Site::new();
-    let (desktop, server) = pair(&site, "admin").await;
+    let (desktop, server) = Box::pin(pair(&site, "admin")).await;
     agree(&server, true).await;
     eventually(&desktop, async || desktop.managed_nodes().await.ok()?.pop()).await;
     let mut phone = desktop.clone();
