@@ -115,7 +115,12 @@
     onclose={() => dialogs.close("open")}
   />
 {:else if dialog?.kind === "browse"}
-  <Browser opened={dialog.opened} isOwn={dialog.isOwn} node={dialog.node} onclose={() => dialogs.close("browse")} />
+  <Browser
+    opened={dialog.opened}
+    isOwn={dialog.isOwn}
+    node={dialog.node}
+    onclose={() => dialogs.close("browse")}
+  />
 {/if}
 
 <style>
