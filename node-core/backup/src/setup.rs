@@ -44,7 +44,7 @@ pub struct RecoverySheet {
     /// Address in restic's notation.
     pub repository: String,
     pub password: SecretValue,
-    /// Address and credentials of the target.
+    /// Address and credentials of the target, and the computer of a folder.
     pub fields: Vec<SheetField>,
     /// Target and password as one text to paste.
     pub code: SecretValue,
@@ -168,11 +168,18 @@ pub(crate) async fn turn_off(node: &NodeHandle) -> Result<(), BackupError> {
 pub(crate) async fn sheet(node: &NodeHandle) -> Result<RecoverySheet, BackupError> {
     let OwnBackup { config, access } = node.read(OwnBackup::of).await??;
 
+    // The sheet may be printed at any computer, so a path alone would not lead to the disk.
+    let mut fields = access.target.sheet_fields();
+    if matches!(access.target.repository, RepositoryAddress::Folder(_)) {
+        let computer = access::computer_name(node, config.node).await?;
+        fields.push(SheetField { label: "Set up on".to_owned(), value: computer });
+    }
+
     Ok(RecoverySheet {
         cluster: node.view_now().await?.status.cluster_name.clone(),
         created: config.tested,
         repository: config.address.clone(),
-        fields: access.target.sheet_fields(),
+        fields,
         code: secret(access.encode())?,
         restic_commands: access.target.restic_commands(),
         password: access.password,

@@ -35,6 +35,8 @@ pub(super) async fn backup(person: &Person<'_>) {
     leave_unfinished_set_up(person, &target).await;
     let sheet = person.run("backup.setup", json!({ "target": target })).await;
     assert!(sheet["warnings"].to_string().contains("same disk"));
+    let computer = person.control.view_now().await.unwrap().status.name.clone();
+    assert_eq!(sheet["fields"][1], json!({ "label": "Set up on", "value": computer }));
     let status = await_end(person).await;
     assert_eq!(status["summary"], "All agents are backed up.", "{status}");
     assert!(person.await_row("agent.list", "id", "diary").await["backup"]["taken"].is_u64());

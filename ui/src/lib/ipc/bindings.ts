@@ -9217,7 +9217,7 @@ created: number,
  */
 repository: string, password: string, 
 /**
- * Address and credentials of the target.
+ * Address and credentials of the target, and the computer of a folder.
  */
 fields: Array<SheetField>, 
 /**
@@ -13816,4 +13816,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: e19c6a434b95ad19
+// Checksum of this file and its sources: 5525bcea89637071
