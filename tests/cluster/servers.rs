@@ -72,7 +72,7 @@ services:
     <<: *app
     ports: ["8080:80"]
     healthcheck:
-      test: ["CMD", "/busybox", "wget", "-q", "http://localhost/"]
+      test: ["CMD", "/busybox", "wget", "-qO", "/dev/null", "http://localhost/"]
 
   worker:
     <<: *app
