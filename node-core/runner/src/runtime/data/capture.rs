@@ -156,6 +156,9 @@ impl InstanceFolder {
         let folders = &host.programs.folders;
         // Without a program, nothing moves between the files while they are read.
         let is_at_rest = occasion == Occasion::Requested && instance.workload().is_none();
+        // A snapshot must hold every write before its time, and the program keeps writing while
+        // the files are stored. So the end of the pass would be too late a time.
+        let started_at = folders.now();
         let (scanned, is_instant) = match self.read_running(host, instance, occasion).await? {
             FirstPassOutcome::Postponed => return Ok(Attempt::Postponed),
             FirstPassOutcome::Instant(folder) => (Some(files_of(folder)), true),
@@ -172,7 +175,7 @@ impl InstanceFolder {
             && ((is_instant && workload.is_some())
                 || folders.catalog(&instance.name).is_unchanged(&files))
         {
-            return Ok(Attempt::Done(PausedFiles::without_pause(files, folders.now())));
+            return Ok(Attempt::Done(PausedFiles::without_pause(files, started_at)));
         }
 
         let Some(workload) = workload else {

@@ -30,8 +30,8 @@ pub(super) struct PausedFiles {
 
 impl PausedFiles {
     /// Describes files that were found to be of one instant while the program ran.
-    pub(super) fn without_pause(files: SnapshotFiles, now: Wall) -> Self {
-        Self { files, paused_at: now, paused_for: Duration::ZERO, large_read_time: None }
+    pub(super) fn without_pause(files: SnapshotFiles, read_from: Wall) -> Self {
+        Self { files, paused_at: read_from, paused_for: Duration::ZERO, large_read_time: None }
     }
 }
 
