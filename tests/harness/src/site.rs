@@ -87,7 +87,7 @@ pub async fn join(joiner: &Control, host: &Control, role: &str) {
         .call("cluster.join", json!({ "link": invite["link"] }))
         .await
         .unwrap();
-    until(joiner, |views| views.status.nodes_alive == 2).await;
+    until(joiner, |views| views.status.nodes_alive >= 2).await;
 }
 
 /// Returns the error code of a command that must fail.
