@@ -25,7 +25,7 @@ first_boot() {
   covey exec notes -- sh -c "echo milk >\$COVEY_DATA/list"
   prints "200 OK" get_panel
   grep -q "^crate tokio " /usr/share/doc/covey-headless/THIRD-PARTY-NOTICES.txt
-  test -s /usr/share/man/man1/covey-autostart-install.1
+  test -s /usr/share/man/man1/covey-autostart-install.1.gz
   bash -c "source /usr/share/bash-completion/completions/covey; complete -p covey"
 
   step "the node loads no name service of the system"

@@ -1,11 +1,14 @@
 //! `cargo xtask bundle`: packages, archives and the installer for Windows.
 //!
-//! The bundler of Tauri packs the app for Linux and macOS. It comes from npm, in the version of the
-//! lock file, and needs no packaging tools of the system.
+//! The packages for Debian are made with dpkg's own tools. The bundler of Tauri packs the previews
+//! for Fedora and macOS; it comes from npm, in the version of the lock file.
 
+pub(crate) mod debian;
+pub(crate) mod desktop;
 pub(crate) mod headless;
 mod help;
-mod notices;
+pub(crate) mod notices;
+mod prefix;
 pub(crate) mod windows;
 
 use std::{
@@ -20,7 +23,7 @@ use crate::{
 };
 
 const USAGE: &str = "\
-cargo xtask bundle [desktop]                 the app for this system: Linux or macOS
+cargo xtask bundle [desktop]                 the app for this system: .deb, .rpm or .dmg
 cargo xtask bundle linux-x64 | linux-arm64   static archive and headless .deb; on Debian or Ubuntu
 cargo xtask bundle windows                   installer for Windows; on Debian or Ubuntu";
 
@@ -31,7 +34,7 @@ pub(crate) const PROGRAMS: [&str; 3] = ["covey", "covey-guard", "covey-address-h
 pub(crate) const APP: &str = "covey-desktop";
 
 /// Packages of the app and the command line, as arguments of cargo.
-const DESKTOP_PACKAGES: &str = "-p covey -p covey-desktop";
+pub(crate) const DESKTOP_PACKAGES: &str = "-p covey -p covey-desktop";
 
 /// Build profile of a bundle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,12 +55,13 @@ impl Profile {
     }
 }
 
-/// Input and output of the packing of built programs.
+/// Settings for the packing of built programs.
 #[derive(Debug)]
 pub(crate) struct Packing<'a> {
-    /// Folder of the executables.
-    pub(crate) programs: &'a Path,
     pub(crate) version: &'a str,
+    /// Text of `covey.sources`, by which a Debian package subscribes to updates; `None` for a
+    /// package that belongs to no repository.
+    pub(crate) sources: Option<&'a str>,
     /// Folder for the packages.
     pub(crate) output: &'a Path,
     /// Whether the package is only for a test, in which case the fastest compression is used.
@@ -68,10 +72,11 @@ pub(crate) struct Packing<'a> {
 pub(crate) fn bundle(arguments: &[String]) -> Result<(), Failure> {
     // The kind is checked first, so that a typing error fails before anything is built.
     let kind = arguments.join(" ");
-    let make_kind: fn(&Path) -> Result<(), Failure> = match (kind.as_str(), env::consts::OS) {
+    let make_kind: fn(&Packing<'_>) -> Result<(), Failure> = match (kind.as_str(), env::consts::OS)
+    {
         ("" | "desktop", "linux" | "macos") => make_desktop,
-        ("linux-x64", "linux") => |output| make_headless(Architecture::Amd64, output),
-        ("linux-arm64", "linux") => |output| make_headless(Architecture::Arm64, output),
+        ("linux-x64", "linux") => |packing| make_headless(Architecture::Amd64, packing),
+        ("linux-arm64", "linux") => |packing| make_headless(Architecture::Arm64, packing),
         ("windows", "linux") => make_windows,
         _ => return Err(Failure::Usage(USAGE.to_owned())),
     };
@@ -81,29 +86,29 @@ pub(crate) fn bundle(arguments: &[String]) -> Result<(), Failure> {
     panel::build()?;
 
     print_line("a release build takes half an hour or more on two cores");
-    make_kind(&output)?;
+    let version = env!("CARGO_PKG_VERSION");
+    make_kind(&Packing { version, sources: None, output: &output, is_for_check: false })?;
     print_line(&format!("the packages are in {}", output.display()));
     Ok(())
 }
 
-fn for_release<'a>(programs: &'a Path, output: &'a Path) -> Packing<'a> {
-    Packing { programs, version: env!("CARGO_PKG_VERSION"), output, is_for_check: false }
+fn make_headless(architecture: Architecture, packing: &Packing<'_>) -> Result<(), Failure> {
+    headless::pack(&headless::build(architecture, "")?, architecture, packing)
 }
 
-fn make_headless(architecture: Architecture, output: &Path) -> Result<(), Failure> {
-    let programs = headless::build(architecture, "")?;
-    headless::pack(&for_release(&programs, output), architecture)
+fn make_windows(packing: &Packing<'_>) -> Result<(), Failure> {
+    windows::pack(&windows::build()?, packing)
 }
 
-fn make_windows(output: &Path) -> Result<(), Failure> {
-    let programs = windows::build()?;
-    windows::pack(&for_release(&programs, output))
-}
-
-fn make_desktop(output: &Path) -> Result<(), Failure> {
+/// Makes the kind of package that this system installs.
+fn make_desktop(packing: &Packing<'_>) -> Result<(), Failure> {
     packages::ensure(packages::WINDOW)?;
-    let package_paths = make(Profile::Dist)?;
-    cmd("cp").args(&package_paths).arg(output).run()
+    if !packages::has_dpkg() {
+        return make_preview(packing.output);
+    }
+
+    make_deb(Profile::Dist, packing)?;
+    Ok(())
 }
 
 /// Builds programs for this system, and returns their folder.
@@ -122,9 +127,15 @@ pub(crate) fn build(profile: Profile, programs: &[&str]) -> Result<PathBuf, Fail
     Ok(places::target().join(profile.folder()))
 }
 
-/// Builds and packs the command line and the app; returns the packages.
-pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
+/// Builds the command line and the app, and returns their Debian package.
+pub(crate) fn make_deb(profile: Profile, packing: &Packing<'_>) -> Result<PathBuf, Failure> {
     let programs = build(profile, &[&PROGRAMS[..], &[APP]].concat())?;
+    debian::pack(&desktop::stage(&programs)?, packing)
+}
+
+/// Builds the command line and the app, and packs them for macOS or as an `.rpm`.
+fn make_preview(output: &Path) -> Result<(), Failure> {
+    let programs = build(Profile::Dist, &[&PROGRAMS[..], &[APP]].concat())?;
     stage(&programs)?;
 
     // The bundler knows no custom profile, so it gets a target folder with the app in `release`.
@@ -133,27 +144,23 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     cmd("cp").arg(programs.join(APP)).arg(&release).run()?;
 
     // The app for macOS gets the ad-hoc signature of `tauri.conf.json`.
-    let kinds = match profile {
-        _ if cfg!(target_os = "macos") => "dmg",
-        Profile::Debug => "deb --no-sign",
-        Profile::Dist => "deb,rpm --no-sign",
+    let (kind, options) = if cfg!(target_os = "macos") {
+        ("dmg", "")
+    } else {
+        ("rpm", "--no-sign")
     };
 
     javascript::install("src-tauri")?;
     javascript::js("npm")?
         .words("exec -- tauri bundle --ci --bundles")
-        .words(kinds)
+        .arg(kind)
+        .words(options)
         .env("CARGO_TARGET_DIR", &staging)
         .folder("src-tauri")
         .run()?;
 
-    let folder = release.join("bundle");
-    let mut package_paths = Vec::new();
-    for extension in [".deb", ".rpm", ".dmg"] {
-        package_paths.extend(files::below(&folder, extension)?);
-    }
-
-    Ok(package_paths)
+    let package_paths = files::below(&release.join("bundle"), &format!(".{kind}"))?;
+    cmd("cp").args(&package_paths).arg(output).run()
 }
 
 /// Puts the command line, its helpers and the generated files where the bundler expects them.

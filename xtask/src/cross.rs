@@ -21,8 +21,6 @@ pub(crate) const PACKAGES: &str = "-p covey -p covey-runner -p covey-vip";
 
 /// Shortens debug builds, whose programs run only in emulators.
 const CHEAP_PROFILE: &str = "--config profile.dev.incremental=false \
-    --config profile.dev.package.fjall.opt-level=0 \
-    --config profile.dev.package.lsm-tree.opt-level=0 \
     --config profile.dev.package.serde.opt-level=0";
 
 /// System and processor to compile for.
@@ -102,6 +100,11 @@ impl Target {
     /// ARM64 Linux are static.
     pub(crate) fn cargo(self) -> Result<Cmd, Failure> {
         self.subcommand("")
+    }
+
+    /// Installs the standard library. Returns `false` if it is not rustup's, but was built here.
+    pub(crate) fn has_official_library(self) -> Result<bool, Failure> {
+        Ok(sysroot::ensure(self)?.is_none())
     }
 
     /// Like [`cargo`](Self::cargo), but puts the subcommand `name` before the options, because

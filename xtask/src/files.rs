@@ -34,6 +34,16 @@ pub(crate) fn below(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, Failure
     Ok(paths)
 }
 
+/// Returns the files below `folder` as [`below`] does, but relative to `base`.
+pub(crate) fn relative_paths(base: &Path, folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let paths = below(folder, "")?;
+    Ok(paths
+        .iter()
+        .filter_map(|path| path.strip_prefix(base).ok())
+        .map(Path::to_owned)
+        .collect())
+}
+
 /// Returns the time of the last change of a file; `None` if the file is missing or unreadable.
 pub(crate) fn modified_at(path: &Path) -> Option<SystemTime> {
     fs::metadata(path).ok()?.modified().ok()
@@ -62,10 +72,16 @@ pub(crate) fn tracked() -> Result<Vec<String>, Failure> {
 
 /// Creates `folder`, without any earlier content, and returns it.
 pub(crate) fn empty_folder(folder: PathBuf) -> Result<PathBuf, Failure> {
-    if folder.exists() {
-        fs::remove_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
-    }
-
+    remove_folder(&folder)?;
     fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
     Ok(folder)
+}
+
+/// Deletes `folder` with its content, if it exists.
+pub(crate) fn remove_folder(folder: &Path) -> Result<(), Failure> {
+    if !folder.exists() {
+        return Ok(());
+    }
+
+    fs::remove_dir_all(folder).map_err(|source| io_failure(folder, source))
 }

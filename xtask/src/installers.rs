@@ -37,12 +37,11 @@ pub(crate) fn check() -> Result<(), Failure> {
     let arm64 = cross_build(Target::LinuxArm64)?;
     let windows = stage_windows(&folder)?;
 
-    let packing =
-        |programs, version| Packing { programs, version, output: &folder, is_for_check: true };
-    headless::pack(&packing(&arm64, "1"), Architecture::Arm64)?;
+    let packing = |version| Packing { version, sources: None, output: &folder, is_for_check: true };
+    headless::pack(&arm64, Architecture::Arm64, &packing("1"))?;
     for version in VERSIONS {
-        headless::pack(&packing(&amd64, version), Architecture::Amd64)?;
-        windows::pack(&packing(&windows, version))?;
+        headless::pack(&amd64, Architecture::Amd64, &packing(version))?;
+        windows::pack(&windows, &packing(version))?;
     }
 
     script("empty_root.sh", &folder).run()?;
@@ -60,9 +59,8 @@ pub(crate) fn check_arm64() -> Result<(), Failure> {
     panel::build()?;
     let programs = headless::build(Architecture::Arm64, "")?;
     let folder = files::empty_folder(places::target().join("arm64-package"))?;
-    let packing =
-        Packing { programs: &programs, version: "1", output: &folder, is_for_check: true };
-    headless::pack(&packing, Architecture::Arm64)?;
+    let packing = Packing { version: "1", sources: None, output: &folder, is_for_check: true };
+    headless::pack(&programs, Architecture::Arm64, &packing)?;
 
     script("arm64.sh", &folder).run()
 }

@@ -14,7 +14,6 @@ mod check;
 mod cross;
 mod deb;
 mod deny;
-mod depends;
 mod features;
 mod files;
 mod fuzz;
@@ -27,6 +26,7 @@ mod packages;
 mod panel;
 mod pictures;
 mod places;
+mod release;
 mod run;
 mod shell;
 mod site;
@@ -71,6 +71,7 @@ fn perform(task: &str, rest: &[String]) -> Result<(), Failure> {
         "bench" if bench::exists() => bench::bench(rest),
         "fuzz" => fuzz::fuzz(rest),
         "bundle" => bundle::bundle(rest),
+        "release" => release::release(rest),
         "cross" => cross::cross(rest),
         "bindings" if rest.is_empty() => bindings::write(),
         "icons" => icons::icons(rest),
@@ -94,6 +95,7 @@ fn usage() -> String {
         "cargo xtask lint [STAGE…]   format, lints, documentation and the package",
         "cargo xtask fuzz [TARGET…] [--seconds N]   fuzz the parsers of untrusted bytes",
         "cargo xtask bundle [KIND]   make packages (release build); `bundle help` lists the kinds",
+        "cargo xtask release --key FILE   make the signed release for Linux, with its apt repository",
         "cargo xtask cross SYSTEM [CARGO ARGUMENT…]   compile for windows, linux-arm64 or macos",
         "cargo xtask bindings        write the panel's TypeScript types, after a change of a command",
         "cargo xtask icons           draw every icon from icons/covey.svg",

@@ -166,6 +166,17 @@ pub(crate) const WINE: &[Need] = &[
 /// Compiler of the installer for Windows.
 pub(crate) const NSIS: &[Need] = &[program("makensis", "nsis")];
 
+/// Needs for packing the app for Debian.
+pub(crate) const DEBIAN_PACKAGE: &[Need] = &[program("dpkg-shlibdeps", "dpkg-dev")];
+
+/// Needs for making and signing an apt repository, and for checking a signature.
+pub(crate) const REPOSITORY: &[Need] = &[
+    program("apt-ftparchive", "apt-utils"),
+    program("gpg", "gpg"),
+    program("gpg-agent", "gpg-agent"),
+    program("gpgv", "gpgv"),
+];
+
 /// Needs for testing the installers.
 pub(crate) const INSTALLERS: &[Need] = &[
     program("debootstrap", "debootstrap"),

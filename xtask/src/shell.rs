@@ -256,6 +256,15 @@ pub(crate) fn read(path: &Path) -> Result<String, Failure> {
     std::fs::read_to_string(path).map_err(|source| io_failure(path, source))
 }
 
+/// Writes a text file, and creates its folder if necessary.
+pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    if let Some(folder) = path.parent() {
+        std::fs::create_dir_all(folder).map_err(|source| io_failure(folder, source))?;
+    }
+
+    std::fs::write(path, text).map_err(|source| io_failure(path, source))
+}
+
 /// Adds the path to an I/O error.
 pub(crate) fn io_failure(path: &Path, source: io::Error) -> Failure {
     Failure::File { path: path.to_path_buf(), source }

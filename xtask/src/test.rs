@@ -16,7 +16,7 @@ use crate::{
     packages::{
         self, APPS, ARM64_COMPILER, BROWSER, COMPILER, CPP_COMPILER, DISKS, DISPLAY, DOCKER,
         DOMAIN, GIT, INSTALLERS, MINGW, MODELS, NETWORKS, NODE_JS, NSIS, PODMAN, PYTHON,
-        PYTHON_TOOLS, QEMU, RESTIC, SERVERS, SHELLS, STORAGE, WINDOW, WINE,
+        PYTHON_TOOLS, QEMU, REPOSITORY, RESTIC, SERVERS, SHELLS, STORAGE, WINDOW, WINE,
     },
     places,
     shell::{Failure, cmd},
@@ -61,7 +61,7 @@ const STAGES: &[Stage] = &[
         .needs(&[COMPILER, PYTHON, RESTIC])
         .wants(&[DISKS]),
     Stage::tests("simulation", "clusters on simulated time", simulation),
-    Stage::tests("logic", "units of the logic and of these tasks", logic),
+    Stage::tests("logic", "units of the logic and of these tasks", logic).wants(&[REPOSITORY]),
     Stage::tests("servers", "servers of other projects", |scope| cluster_as_root("servers", scope))
         .needs(&[COMPILER, NODE_JS, NETWORKS, PYTHON, BROWSER, DOCKER, PODMAN, GIT, SERVERS]),
     Stage::tests("apps", "Home Assistant, Gitea and WordPress at each address", apps)

@@ -31,19 +31,36 @@ const WINDOWS_NOTICES: [(&str, &str); 3] = [
     ("runtime of GCC", "/usr/share/doc/gcc-mingw-w64-base/copyright"),
 ];
 
-/// Source folders by the name, version and licence of their package.
-type Sources = BTreeMap<String, PathBuf>;
+/// Crate or npm package of another project that a program contains.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Dependency {
+    /// `crate` or `npm`.
+    pub(crate) kind: &'static str,
+    pub(crate) name: String,
+    pub(crate) version: String,
+    pub(crate) licence: String,
+    /// Folder of the source code.
+    pub(crate) folder: PathBuf,
+}
+
+/// Returns the dependencies of the panel and of `packages` (arguments of cargo) on the target
+/// `triple`.
+pub(crate) fn dependencies(packages: &str, triple: &str) -> Result<BTreeSet<Dependency>, Failure> {
+    javascript::install("ui")?;
+
+    let mut dependencies = crates(packages, triple)?;
+    dependencies.extend(npm_packages(&read(&places::root().join("ui/package-lock.json"))?));
+    Ok(dependencies)
+}
 
 /// Writes the notices for the panel and for `packages` (arguments of cargo) on the target `triple`
 /// into `folder`, and returns the file. Packages with the same text share one copy of it.
 pub(super) fn write(packages: &str, triple: &str, folder: &Path) -> Result<PathBuf, Failure> {
-    javascript::install("ui")?;
-    let panel = npm_packages(&read(&places::root().join("ui/package-lock.json"))?);
-
     let mut titles_by_text = BTreeMap::<String, BTreeSet<String>>::new();
-    for (title, source) in crates(packages, triple)?.into_iter().chain(panel) {
-        for text in notices(&source)? {
-            titles_by_text.entry(text).or_default().insert(format!("{title}\n"));
+    for Dependency { kind, name, version, licence, folder } in dependencies(packages, triple)? {
+        for text in notices(&folder)? {
+            let title = format!("{kind} {name} v{version} ({licence})\n");
+            titles_by_text.entry(text).or_default().insert(title);
         }
     }
 
@@ -67,7 +84,7 @@ pub(super) fn write(packages: &str, triple: &str, folder: &Path) -> Result<PathB
 }
 
 /// Returns the crates of other projects that `packages` link.
-fn crates(packages: &str, triple: &str) -> Result<Sources, Failure> {
+fn crates(packages: &str, triple: &str) -> Result<BTreeSet<Dependency>, Failure> {
     // The metadata says where the sources are, and the tree says which crates are linked.
     let metadata = cargo()
         .words("metadata --locked --format-version 1 --filter-platform")
@@ -84,7 +101,7 @@ fn crates(packages: &str, triple: &str) -> Result<Sources, Failure> {
         .words(packages)
         .read()?;
 
-    let mut sources = Sources::new();
+    let mut crates = BTreeSet::new();
     for line in tree.lines() {
         let fields: Vec<&str> = line.split('|').collect();
         let [package, licence, _] = fields.as_slice() else {
@@ -96,19 +113,26 @@ fn crates(packages: &str, triple: &str) -> Result<Sources, Failure> {
         }
 
         // The sources of `serde v1.0.0` are in a folder `serde-1.0.0`.
-        let ending = format!("/{}", package.replace(" v", "-"));
+        let (name, version) = package.split_once(" v").unwrap_or_default();
+        let ending = format!("/{name}-{version}");
         let Some(folder) = folders.iter().find(|folder| folder.ends_with(&ending)) else {
             return Err(Failure::Missing(format!("{package} has no source")));
         };
-        sources.insert(format!("crate {package} ({licence})"), folder.into());
+        crates.insert(Dependency {
+            kind: "crate",
+            name: name.to_owned(),
+            version: version.to_owned(),
+            licence: (*licence).to_owned(),
+            folder: folder.into(),
+        });
     }
 
-    Ok(sources)
+    Ok(crates)
 }
 
 /// Returns the packages of the panel's lock file that are neither tools nor optional.
-fn npm_packages(lock: &str) -> Sources {
-    let mut sources = Sources::new();
+fn npm_packages(lock: &str) -> Vec<Dependency> {
+    let mut packages = Vec::new();
     for entry in lock.split("\"node_modules/").skip(1) {
         if ["dev", "devOptional", "optional"]
             .iter()
@@ -125,11 +149,16 @@ fn npm_packages(lock: &str) -> Sources {
         };
         let licence = string_field(fields, "license").unwrap_or("see the text");
 
-        let folder = places::root().join("ui/node_modules").join(name);
-        sources.insert(format!("npm {name} v{version} ({licence})"), folder);
+        packages.push(Dependency {
+            kind: "npm",
+            name: name.to_owned(),
+            version: version.to_owned(),
+            licence: licence.to_owned(),
+            folder: places::root().join("ui/node_modules").join(name),
+        });
     }
 
-    sources
+    packages
 }
 
 /// Returns `true` if an entry of the lock file sets `flag`.
@@ -190,11 +219,7 @@ mod tests {
     fn panel_lists_its_runtime_and_fonts_but_no_tools() {
         let packages = npm_packages(&read(&places::root().join("ui/package-lock.json")).unwrap());
 
-        let has = |name| {
-            packages
-                .keys()
-                .any(|title| title.starts_with(&format!("npm {name} v")))
-        };
+        let has = |name: &str| packages.iter().any(|package| package.name == name);
         assert!(["svelte", "clsx", "@fontsource-variable/inter"].into_iter().all(has));
         assert!(!has("eslint"));
     }

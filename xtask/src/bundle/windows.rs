@@ -1,6 +1,6 @@
 //! Installer for Windows, which NSIS makes from `packaging/windows/covey.nsi`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::{DESKTOP_PACKAGES, Packing, notices};
 use crate::{
@@ -19,11 +19,11 @@ pub(super) fn build() -> Result<PathBuf, Failure> {
     Ok(places::target().join(Target::Windows.triple()).join("dist"))
 }
 
-/// Packs the installer.
-pub(crate) fn pack(packing: &Packing<'_>) -> Result<(), Failure> {
+/// Packs the installer from the executables in `programs`.
+pub(crate) fn pack(programs: &Path, packing: &Packing<'_>) -> Result<(), Failure> {
     packages::ensure(packages::NSIS)?;
 
-    let Packing { programs, version, output, is_for_check } = packing;
+    let Packing { version, output, is_for_check, .. } = packing;
     let installer = output.join(format!("covey-{version}-windows-x86_64-setup.exe"));
     notices::write(DESKTOP_PACKAGES, Target::Windows.triple(), programs)?;
 

@@ -8,7 +8,7 @@ use std::env::consts::OS;
 use crate::{
     check::{Depth, Scope},
     jobs::{Job, Load},
-    packages::{BROWSER, DOMAIN, Need, RESTIC},
+    packages::{BROWSER, DOMAIN, Need, REPOSITORY, RESTIC},
     shell::Failure,
 };
 
@@ -275,6 +275,7 @@ pub(super) const NODE: Plan = Plan {
 pub(super) const LOGIC: Plan = Plan {
     soak: &["::number_of_held_names_is_bounded"],
     repeated: &["covey_cluster_logic::tasks::"],
+    needs: &[("xtask::release::", REPOSITORY)],
     ..Plan::EMPTY
 };
 
