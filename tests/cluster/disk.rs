@@ -223,18 +223,13 @@ fn assert_no_panic(node: &Node) {
     assert!(!log.contains("panicked"), "{log}");
 }
 
-/// Flips a bit in the first commit of each journal of the Raft store.
+/// Flips a bit in the first record of each Raft store's log file.
 fn corrupt_raft_store(node: &Node) {
     for group in fs::read_dir(node.data().join("group")).unwrap() {
-        let group = group.unwrap().path();
-        for file in fs::read_dir(&group).into_iter().flatten() {
-            let file = file.unwrap().path();
-            if file.extension() == Some("jnl".as_ref()) {
-                let mut bytes = fs::read(&file).unwrap();
-                let end = bytes.windows(4).position(|window| window == b"FJL\x03").unwrap();
-                bytes[end - 1] ^= 1;
-                fs::write(file, bytes).unwrap();
-            }
+        let log = group.unwrap().path().join("log");
+        if let Ok(mut bytes) = fs::read(&log) {
+            bytes[64] ^= 1;
+            fs::write(log, bytes).unwrap();
         }
     }
 }

@@ -8,10 +8,10 @@
 //! In this module, a *commit* is an atomic, synced write to the local store. It has nothing to do
 //! with an entry being committed by a Raft majority.
 
-mod checksum;
 mod durable;
+mod file;
+pub(crate) mod format;
 mod header;
-pub(crate) mod journal;
 mod purge;
 mod quarantine;
 mod store;
@@ -31,14 +31,17 @@ use covey_os::task::TaskSet;
 use tokio::sync::{mpsc, oneshot};
 
 use durable::DurableLog;
-use purge::LogPurge;
 
 use super::{
     error::ConsensusError,
     types::{LogEntry, LogId, RaftId, SnapshotMeta, Vote},
 };
 
+pub(super) use purge::SnapshotOrigin;
 pub(super) use quarantine::quarantine_store;
+pub use store::{STORE_FORMAT, check_store};
+#[cfg(test)]
+pub(super) use {file::log_path, store::create_with_format};
 
 /// Number of jobs that may be queued before openraft blocks.
 const QUEUE_CAPACITY: usize = 1_024;
@@ -63,13 +66,13 @@ pub(super) trait CommitTarget: Send + 'static {
     /// Commits all jobs or none; the writes are durable on return.
     fn commit(&mut self, batch: &[LogJob]) -> impl Future<Output = io::Result<()>> + Send;
 
-    /// Waits until the header file is due to be written; may be cancelled.
+    /// Waits until the header file is due to be synced; may be cancelled.
     fn wait_for_header_due(&self) -> impl Future<Output = ()> + Send {
         pending()
     }
 
-    /// Writes the header file, which records the number of commits so that their loss is noticed.
-    fn write_header(&mut self) -> impl Future<Output = ()> + Send {
+    /// Syncs the header file, which records the number of commits so that their loss is noticed.
+    fn sync_header(&mut self) -> impl Future<Output = ()> + Send {
         ready(())
     }
 }
@@ -110,7 +113,8 @@ pub(super) struct LogDisk {
     durable: Arc<DurableLog>,
     /// Number of append requests.
     append_count: Arc<AtomicU64>,
-    purge: Arc<LogPurge>,
+    /// Last entry that the snapshot on disk covers.
+    snapshot_index: Arc<AtomicU64>,
 }
 
 /// Content of a store, as read when the store was opened.
@@ -142,12 +146,6 @@ impl LogDisk {
     pub(super) const PURGED: &str = "purged";
     /// Key of the snapshot.
     pub(super) const SNAPSHOT: &str = "snapshot";
-    /// Key of the Raft id.
-    const ID: &str = "id";
-    /// Key of the checksum and the number of commits.
-    const SUM: &str = "sum";
-    /// Key of the format version.
-    pub(super) const FORMAT: &str = "format";
 
     /// Opens or creates the store in the folder `path`, and reads it.
     pub(super) async fn open(path: &Path) -> Result<(Self, LoadedLog), ConsensusError> {
@@ -165,14 +163,14 @@ impl LogDisk {
         let (requests, queue) = mpsc::channel(QUEUE_CAPACITY);
         let durable = Arc::new(DurableLog::new(loaded.last_index()));
         let snapshot = loaded.snapshot.as_ref().and_then(|(meta, _)| meta.last_log_id);
-        let purge = Arc::new(LogPurge::new(snapshot));
+        let snapshot_index = Arc::new(AtomicU64::new(snapshot.map_or(0, |id| id.index)));
 
         let disk = Self {
             jobs: requests,
             tasks: TaskSet::default(),
             durable: Arc::clone(&durable),
             append_count: Arc::default(),
-            purge,
+            snapshot_index,
         };
         (disk, run_writer(target, queue, durable))
     }
@@ -217,6 +215,11 @@ impl LogDisk {
         self.durable.wait_for(|end| end.upto >= index).await
     }
 
+    /// Returns `true` if the store accepts no more writes.
+    pub(super) fn has_failed(&self) -> bool {
+        self.durable.check().is_err()
+    }
+
     /// Completes the queued writes, and releases the store for another handle.
     pub(super) async fn close(&self) {
         let (sender, closed) = oneshot::channel();
@@ -243,7 +246,7 @@ async fn run_writer(
             biased;
             first = requests.recv() => first,
             () = target.wait_for_header_due() => {
-                target.write_header().await;
+                target.sync_header().await;
                 continue;
             }
         };
@@ -266,7 +269,7 @@ async fn run_writer(
         }
 
         if let Some(reply) = close_reply {
-            target.write_header().await;
+            target.sync_header().await;
             // The store is released before the reply, so that the caller can open it again.
             drop(target);
             durable.fail(closed_error().to_string());

@@ -4,14 +4,10 @@
 //! either damage, which calls for a *quarantine* (the store is renamed, and the other members
 //! refill an empty one), or a fault that may pass.
 
-use std::{
-    io::{self, ErrorKind},
-    path::PathBuf,
-};
+use std::{io, path::PathBuf};
 
 use covey_cluster_logic::{cluster_state::ApplyError, coordination::CoordinationError};
 use covey_types::wire;
-use fjall::LsmError;
 use serde::{Deserialize, Serialize};
 
 /// Error of a proposal.
@@ -64,9 +60,9 @@ impl From<CoordinationError> for ProposeError {
 /// Error of opening a Raft group. The store is unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum ConsensusError {
-    /// fjall cannot use the store at `path`; `source` has the cause.
+    /// The store at `path` cannot be read, written or locked; `source` has the cause.
     #[error("the Raft store {} cannot be used", path.display())]
-    Disk { path: PathBuf, source: fjall::Error },
+    Disk { path: PathBuf, source: io::Error },
     /// This version cannot read the store's format. Start the version of Covey that wrote the
     /// store. Or quarantine the store and restart, and the Raft group refills an empty one.
     #[error(
@@ -87,8 +83,8 @@ pub enum ConsensusError {
     /// Entries are missing in the middle of the log. See `Damaged` for the remedy.
     #[error("the log in the Raft store {} has a gap", path.display())]
     Gap { path: PathBuf },
-    /// fjall's journal is unreadable in the middle, so the acknowledged writes after that point are
-    /// lost. See `Damaged` for the remedy.
+    /// The log file is unreadable before its last commit, so acknowledged writes are lost.
+    /// See `Damaged` for the remedy.
     #[error("commits in the Raft store {} cannot be read", path.display())]
     Torn { path: PathBuf },
     /// The store is empty, although its header file exists. See `Damaged` for the remedy.
@@ -97,12 +93,6 @@ pub enum ConsensusError {
     /// The store has fewer commits than its header file states. See `Damaged` for the remedy.
     #[error("the Raft store {} lost the end of the committed log", path.display())]
     CutOff { path: PathBuf },
-    /// The content does not match the stored checksum. See `Damaged` for the remedy.
-    #[error("the Raft store {} is inconsistent", path.display())]
-    ChecksumMismatch { path: PathBuf },
-    /// Reading the store caused a panic. See `Damaged` for the remedy.
-    #[error("the Raft store {} is corrupt", path.display())]
-    ReadPanicked { path: PathBuf },
     /// The operating system provides no thread.
     #[error("no thread could be started for the Raft store")]
     Thread(#[source] io::Error),
@@ -123,25 +113,12 @@ impl ConsensusError {
             | Self::Gap { .. }
             | Self::Torn { .. }
             | Self::Emptied { .. }
-            | Self::CutOff { .. }
-            | Self::ChecksumMismatch { .. }
-            | Self::ReadPanicked { .. } => true,
-            Self::Disk { source, .. } => is_damage(source),
-            Self::Format { .. } | Self::Thread(_) | Self::Entropy(_) | Self::Raft(_) => false,
+            | Self::CutOff { .. } => true,
+            Self::Disk { .. }
+            | Self::Format { .. }
+            | Self::Thread(_)
+            | Self::Entropy(_)
+            | Self::Raft(_) => false,
         }
-    }
-}
-
-/// Returns `true` if a fjall error means that the store is damaged. Missing, truncated and invalid
-/// files count as damage. Other I/O errors, such as a full disk, do not.
-fn is_damage(error: &fjall::Error) -> bool {
-    use ErrorKind::{InvalidData, InvalidInput, NotFound, UnexpectedEof};
-
-    match error {
-        fjall::Error::Io(error) | fjall::Error::Storage(LsmError::Io(error)) => {
-            matches!(error.kind(), NotFound | UnexpectedEof | InvalidData | InvalidInput)
-        }
-        fjall::Error::Locked | fjall::Error::Poisoned => false,
-        _ => true,
     }
 }

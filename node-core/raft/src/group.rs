@@ -289,9 +289,10 @@ impl RaftGroup {
         self.disk.close().await;
     }
 
-    /// Returns `true` if Raft has stopped, because the disk failed.
+    /// Returns `true` if Raft has stopped, because the disk failed. openraft learns of a failed
+    /// append only with its next write, which may never come.
     pub(super) fn has_stopped(&self) -> bool {
-        self.raft.metrics().borrow().running_state.is_err()
+        self.disk.has_failed() || self.raft.metrics().borrow().running_state.is_err()
     }
 
     /// Returns `true` if this node was admitted, knows the leader, and has applied its whole log.

@@ -63,6 +63,7 @@ mod view;
 pub use coordination::{
     Acquire, AgentLeaseView, Arrive, CoordinationView, Freshness, Primitives, VariableWrites,
 };
+pub use disk::{STORE_FORMAT, check_store};
 pub use error::{ConsensusError, ProposeError};
 pub use fault::{QuarantineError, RaftStoreFault};
 pub use group::overlay::PeerLoss;

@@ -243,10 +243,8 @@ impl RaftLogStorage<Types> for RaftLog {
     async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
         self.cache.lock().purge(log_id);
 
-        let marker = encode(ErrorSubject::Log(log_id), &log_id)?;
-        let writes = vec![LogWrite::Meta(LogDisk::PURGED, marker), LogWrite::Purge(log_id.index)];
         self.disk
-            .purge(log_id.index, writes)
+            .purge(log_id)
             .await
             .map_err(|error| storage_error(ErrorSubject::Log(log_id), &error))
     }

@@ -9,11 +9,7 @@ use std::sync::Arc;
 
 use covey_cluster_logic::cluster_state::{ApplyResponse, ProposalEntry};
 use covey_types::NodeId;
-use openraft::{
-    ErrorSubject,
-    error::{Fatal, RaftError},
-    raft::{AppendEntriesRequest, AppendEntriesResponse},
-};
+use openraft::{ErrorSubject, error::RaftError, raft::AppendEntriesRequest};
 
 use super::{
     error::ProposeError,
@@ -22,8 +18,6 @@ use super::{
     packet::{RaftPacket, RaftRequest, RaftResponse},
     types::{RaftId, Types, Vote},
 };
-
-type AppendResponse = AppendEntriesResponse<RaftId>;
 
 impl RaftGroup {
     /// Handles a message from another member.
@@ -86,7 +80,7 @@ impl RaftGroup {
         match request {
             RaftRequest::Append(rpc) => {
                 self.on_leader_message(from, rpc.vote);
-                RaftResponse::Append(self.append(rpc).await)
+                RaftResponse::Append(self.once_durable(self.raft.append_entries(rpc).await).await)
             }
             RaftRequest::Vote(rpc) => {
                 let response = self.raft.vote(rpc).await;
@@ -102,7 +96,9 @@ impl RaftGroup {
             }
             RaftRequest::Install(rpc) => {
                 self.on_leader_message(from, rpc.vote);
-                RaftResponse::Install(self.raft.install_snapshot(rpc).await)
+                RaftResponse::Install(
+                    self.once_durable(self.raft.install_snapshot(rpc).await).await,
+                )
             }
 
             RaftRequest::Identify => {
@@ -141,16 +137,17 @@ impl RaftGroup {
         }
     }
 
-    /// Appends entries, and returns once they are synced to this disk.
-    async fn append(
+    /// Holds back a response to the leader until the log is synced to this disk. That includes the
+    /// response to a snapshot, which openraft skips if the log in memory has its entries.
+    async fn once_durable<T, E>(
         &self,
-        rpc: AppendEntriesRequest<Types>,
-    ) -> Result<AppendResponse, RaftError<RaftId>> {
-        let response = self.raft.append_entries(rpc).await?;
+        response: Result<T, RaftError<RaftId, E>>,
+    ) -> Result<T, RaftError<RaftId, E>> {
+        let response = response?;
         self.disk
             .wait_for_appends()
             .await
-            .map_err(|error| Fatal::from(storage_error(ErrorSubject::Logs, &error)))?;
+            .map_err(|error| RaftError::Fatal(storage_error(ErrorSubject::Logs, &error).into()))?;
 
         Ok(response)
     }

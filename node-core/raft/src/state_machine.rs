@@ -14,11 +14,11 @@ use openraft::{
     EntryPayload, ErrorSubject, RaftSnapshotBuilder, StorageIOError, storage::RaftStateMachine,
 };
 use parking_lot::RwLock;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 
 use super::{
     clock::IdleTime,
-    disk::{LoadedLog, LogDisk, LogWrite},
+    disk::{LoadedLog, LogDisk, SnapshotOrigin},
     log::{encode, storage_error},
     types::{
         AppliedResults, LogEntry, LogId, Membership, ProposalBatch, RaftId, RaftNode, Snapshot,
@@ -36,6 +36,9 @@ pub(super) struct StateMachine {
     /// Number of applied proposals. One entry may contain several proposals.
     revision: watch::Sender<u64>,
     notifier: Arc<PartNotifier>,
+    /// Held while a snapshot is built or installed. openraft runs the two in parallel, and a built
+    /// snapshot must not replace a later, received one, whose entries are purged.
+    snapshot_turn: Arc<Mutex<()>>,
     /// End of the log on disk at startup.
     initial_end: LogEnd,
 }
@@ -181,6 +184,7 @@ impl StateMachine {
             applied: watch::Sender::new(index),
             revision: watch::Sender::new(revision),
             notifier,
+            snapshot_turn: Arc::default(),
             initial_end,
         })
     }
@@ -266,13 +270,17 @@ impl StateMachine {
     }
 
     /// Stores a snapshot, on disk first.
-    async fn store_snapshot(&self, meta: SnapshotMeta, bytes: Vec<u8>) -> Result<(), StorageError> {
+    async fn store_snapshot(
+        &self,
+        meta: SnapshotMeta,
+        bytes: Vec<u8>,
+        origin: SnapshotOrigin,
+    ) -> Result<(), StorageError> {
         let subject = || ErrorSubject::Snapshot(Some(meta.signature()));
         let snapshot = (meta.clone(), bytes);
-        let write_meta = LogWrite::Meta(LogDisk::SNAPSHOT, encode(subject(), &snapshot)?);
-        let upto = meta.last_log_id.map_or(0, |id| id.index);
+        let encoded = encode(subject(), &snapshot)?;
         self.disk
-            .write_snapshot(upto, write_meta)
+            .write_snapshot(meta.last_log_id, encoded, origin)
             .await
             .map_err(|error| storage_error(subject(), &error))?;
 
@@ -352,7 +360,10 @@ impl RaftStateMachine<Types> for StateMachine {
         let state = wire::from_bytes(&bytes).map_err(|error| {
             StorageIOError::read_snapshot(Some(meta.signature()), openraft::AnyError::new(&error))
         })?;
-        self.store_snapshot(meta.clone(), bytes).await?;
+
+        let _turn = self.snapshot_turn.lock().await;
+        self.store_snapshot(meta.clone(), bytes, SnapshotOrigin::Received)
+            .await?;
 
         {
             let mut machine = self.machine.write();
@@ -378,6 +389,7 @@ impl RaftStateMachine<Types> for StateMachine {
 
 impl RaftSnapshotBuilder<Types> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot, StorageError> {
+        let _turn = self.snapshot_turn.lock().await;
         let (meta, bytes) = {
             let machine = self.machine.read();
             let bytes = encode(ErrorSubject::StateMachine, &machine.state)?;
@@ -390,7 +402,8 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
             (meta, bytes)
         };
 
-        self.store_snapshot(meta.clone(), bytes.clone()).await?;
+        self.store_snapshot(meta.clone(), bytes.clone(), SnapshotOrigin::Built)
+            .await?;
         Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) })
     }
 }

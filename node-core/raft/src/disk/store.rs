@@ -1,30 +1,34 @@
-//! Raft store in fjall, an embedded key-value store that needs one synced append per commit.
+//! Opens a Raft store, and chooses the thread for each of its commits.
 //!
-//! A *commit* here is an atomic write to the local disk. The rest of the node uses SQLite, but that
-//! takes twice as long per commit, and every proposal waits for a majority of the voters to finish
-//! one. See `docs/decisions/0016-raft-log-in-fjall.md`.
+//! A store is a folder with a log file and a lock, and a header file beside that folder. The log
+//! and the state machine keep their data in memory, so the file needs no index. See
+//! `docs/decisions/0016-raft-log-file.md`.
 //!
 //! Raft is only safe if a member never forgets a vote or an acknowledged entry. Opening a store
-//! therefore checks fjall's journal, a checksum of the whole content, and a separate header file.
+//! therefore verifies every commit, and compares their number with the header file.
 
 use std::{
     collections::BTreeMap,
-    fs, io,
+    fs::{self, File},
+    future::pending,
+    io::{self, ErrorKind},
     ops::RangeInclusive,
     path::{Path, PathBuf},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
-use covey_os::{entropy, task::spawn_blocking};
+use covey_cluster_logic::cluster_state::ClusterState;
+use covey_os::{entropy, folder, task::spawn_blocking};
 use covey_types::wire;
-use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
 use super::{
     CommitTarget, LoadedLog, LogDisk, LogJob, LogWrite,
-    checksum::StoreChecksum,
-    header::{OpenStoreHeader, StoreHeader, header_path},
-    journal,
+    file::{LogFile, log_path, replace_log},
+    format::{Content, Preamble, StoreHeader, encode_writes},
+    header::{header_path, open_for_writing, read_header},
 };
 use crate::{
     error::ConsensusError,
@@ -33,49 +37,27 @@ use crate::{
 
 /// Store formats that we can read; we write the last one. Add a format whenever Covey begins to
 /// store data that older versions must not read, such as a new kind of entry.
-const FORMATS: RangeInclusive<u32> = 17..=17;
-/// Memory for unsorted data and for cached blocks. It can be small, because the content is read
-/// only once, when the store opens.
-const MEMTABLE_BYTES: u64 = 4 * 1024 * 1024;
-const CACHE_BYTES: u64 = 1024 * 1024;
-/// Size limit of all journals; the minimum that fjall allows.
-const MAX_JOURNAL_BYTES: u64 = 64 * 1024 * 1024;
+const FORMATS: RangeInclusive<u32> = 18..=18;
+/// Format of the stores that this version writes.
+pub const STORE_FORMAT: u32 = *FORMATS.end();
+/// Last format without a log file, and a folder that only such stores contain.
+const OUTDATED_FORMAT: (u32, &str) = (17, "keyspaces");
 /// Attempts to open a store that this process is still closing, and the pause between them.
 const OPEN_ATTEMPTS: usize = 50;
 const OPEN_RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// File that is in the folder of a store only while the store is being created.
-const CREATION_MARKER: &str = "unfinished";
-
-/// Size in bytes above which the metadata of a commit, in practice a snapshot, counts as large.
+/// Size in bytes above which a commit counts as large. In practice, that is a snapshot.
 const LARGE_COMMIT_BYTES: usize = 256 * 1024;
+/// Delay from a commit to the next sync of the header. All commits in that time share the sync.
+const HEADER_SYNC_DELAY: Duration = Duration::from_secs(5);
 
 /// Store of a Raft group.
 pub(super) struct RaftStore {
-    tables: RaftTables,
-    id: RaftId,
-    sum: StoreChecksum,
-    /// Number of commits since the store was created.
-    commits: u64,
-    header_file: OpenStoreHeader,
+    /// Shared with a blocking thread for the time of one operation.
+    file: Arc<Mutex<LogFile>>,
+    /// Set while the header file has a change that is not synced.
+    header_due_at: Option<tokio::time::Instant>,
     /// Until this time, commits run on a blocking thread, because the disk has recently stalled.
     slow_disk_until: Instant,
-}
-
-/// Keyspaces of fjall; clones share them.
-#[derive(Clone)]
-struct RaftTables {
-    database: Database,
-    /// Entries by their big-endian index.
-    log: Keyspace,
-    /// Vote, snapshot and other single values, under the keys that `LogDisk` defines.
-    meta: Keyspace,
-}
-
-/// Store that was just opened, with its content and the format in which it was found.
-struct OpenedStore {
-    store: RaftStore,
-    loaded: LoadedLog,
-    format: u32,
 }
 
 /// Opens or creates the store in the folder `path`, and reads it.
@@ -92,16 +74,13 @@ async fn open_as(
     loop {
         let folder = path.to_owned();
         let formats = formats.clone();
-        let joined = spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
-        // fjall may panic on a corrupt store.
-        let result = joined.map_err(|error| match error.try_into_panic() {
-            Ok(_) => ConsensusError::ReadPanicked { path: path.to_owned() },
-            Err(error) => ConsensusError::Thread(error.into()),
-        })?;
+        let result = spawn_blocking(move || RaftStore::open(&folder, &formats))
+            .await
+            .map_err(|error| ConsensusError::Thread(error.into()))?;
 
         match result {
-            Err(ConsensusError::Disk { source: fjall::Error::Locked, .. })
-                if attempts < OPEN_ATTEMPTS =>
+            Err(ConsensusError::Disk { source, .. })
+                if source.kind() == ErrorKind::WouldBlock && attempts < OPEN_ATTEMPTS =>
             {
                 attempts += 1;
                 tokio::time::sleep(OPEN_RETRY_PAUSE).await;
@@ -118,313 +97,161 @@ impl RaftStore {
         formats: &RangeInclusive<u32>,
     ) -> Result<(Self, LoadedLog), ConsensusError> {
         let latest_format = *formats.end();
-        let OpenedStore { store, loaded, format } = Self::open_without_upgrade(path, formats)?;
-        if format == latest_format {
-            return Ok((store, loaded));
+        let lock = lock_folder(path).map_err(disk_error(path))?;
+        if !log_path(path).try_exists().map_err(disk_error(path))? {
+            check_is_new(path, latest_format)?;
+            let id = u64::from_be_bytes(entropy::bytes()?);
+            replace_log(path, Preamble { format: latest_format, id }, &Content::default())
+                .map_err(disk_error(path))?;
         }
 
-        // The store is closed, so that its files do not change while they are copied.
-        drop(store);
-        back_up(path, &backup_path(path, format)).map_err(io_error(path))?;
+        // An upgrade replaces the file, which is then read again.
+        loop {
+            let header = read_header(path).map_err(disk_error(path))?;
+            let bytes = fs::read(log_path(path)).map_err(disk_error(path))?;
+            let (preamble, content) = verify(path, &bytes, header, formats)?;
+            let loaded = load(path, preamble.id, &content)?;
+            if preamble.format != latest_format {
+                upgrade(path, preamble, &content, latest_format).map_err(disk_error(path))?;
+                continue;
+            }
 
-        let OpenedStore { mut store, loaded, .. } = Self::open_without_upgrade(path, formats)?;
-        store.set_format(latest_format).map_err(disk_error(path))?;
-        tracing::info!(from = format, to = latest_format, "upgraded the format of the Raft store");
-        Ok((store, loaded))
+            let file = LogFile::resume(path, lock, preamble, &bytes, &content)
+                .map_err(disk_error(path))?;
+            let file = Arc::new(Mutex::new(file));
+            return Ok((
+                Self { file, header_due_at: None, slow_disk_until: Instant::now() },
+                loaded,
+            ));
+        }
     }
 
-    /// Opens and reads the store without upgrading its format.
-    fn open_without_upgrade(
-        path: &Path,
-        formats: &RangeInclusive<u32>,
-    ) -> Result<OpenedStore, ConsensusError> {
-        // The journal is checked first, because opening the store discards its unreadable part.
-        if !is_unfinished(path) && journal::is_damaged(path).map_err(io_error(path))? {
-            return Err(ConsensusError::Torn { path: path.to_owned() });
-        }
+    /// Runs `operation` on a blocking thread.
+    async fn off_thread(
+        &self,
+        operation: impl FnOnce(&mut LogFile) -> io::Result<()> + Send + 'static,
+    ) -> io::Result<()> {
+        let file = Arc::clone(&self.file);
+        spawn_blocking(move || operation(&mut file.lock()))
+            .await
+            .map_err(io::Error::other)?
+    }
+}
 
-        // If the store was quarantined, or removed by a user, we create a new one. The old header
-        // has to go, or the new store would look as if it had lost its data.
-        if !path.exists() && header_path(path).exists() {
-            fs::remove_file(header_path(path)).map_err(io_error(path))?;
-        }
-
-        // `id`, `sum` and `commits` are placeholders until `load` sets them.
-        let mut store = Self {
-            tables: RaftTables::open_or_create(path).map_err(disk_error(path))?,
-            id: 0,
-            sum: StoreChecksum::default(),
-            commits: 0,
-            header_file: OpenStoreHeader::for_store(path),
-            slow_disk_until: Instant::now(),
+/// Checks that this version can open the Raft store in the folder `path`. Changes nothing and takes
+/// no lock, so a running node may be using the store. Blocks the thread.
+///
+/// # Errors
+///
+/// The error with which the store would be refused.
+pub fn check_store(path: &Path) -> Result<(), ConsensusError> {
+    let check = || {
+        // The header is read first, so that it counts no commit that is later than the bytes.
+        let header = read_header(path).map_err(disk_error(path))?;
+        let bytes = match fs::read(log_path(path)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                return check_is_new(path, *FORMATS.end());
+            }
+            bytes => bytes.map_err(disk_error(path))?,
         };
 
-        let format = store.read_format(path, formats)?;
-        let loaded = store.load(path)?;
-        Ok(OpenedStore { store, loaded, format })
+        let (preamble, content) = verify(path, &bytes, header, &FORMATS)?;
+        if let Some((_, state)) = load(path, preamble.id, &content)?.snapshot {
+            decode::<ClusterState>(path, "the state", &state)?;
+        }
+        Ok(())
+    };
+
+    // Commits that overtake the read look like damage, but real damage stays.
+    check().or_else(|_| check()).or_else(|_| check())
+}
+
+/// Creates the folder of a store if necessary, and locks it. Fails with `WouldBlock` if it is in
+/// use.
+fn lock_folder(path: &Path) -> io::Result<File> {
+    // If the store was quarantined, or removed by a user, we create a new one. The old header has
+    // to go, or the new store would look as if it had lost its data.
+    if !path.try_exists()? && header_path(path).try_exists()? {
+        fs::remove_file(header_path(path))?;
+        folder::sync(path.parent().unwrap_or(path))?;
     }
 
-    /// Reads and verifies the content, and sets the id, the checksum and the number of commits.
-    fn load(&mut self, path: &Path) -> Result<LoadedLog, ConsensusError> {
-        let mut entries = BTreeMap::new();
-        for row in self.tables.log.iter() {
-            let bytes = row.value().map_err(disk_error(path))?;
-            let entry: LogEntry = decode(path, "an entry", &bytes)?;
-            self.sum.record_entry(entry.log_id.index, Some(&bytes));
-            entries.insert(entry.log_id.index, entry);
-        }
+    fs::create_dir_all(path)?;
+    let lock = open_for_writing(&path.join("lock"))?;
+    lock.try_lock()?;
+    Ok(lock)
+}
 
-        let is_contiguous = entries
-            .keys()
-            .zip(entries.keys().skip(1))
-            .all(|(index, next)| index + 1 == *next);
-        if !is_contiguous {
+/// Fails unless the store, which has no log file, has never had any content.
+fn check_is_new(path: &Path, latest_format: u32) -> Result<(), ConsensusError> {
+    let (found, outdated_folder) = OUTDATED_FORMAT;
+    if path.join(outdated_folder).exists() {
+        return Err(ConsensusError::Format { path: path.to_owned(), found, known: latest_format });
+    }
+
+    // The header file is created after the log file, and before the first commit.
+    if header_path(path).try_exists().map_err(disk_error(path))? {
+        return Err(ConsensusError::Emptied { path: path.to_owned() });
+    }
+
+    Ok(())
+}
+
+/// Checks that the log file `bytes` has one of `formats`, and all commits that `header` counts.
+fn verify<'a>(
+    path: &Path,
+    bytes: &'a [u8],
+    header: Option<StoreHeader>,
+    formats: &RangeInclusive<u32>,
+) -> Result<(Preamble, Content<'a>), ConsensusError> {
+    let path = path.to_owned();
+    let Some(preamble) = Preamble::take(&mut &*bytes) else {
+        return Err(ConsensusError::Torn { path });
+    };
+    if !formats.contains(&preamble.format) {
+        return Err(ConsensusError::Format { path, found: preamble.format, known: *formats.end() });
+    }
+
+    let Some(content) = Content::decode(bytes) else {
+        return Err(ConsensusError::Torn { path });
+    };
+    // The header of another store says nothing about this one.
+    if header.is_some_and(|header| header.id == preamble.id && header.commits > content.commits) {
+        return Err(ConsensusError::CutOff { path });
+    }
+
+    Ok((preamble, content))
+}
+
+/// Decodes the entries and the metadata.
+fn load(path: &Path, id: RaftId, content: &Content<'_>) -> Result<LoadedLog, ConsensusError> {
+    let mut entries = BTreeMap::<u64, LogEntry>::new();
+    for (index, bytes) in &content.entries {
+        if entries.last_key_value().is_some_and(|(last, _)| last + 1 != *index) {
             return Err(ConsensusError::Gap { path: path.to_owned() });
         }
-
-        let header = self.read_or_create_header(path)?;
-        self.verify_checksum(path)?;
-        if self.commits < header.commits {
-            return Err(ConsensusError::CutOff { path: path.to_owned() });
-        }
-
-        Ok(LoadedLog {
-            id: header.id,
-            vote: self.read_meta(path, "the vote", LogDisk::VOTE)?,
-            purged: self.read_meta(path, "the start of the log", LogDisk::PURGED)?,
-            entries,
-            snapshot: self.read_meta(path, "the snapshot", LogDisk::SNAPSHOT)?,
-        })
+        entries.insert(*index, decode(path, "an entry", bytes)?);
     }
 
-    /// Compares the checksum of the content with the stored one, and reads the number of commits.
-    fn verify_checksum(&mut self, path: &Path) -> Result<(), ConsensusError> {
-        for row in self.tables.meta.iter() {
-            let (key, bytes) = row.into_inner().map_err(disk_error(path))?;
-            if *key != *LogDisk::SUM.as_bytes() {
-                self.sum.record_meta(&key, &bytes);
-            }
-        }
-
-        let Some(bytes) = self.tables.meta.get(LogDisk::SUM).map_err(disk_error(path))? else {
-            // A new store has no checksum yet.
-            return self
-                .write_meta(LogDisk::SUM, &self.checksum_and_commits())
-                .map_err(disk_error(path));
-        };
-
-        // Older stores have only a checksum.
-        let (sum, commits) = wire::take::<u64>(&bytes).map_err(|source| {
-            ConsensusError::Damaged { path: path.to_owned(), what: "the sum", source }
-        })?;
-        self.commits = wire::from_bytes(commits).unwrap_or(0);
-
-        if sum == self.sum.total() {
-            Ok(())
-        } else {
-            Err(ConsensusError::ChecksumMismatch { path: path.to_owned() })
-        }
-    }
-
-    /// Checksum of the content, and number of commits.
-    fn checksum_and_commits(&self) -> (u64, u64) {
-        (self.sum.total(), self.commits)
-    }
-
-    /// Reads the store's Raft id, or draws a random one for a new store, and returns the header.
-    /// Writes a new header file if it is missing or belongs to another store.
-    fn read_or_create_header(&mut self, path: &Path) -> Result<StoreHeader, ConsensusError> {
-        let header = self.header_file.read().map_err(io_error(path))?;
-
-        self.id = match self.read_meta(path, "the number", LogDisk::ID)? {
-            Some(id) => id,
-            // The header is written after the id, so this store once had an id.
-            None if header.is_some() => {
-                return Err(ConsensusError::Emptied { path: path.to_owned() });
-            }
-            None => {
-                let id = u64::from_be_bytes(entropy::bytes()?);
-                self.write_meta(LogDisk::ID, &id).map_err(disk_error(path))?;
-                id
-            }
-        };
-
-        if let Some(header) = header
-            && header.id == self.id
-        {
-            return Ok(header);
-        }
-
-        let new_header = StoreHeader { id: self.id, commits: 0 };
-        self.header_file.write(new_header).map_err(io_error(path))?;
-        Ok(new_header)
-    }
-
-    /// Returns the format of the store, or fails if this version cannot read it. A new store gets
-    /// the latest format.
-    fn read_format(
-        &self,
-        path: &Path,
-        formats: &RangeInclusive<u32>,
-    ) -> Result<u32, ConsensusError> {
-        let latest_format = *formats.end();
-        match self.read_meta(path, "the format", LogDisk::FORMAT)? {
-            Some(stored_format) if formats.contains(&stored_format) => Ok(stored_format),
-            None if self.tables.meta.is_empty().map_err(disk_error(path))? => {
-                self.write_meta(LogDisk::FORMAT, &latest_format)
-                    .map_err(disk_error(path))?;
-                Ok(latest_format)
-            }
-            stored_format => Err(ConsensusError::Format {
-                path: path.to_owned(),
-                // A store with content but without a format counts as the first format.
-                found: stored_format.unwrap_or(1),
-                known: latest_format,
-            }),
-        }
-    }
-
-    /// Sets the format: versions that do not know it refuse the store from then on.
-    fn set_format(&mut self, format: u32) -> fjall::Result<()> {
-        let bytes = wire::to_bytes(&format).map_err(io::Error::other)?;
-        let writes = vec![LogWrite::Meta(LogDisk::FORMAT, bytes)];
-        let job = LogJob { writes, is_from_leader: false, reply: None };
-
-        let changes = self.merge_writes(&[job])?;
-        self.tables.commit(changes)
-    }
-
-    /// Reads the metadata value under `key`; `what` names the value in errors.
-    fn read_meta<T: DeserializeOwned>(
-        &self,
-        path: &Path,
-        what: &'static str,
-        key: &str,
-    ) -> Result<Option<T>, ConsensusError> {
-        match self.tables.meta.get(key).map_err(disk_error(path))? {
-            Some(bytes) => Ok(Some(decode(path, what, &bytes)?)),
-            None => Ok(None),
-        }
-    }
-
-    /// Writes a metadata value durably while the store opens, without updating the checksum.
-    fn write_meta(&self, key: &str, value: &impl serde::Serialize) -> fjall::Result<()> {
-        let bytes = wire::to_bytes(value).map_err(io::Error::other)?;
-        self.tables.meta.insert(key, bytes)?;
-        self.tables.database.persist(PersistMode::SyncAll)
-    }
-
-    /// Merges the writes of a commit into one change per key, because fjall does not order the
-    /// writes within a batch. Also updates the checksum and the number of commits.
-    fn merge_writes(&mut self, batch: &[LogJob]) -> fjall::Result<StoreChanges> {
-        let mut changes = StoreChanges::default();
-        for write in batch.iter().flat_map(|job| &job.writes) {
-            match write {
-                LogWrite::Entry(index, bytes) => {
-                    changes.log.insert(*index, Some(bytes.clone()));
-                }
-                LogWrite::Truncate(from) => {
-                    self.remove_entries(*from, u64::MAX, &mut changes.log)?;
-                }
-                LogWrite::Purge(upto) => self.remove_entries(0, *upto, &mut changes.log)?,
-                LogWrite::Meta(key, bytes) => {
-                    changes.meta.insert(*key, bytes.clone());
-                }
-            }
-        }
-
-        for (index, bytes) in &changes.log {
-            self.sum.record_entry(*index, bytes.as_deref());
-        }
-        for (key, bytes) in &changes.meta {
-            self.sum.record_meta(key.as_bytes(), bytes);
-        }
-
-        self.commits += 1;
-        let sum_bytes = wire::to_bytes(&self.checksum_and_commits()).map_err(io::Error::other)?;
-        changes.meta.insert(LogDisk::SUM, sum_bytes);
-        Ok(changes)
-    }
-
-    /// Marks the entries `first..=last` as removed, both those in `log` and those on disk.
-    fn remove_entries(&self, first: u64, last: u64, log: &mut LogChanges) -> fjall::Result<()> {
-        for (_, value) in log.range_mut(first..=last) {
-            *value = None;
-        }
-
-        for row in self.tables.log.range(first.to_be_bytes()..=last.to_be_bytes()) {
-            let key = row.key()?;
-            let index = <[u8; 8]>::try_from(&*key).map_err(io::Error::other)?;
-            log.insert(u64::from_be_bytes(index), None);
-        }
-
-        Ok(())
-    }
+    Ok(LoadedLog {
+        id,
+        vote: decode_meta(path, "the vote", content, LogDisk::VOTE)?,
+        purged: decode_meta(path, "the start of the log", content, LogDisk::PURGED)?,
+        entries,
+        snapshot: decode_meta(path, "the snapshot", content, LogDisk::SNAPSHOT)?,
+    })
 }
 
-/// Returns `true` if the creation of the store has not ended. Such a store has no content, because
-/// its header is written before the first commit.
-fn is_unfinished(path: &Path) -> bool {
-    path.join(CREATION_MARKER).exists() && !header_path(path).exists()
-}
+/// Backs up the store, and sets its format: versions that do not know it refuse the store.
+fn upgrade(path: &Path, old: Preamble, content: &Content<'_>, format: u32) -> io::Result<()> {
+    let backup = backup_path(path, old.format);
+    fs::create_dir_all(&backup)?;
+    replace_log(&backup, old, content)?;
+    folder::sync(path.parent().unwrap_or(path))?;
 
-impl RaftTables {
-    /// Starts over if a crash has interrupted the creation, which fjall can't resume.
-    fn open_or_create(path: &Path) -> fjall::Result<Self> {
-        let marker = path.join(CREATION_MARKER);
-        let is_interrupted = is_unfinished(path);
-        let create = || -> fjall::Result<Self> {
-            fs::create_dir_all(path)?;
-            fs::write(&marker, "")?;
-            covey_os::folder::sync(path)?;
-            Self::open(path)
-        };
-
-        let opened = if path.exists() { Self::open(path) } else { create() };
-        let tables = match opened {
-            Err(error) if is_interrupted && !matches!(error, fjall::Error::Locked) => {
-                fs::remove_dir_all(path)?;
-                create()?
-            }
-            opened => opened?,
-        };
-
-        if marker.exists() {
-            fs::remove_file(&marker)?;
-            // After a power loss, the marker must not come back beside real data.
-            covey_os::folder::sync(path)?;
-        }
-        Ok(tables)
-    }
-
-    fn open(path: &Path) -> fjall::Result<Self> {
-        let database = Database::builder(path)
-            .worker_threads(1)
-            .cache_size(CACHE_BYTES)
-            .max_journaling_size(MAX_JOURNAL_BYTES)
-            .open()?;
-
-        let options = || KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE_BYTES);
-        let log = database.keyspace("log", options)?;
-        let meta = database.keyspace("facts", options)?;
-        Ok(Self { database, log, meta })
-    }
-
-    fn commit(&self, changes: StoreChanges) -> fjall::Result<()> {
-        let mut writes = self.database.batch().durability(Some(PersistMode::SyncData));
-        for (index, value) in changes.log {
-            match value {
-                Some(bytes) => writes.insert(&self.log, index.to_be_bytes(), bytes),
-                None => writes.remove(&self.log, index.to_be_bytes()),
-            }
-        }
-
-        for (key, bytes) in changes.meta {
-            writes.insert(&self.meta, key, bytes);
-        }
-
-        writes.commit()
-    }
+    replace_log(path, Preamble { format, ..old }, content)?;
+    tracing::info!(from = old.format, to = format, "upgraded the format of the Raft store");
+    Ok(())
 }
 
 impl CommitTarget for RaftStore {
@@ -432,20 +259,21 @@ impl CommitTarget for RaftStore {
     /// would take as long as the write. We use a blocking thread only where holding up the runtime
     /// would hurt: on the leader, for a snapshot, or if the disk has recently stalled.
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
-        let changes = self.merge_writes(batch).map_err(io::Error::other)?;
+        let writes = || batch.iter().flat_map(|job| &job.writes);
+        let bytes = encode_writes(writes());
+        if bytes.is_empty() {
+            return Ok(());
+        }
 
-        let is_large = changes.meta.values().map(Vec::len).sum::<usize>() > LARGE_COMMIT_BYTES;
+        let is_large = bytes.len() > LARGE_COMMIT_BYTES;
         let started_at = Instant::now();
         let is_from_leader = batch.iter().any(|job| job.is_from_leader);
         let is_disk_slow = started_at < self.slow_disk_until;
-
-        let result = if is_from_leader || is_large || is_disk_slow {
-            let tables = self.tables.clone();
-            let result = spawn_blocking(move || tables.commit(changes)).await;
-            result.map_err(io::Error::other)?
+        if is_from_leader || is_large || is_disk_slow {
+            self.off_thread(move |file| file.commit(&bytes)).await?;
         } else {
-            self.tables.commit(changes)
-        };
+            self.file.lock().commit(&bytes)?;
+        }
 
         // A large commit is slow on any disk, so it is no sign of a stall.
         if !is_large {
@@ -453,18 +281,32 @@ impl CommitTarget for RaftStore {
             self.slow_disk_until = self.slow_disk_until.max(Instant::now() + penalty);
         }
 
-        result.map_err(io::Error::other)?;
-        self.header_file
-            .schedule_write(StoreHeader { id: self.id, commits: self.commits });
+        // An earlier due time stays, or a steady stream of commits would postpone the sync forever.
+        self.header_due_at
+            .get_or_insert_with(|| tokio::time::Instant::now() + HEADER_SYNC_DELAY);
+
+        let has_purged = writes().any(|write| matches!(write, LogWrite::Purge(_)));
+        if has_purged {
+            self.off_thread(LogFile::compact).await?;
+        }
         Ok(())
     }
 
     async fn wait_for_header_due(&self) {
-        self.header_file.wait_until_due().await;
+        match self.header_due_at {
+            Some(due_at) => tokio::time::sleep_until(due_at).await,
+            None => pending().await,
+        }
     }
 
-    async fn write_header(&mut self) {
-        self.header_file.flush().await;
+    /// A failure is only logged: the next commit schedules another sync, and reports faults of the
+    /// disk itself.
+    async fn sync_header(&mut self) {
+        if self.header_due_at.take().is_some()
+            && let Err(error) = self.off_thread(|file| file.sync_header()).await
+        {
+            tracing::debug!(%error, "cannot record the commit count of the Raft store");
+        }
     }
 }
 
@@ -481,56 +323,20 @@ fn backup_path(path: &Path, format: u32) -> PathBuf {
     path.with_extension(format!("format-{format}"))
 }
 
-/// Copies a closed store to `copy` atomically, replacing an earlier copy.
-fn back_up(path: &Path, copy: &Path) -> io::Result<()> {
-    let partial = copy.with_extension("partial");
-    if partial.exists() {
-        covey_os::folder::remove(&partial)?;
-    }
-    copy_folder(path, &partial)?;
-
-    if copy.exists() {
-        covey_os::folder::remove(copy)?;
-    }
-    fs::rename(partial, copy)
-}
-
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir(to)?;
-
-    for entry in fs::read_dir(from)? {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            copy_folder(&entry.path(), &target)?;
-        } else {
-            fs::copy(entry.path(), target)?;
-        }
-    }
-
-    Ok(())
-}
-
-/// Changes of log entries by index; `None` removes the entry.
-type LogChanges = BTreeMap<u64, Option<Vec<u8>>>;
-
-/// Changes of one commit to the log entries and to the metadata.
-#[derive(Default)]
-struct StoreChanges {
-    log: LogChanges,
-    meta: BTreeMap<&'static str, Vec<u8>>,
-}
-
-/// Returns a function that wraps an error of fjall for the store at `path`.
-fn disk_error(path: &Path) -> impl FnOnce(fjall::Error) -> ConsensusError {
-    let path: PathBuf = path.to_owned();
-    move |source| ConsensusError::Disk { path, source }
-}
-
 /// Returns a function that wraps an error of the operating system for the store at `path`.
-fn io_error(path: &Path) -> impl FnOnce(io::Error) -> ConsensusError {
-    let path = path.to_owned();
-    move |error| ConsensusError::Disk { path, source: fjall::Error::Io(error) }
+fn disk_error(path: &Path) -> impl FnOnce(io::Error) -> ConsensusError {
+    move |source| ConsensusError::Disk { path: path.to_owned(), source }
+}
+
+/// Decodes the metadata value under `key`; `what` names the value in errors.
+fn decode_meta<T: DeserializeOwned>(
+    path: &Path,
+    what: &'static str,
+    content: &Content<'_>,
+    key: &str,
+) -> Result<Option<T>, ConsensusError> {
+    let bytes = content.meta.get(key.as_bytes());
+    bytes.map(|bytes| decode(path, what, bytes)).transpose()
 }
 
 fn decode<T: DeserializeOwned>(
@@ -545,6 +351,12 @@ fn decode<T: DeserializeOwned>(
     })
 }
 
+/// Creates an empty store of the given format in the folder `path`.
+#[cfg(test)]
+pub(crate) async fn create_with_format(path: &Path, format: u32) {
+    open_as(path, format..=format).await.unwrap();
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -552,33 +364,36 @@ mod tests {
 
     #[tokio::test]
     async fn only_an_interrupted_creation_starts_over() {
-        for files in [&["lock", "0.jnl"][..], &["lock", "0.jnl", "version"]] {
-            let folder = tempfile::tempdir().unwrap();
-            let path = folder.path().join("group");
-            fs::create_dir(&path).unwrap();
-            for name in files {
-                fs::write(path.join(name), "").unwrap();
-            }
-            assert!(open(&path).await.is_err());
-
-            fs::write(path.join(CREATION_MARKER), "").unwrap();
-            let _store = open(&path).await.unwrap();
-            assert!(!path.join(CREATION_MARKER).exists());
-        }
-    }
-
-    #[tokio::test]
-    async fn store_with_a_header_is_kept_despite_a_creation_marker() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("group");
         fs::create_dir(&path).unwrap();
-        fs::write(path.join(CREATION_MARKER), "").unwrap();
-        fs::write(path.join("version"), "damaged").unwrap();
-        fs::write(header_path(&path), [1; 16]).unwrap();
+        fs::write(path.join("log.draft"), "COVEY").unwrap();
+        open(&path).await.unwrap();
 
-        assert!(open(&path).await.is_err());
+        fs::remove_file(log_path(&path)).unwrap();
 
-        assert_eq!(fs::read(path.join("version")).unwrap(), b"damaged");
+        assert!(matches!(open(&path).await, Err(ConsensusError::Emptied { .. })));
+    }
+
+    #[tokio::test]
+    async fn store_of_an_outdated_format_is_no_damage() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("group");
+        fs::create_dir_all(path.join("keyspaces")).unwrap();
+
+        assert!(matches!(open(&path).await, Err(ConsensusError::Format { found: 17, .. })));
+    }
+
+    #[test]
+    fn open_store_is_locked_but_can_be_checked() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("group");
+        let _store = RaftStore::open(&path, &FORMATS).unwrap();
+
+        assert_eq!(lock_folder(&path).unwrap_err().kind(), ErrorKind::WouldBlock);
+        check_store(&path).unwrap();
+        fs::write(log_path(&path), "damaged").unwrap();
+        assert!(check_store(&path).unwrap_err().is_damage());
     }
 
     #[tokio::test]

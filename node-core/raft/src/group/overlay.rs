@@ -119,7 +119,7 @@ impl OverlayStore {
         let journal_path = path.clone();
         let (journal, overlay) = run_blocking(move || Journal::open(&journal_path))
             .await
-            .map_err(|error| ConsensusError::Disk { path, source: error.into() })?;
+            .map_err(|source| ConsensusError::Disk { path, source })?;
         let current = RwLock::new(overlay.map(RunningOverlay::new));
 
         let mut quarantine = None;

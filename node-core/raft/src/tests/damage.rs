@@ -4,167 +4,162 @@ use std::{fs, path::Path};
 
 use tempfile::TempDir;
 
-use super::storage::{StoreContent, contents, files, journal, step_writes, table_count};
+use super::storage::{StoreContent, step_writes};
 use crate::{
     ConsensusError,
-    disk::{LogDisk, LogWrite},
+    disk::{LogDisk, LogWrite, log_path},
 };
 
-/// Number of writes to a test store. Some end up in tables, and the rest in the journal.
-const STEPS: u64 = 40;
-/// Distance between two bytes of the journal in which a bit is flipped.
-const STRIDE: usize = 97;
-/// Number of positions at which a bit is flipped in each file other than the journal.
-const FLIPS_PER_FILE: usize = 16;
-/// Size of a snapshot. A few values of this size make the store write a table.
-const BALLAST: usize = 300_000;
+/// Number of writes to a test store.
+const STEPS: u64 = 11;
+/// Distance between two damaged bytes. It is shorter than any field but the format and the kind.
+const STRIDE: usize = 7;
 
-/// A bit is flipped in the middle of the journal. The intact prefix must not pass as the whole
-/// store.
+/// The intact prefix must not pass as the whole store, and the evidence must stay.
 #[tokio::test]
-async fn flipped_bit_in_the_journal_is_detected() {
-    let (folder, intact_content) = create_store(0).await;
-    let path = folder.path().join("group");
-    let journal = journal(&path);
-    let bytes = contents(&journal);
-    let last = bytes.windows(4).rposition(|window| window == b"FJL\x03").unwrap();
-    let last_but_one = bytes[..last]
-        .windows(4)
-        .rposition(|window| window == b"FJL\x03")
-        .unwrap();
+async fn flipped_bit_in_any_commit_is_detected() {
+    let store = TestStore::create().await;
 
-    for offset in (0..last_but_one).step_by(STRIDE) {
-        let copy = copy_store(&path);
-        flip_bit(&copy.path().join("group").join(journal.file_name().unwrap()), offset);
-        match read_store(&copy.path().join("group")).await {
-            Ok(content) => assert_eq!(
-                content, intact_content,
-                "damage at byte {offset} changes the content unnoticed"
-            ),
-            Err(error) => assert!(error.is_damage(), "byte {offset}: {error}"),
-        }
+    for offset in (0..store.log.len()).step_by(STRIDE) {
+        let mut log = store.log.clone();
+        log[offset] ^= 0x10;
+
+        let error = store.open_with(&log, &store.header).await.unwrap_err();
+
+        assert!(error.is_damage(), "byte {offset}: {error}");
+        assert_eq!(fs::read(log_path(&store.path())).unwrap(), log);
     }
 }
 
-/// With damage in any other file, the store either opens intact or is refused as damaged.
+/// A log that ends early looks like an earlier state. Only the header file reveals the loss.
 #[tokio::test]
-async fn flipped_bit_in_any_other_file_is_detected() {
-    let (folder, intact_content) = create_store(BALLAST).await;
-    let path = folder.path().join("group");
-    let journal = journal(&path);
-    let other_files = files(&path).into_iter().filter(|file| *file != journal);
+async fn truncated_log_is_detected() {
+    let store = TestStore::create().await;
 
-    for file in other_files.filter(|file| file.metadata().unwrap().len() > 0) {
-        let length = usize::try_from(file.metadata().unwrap().len()).unwrap();
-        for offset in (0..length).step_by(length.div_ceil(FLIPS_PER_FILE)) {
-            let copy = copy_store(&path);
-            flip_bit(&copy.path().join("group").join(file.strip_prefix(&path).unwrap()), offset);
-            match read_store(&copy.path().join("group")).await {
-                Ok(content) => {
-                    assert_eq!(
-                        content, intact_content,
-                        "damage at byte {offset} of {file:?} changes the content unnoticed"
-                    );
-                }
-                Err(error) => assert!(error.is_damage(), "byte {offset} of {file:?}: {error}"),
-            }
-        }
+    for len in (0..store.log.len()).step_by(STRIDE).chain([store.last_start]) {
+        let error = store.open_with(&store.log[..len], &store.header).await.unwrap_err();
+
+        assert!(error.is_damage(), "{len} bytes: {error}");
     }
 }
 
-/// With any file truncated or deleted, the store either opens intact or is refused as damaged. A
-/// journal may lose its tail, as after a crash, but never all of its content.
+/// After a power cut the header file may be behind, so the log itself must reveal the hole.
 #[tokio::test]
-async fn truncated_file_is_detected() {
-    let (folder, intact_content) = create_store(BALLAST).await;
-    let path = folder.path().join("group");
+async fn hole_before_the_last_commit_is_detected_without_a_header() {
+    let store = TestStore::create().await;
 
-    for file in files(&path)
-        .into_iter()
-        .filter(|file| file.metadata().unwrap().len() > 0)
-    {
-        for divisor in [0, 2] {
-            let copy = copy_store(&path);
-            let copied_file = copy.path().join("group").join(file.strip_prefix(&path).unwrap());
-            let length = contents(&copied_file).len() as u64;
-            let file = fs::OpenOptions::new().write(true).open(&copied_file).unwrap();
-            file.set_len(length.checked_div(divisor).unwrap_or(0)).unwrap();
-            match read_store(&copy.path().join("group")).await {
-                Ok(content) => {
-                    let is_journal_tail_lost =
-                        copied_file.extension() == Some("jnl".as_ref()) && divisor > 0;
-                    assert!(
-                        content == intact_content || is_journal_tail_lost,
-                        "{copied_file:?} truncated, with divisor {divisor}"
-                    );
-                }
-                Err(error) => assert!(error.is_damage(), "{copied_file:?}: {error:?}"),
-            }
-        }
+    for start in (0..store.last_start - 16).step_by(STRIDE) {
+        let mut log = store.log.clone();
+        log[start..store.last_start].fill(0);
+
+        let result = store.open_with(&log, &[]).await;
+
+        assert!(matches!(result, Err(ConsensusError::Torn { .. })), "byte {start}: {result:?}");
     }
 }
 
-/// A crash may tear the last commit before the header file counts it. That is not damage.
+#[tokio::test]
+async fn damaged_header_loses_nothing_and_is_replaced() {
+    let store = TestStore::create().await;
+
+    for offset in (0..store.header.len()).step_by(STRIDE) {
+        let mut header = store.header.clone();
+        header[offset] ^= 0x10;
+
+        assert_eq!(store.open_with(&store.log, &header).await.unwrap(), store.content);
+        assert_eq!(fs::read(store.path().with_extension("number")).unwrap(), store.header);
+    }
+}
+
+/// A crash may tear the last commit before the header file counts it, and the disk may have written
+/// any part of it. The store continues without that commit.
 #[tokio::test]
 async fn torn_last_commit_is_not_damage() {
-    let (folder, _) = create_store(0).await;
-    let path = folder.path().join("group");
-    let journal = journal(&path);
-    let bytes = contents(&journal);
-    let last = bytes.windows(4).rposition(|window| window == b"FJL\x03").unwrap();
+    let store = TestStore::create().await;
+    let (start, end) = (store.last_start, store.log.len());
 
-    for offset in [last, last + 3] {
-        let copy = copy_store(&path);
-        flip_bit(&copy.path().join("group").join(journal.file_name().unwrap()), offset);
-        // Keeps only the Raft id in the header file, and drops the number of commits.
-        let header_path = copy.path().join("group.number");
-        let id_bytes = fs::read(&header_path).unwrap()[..8].to_vec();
-        fs::write(header_path, id_bytes).unwrap();
-        let result = read_store(&copy.path().join("group")).await;
-        assert!(result.is_ok(), "byte {offset}: {result:?}");
+    for (hole, filler) in [(start..start + 20, 0), (start + 30..end, 0), (start..end, 0xA5)] {
+        let mut log = store.log.clone();
+        log[hole].fill(filler);
+
+        let content = store.open_with(&log, &store.earlier_header).await.unwrap();
+
+        assert_eq!(content, store.earlier_content);
+        let (disk, _) = LogDisk::open(&store.path()).await.unwrap();
+        disk.write_durable(step_writes(STEPS - 1)).await.unwrap();
+        disk.close().await;
+        assert_eq!(read_store(&store.path()).await.unwrap(), store.content);
     }
 }
 
-/// Returns a store after many writes, and its expected content.
-async fn create_store(ballast: usize) -> (TempDir, StoreContent) {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("group");
-    let (disk, _) = LogDisk::open(&path).await.unwrap();
-    for step in 0..STEPS {
-        let mut writes = step_writes(step);
-        writes.push(LogWrite::Meta("ballast", vec![7; ballast]));
-        disk.write_durable(writes).await.unwrap();
-    }
+/// A compaction would otherwise write the intact prefix as a new, valid file.
+#[tokio::test]
+async fn damage_of_an_open_store_is_not_compacted_away() {
+    let store = TestStore::create().await;
+    let (disk, _) = LogDisk::open(&store.path()).await.unwrap();
+    let mut log = store.log.clone();
+    log[store.last_start - 1] ^= 1;
+    fs::write(log_path(&store.path()), log).unwrap();
+
+    let writes = vec![LogWrite::Meta("ballast", vec![7; 2_000_000]), LogWrite::Purge(0)];
+    disk.write_durable(writes).await.unwrap_err();
+
+    assert!(disk.has_failed());
     disk.close().await;
-    assert!(ballast == 0 || table_count(&path) > 0, "no table was written");
-    let content = read_store(&path).await.unwrap();
-    (folder, content)
+    assert!(read_store(&store.path()).await.unwrap_err().is_damage());
+}
+
+/// Closed store after many writes, with copies of its files.
+struct TestStore {
+    folder: TempDir,
+    /// Log file without the zeros at its end.
+    log: Vec<u8>,
+    header: Vec<u8>,
+    content: StoreContent,
+    /// Offset of the last commit, and the header file and the content before that commit.
+    last_start: usize,
+    earlier_header: Vec<u8>,
+    earlier_content: StoreContent,
+}
+
+impl TestStore {
+    async fn create() -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("group");
+        let write = async |steps| {
+            let (disk, _) = LogDisk::open(&path).await.unwrap();
+            for step in steps {
+                disk.write_durable(step_writes(step)).await.unwrap();
+            }
+            // The header counts a commit at once, so it is read as after a killed process.
+            let header = fs::read(path.with_extension("number")).unwrap();
+            disk.close().await;
+
+            // Opening the store cuts off the zeros.
+            let content = read_store(&path).await.unwrap();
+            (fs::read(log_path(&path)).unwrap(), header, content)
+        };
+
+        let (earlier_log, earlier_header, earlier_content) = write(0..STEPS - 1).await;
+        let (log, header, content) = write(STEPS - 1..STEPS).await;
+        let last_start = earlier_log.len();
+        Self { folder, log, header, content, last_start, earlier_header, earlier_content }
+    }
+
+    fn path(&self) -> std::path::PathBuf {
+        self.folder.path().join("group")
+    }
+
+    /// Replaces both files of the store, and reads it.
+    async fn open_with(&self, log: &[u8], header: &[u8]) -> Result<StoreContent, ConsensusError> {
+        fs::write(log_path(&self.path()), log).unwrap();
+        fs::write(self.path().with_extension("number"), header).unwrap();
+        read_store(&self.path()).await
+    }
 }
 
 async fn read_store(path: &Path) -> Result<StoreContent, ConsensusError> {
     let (disk, loaded) = LogDisk::open(path).await?;
     disk.close().await;
     Ok(loaded.into())
-}
-
-/// Copies the store and its header file.
-fn copy_store(path: &Path) -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    let from = path.parent().unwrap();
-    for file in files(from) {
-        let to = folder.path().join(file.strip_prefix(from).unwrap());
-        fs::create_dir_all(to.parent().unwrap()).unwrap();
-        if file.extension() == Some("jnl".as_ref()) {
-            fs::write(to, contents(&file)).unwrap();
-        } else {
-            fs::copy(&file, to).unwrap();
-        }
-    }
-    folder
-}
-
-fn flip_bit(path: &Path, offset: usize) {
-    let mut bytes = fs::read(path).unwrap();
-    bytes[offset] ^= 0x10;
-    fs::write(path, bytes).unwrap();
 }

@@ -1,17 +1,11 @@
 //! The storage suite of openraft, crashes at every step of a write, and stores of other formats.
 
-use std::{
-    collections::BTreeMap,
-    fs,
-    io::{Cursor, Read as _},
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{collections::BTreeMap, fs, io::Cursor, path::Path};
 
 use covey_cluster_logic::cluster_state::ClusterState;
 use covey_types::wire;
 use openraft::{
-    EntryPayload, StorageError,
+    EntryPayload, RaftSnapshotBuilder as _, StorageError,
     storage::{RaftLogStorage as _, RaftStateMachine as _},
     testing::{StoreBuilder, Suite},
 };
@@ -19,7 +13,7 @@ use tempfile::TempDir;
 
 use crate::{
     ConsensusError,
-    disk::{LoadedLog, LogDisk, LogWrite},
+    disk::{LoadedLog, LogDisk, LogWrite, create_with_format, log_path},
     log::RaftLog,
     state_machine::StateMachine,
     types::{LogEntry, LogId, RaftId, SnapshotMeta, Types, Vote},
@@ -50,50 +44,27 @@ async fn partly_written_store_holds_a_prefix_of_the_writes() {
     let (disk, loaded) = LogDisk::open(&path).await.unwrap();
     let id = loaded.id;
     let mut content = StoreContent::default();
-    let mut length = used_len(&journal(&path));
+    let mut old_len = fs::read(log_path(&path)).unwrap().len();
 
     for step in 0..16 {
         let old_content = content.clone();
         let writes = step_writes(step);
         content.apply_writes(&writes);
         disk.write_durable(writes).await.unwrap();
-        let end = used_len(&journal(&path));
-        assert!(end > length, "step {step} wrote nothing, or truncated the journal");
-        for cut in (length..end).step_by(80).chain([end - 1]) {
+        let end = used_len(&path);
+        assert!(end > old_len, "step {step} wrote nothing, or truncated the log");
+        for cut in (old_len..end).step_by(80).chain([end - 1]) {
             let copy = open_copy(&path, Some(cut)).await;
             assert_eq!((copy.0, &copy.1), (id, &old_content), "step {step}, cut at {cut}");
         }
         let copy = open_copy(&path, Some(end)).await;
         assert_eq!((copy.0, &copy.1), (id, &content), "step {step}, acknowledged");
-        length = end;
+        old_len = end;
     }
 }
 
-/// A journal truncated at a commit boundary looks like an earlier state. Only the header file
-/// reveals the loss.
-#[tokio::test]
-async fn loss_of_whole_commits_is_detected_by_the_header_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("group");
-    let (disk, _) = LogDisk::open(&path).await.unwrap();
-    disk.write_durable(step_writes(0)).await.unwrap();
-    let first_commit_end = used_len(&journal(&path));
-    disk.write_durable(step_writes(1)).await.unwrap();
-    tokio::time::pause();
-    tokio::time::sleep(Duration::from_secs(6)).await;
-    disk.close().await;
-
-    let file = fs::OpenOptions::new().write(true).open(journal(&path)).unwrap();
-    let length = file.metadata().unwrap().len();
-    file.set_len(first_commit_end as u64).unwrap();
-    file.set_len(length).unwrap();
-
-    let result = LogDisk::open(&path).await;
-    assert!(matches!(result, Err(ConsensusError::CutOff { .. })), "{result:?}");
-}
-
-/// The process dies between two writes, while fjall flushes the journal into tables. The store
-/// opens with all writes.
+/// The process dies between two writes, some of which compact the log file. The store opens with
+/// all writes.
 #[tokio::test]
 async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
     let folder = tempfile::tempdir().unwrap();
@@ -101,9 +72,9 @@ async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
     let (disk, _) = LogDisk::open(&path).await.unwrap();
     let mut content = StoreContent::default();
 
-    for step in 0..40 {
+    for step in 0..22 {
         let mut writes = step_writes(step);
-        // Size of a snapshot, so that several tables are written.
+        // Size of a snapshot, so that each purge is worth a compaction.
         let ballast = vec![u8::try_from(step).unwrap(); 300_000];
         writes.push(LogWrite::Meta("ballast", ballast));
         content.apply_writes(&writes);
@@ -111,7 +82,45 @@ async fn store_whose_process_was_killed_between_writes_holds_all_of_them() {
         assert_eq!(open_copy(&path, None).await.1, content, "step {step}");
     }
 
-    assert!(table_count(&path) > 0, "no table was written");
+    assert!(used_len(&path) < 1_000_000, "the log was not compacted");
+    disk.close().await;
+    assert_eq!(StoreContent::from(LogDisk::open(&path).await.unwrap().1), content);
+}
+
+/// A folder in the place of the draft stands for a disk without room for a second file.
+#[tokio::test]
+async fn store_that_cannot_be_compacted_still_commits() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("group");
+    let (disk, _) = LogDisk::open(&path).await.unwrap();
+    fs::create_dir(path.join("log.draft")).unwrap();
+
+    let writes = vec![LogWrite::Meta("ballast", vec![7; 2_000_000]), LogWrite::Purge(0)];
+    disk.write_durable(writes).await.unwrap();
+    disk.write_durable(step_writes(0)).await.unwrap();
+
+    assert!(open_copy(&path, None).await.1.vote.is_some());
+}
+
+/// openraft builds a snapshot in a separate task, which may start while another one is installed.
+#[tokio::test]
+async fn built_snapshot_does_not_replace_a_later_received_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("group");
+    let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
+    let mut state = StateMachine::new(disk.clone(), &mut loaded).unwrap();
+    let mut builder = state.get_snapshot_builder().await;
+    let upto = Some(LogId::new(openraft::CommittedLeaderId::new(1, loaded.id), 39));
+    let meta = SnapshotMeta { last_log_id: upto, ..SnapshotMeta::default() };
+    let bytes = Box::new(Cursor::new(wire::to_bytes(&ClusterState::default()).unwrap()));
+
+    let (installed, built) =
+        tokio::join!(biased; state.install_snapshot(&meta, bytes), builder.build_snapshot());
+
+    installed.and(built).unwrap();
+    disk.close().await;
+    let (_, loaded) = LogDisk::open(&path).await.unwrap();
+    assert_eq!((loaded.snapshot.unwrap().0.last_log_id, loaded.purged), (upto, upto));
 }
 
 /// Entries that a received snapshot covers are purged together with the write of the snapshot, not
@@ -165,20 +174,15 @@ async fn restarted_leader_does_not_resume_leading() {
 async fn store_of_another_format_is_refused_and_left_unchanged() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("group");
-    let (disk, _) = LogDisk::open(&path).await.unwrap();
-    let newer_format = wire::to_bytes(&77_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, newer_format)])
-        .await
-        .unwrap();
-    disk.close().await;
-    let journal_len = used_len(&journal(&path));
+    create_with_format(&path, 77).await;
+    let log = fs::read(log_path(&path)).unwrap();
 
     for _ in 0..2 {
         let result = LogDisk::open(&path).await;
         assert!(matches!(result, Err(ConsensusError::Format { found: 77, .. })), "{result:?}");
     }
 
-    assert_eq!(used_len(&journal(&path)), journal_len);
+    assert_eq!(fs::read(log_path(&path)).unwrap(), log);
 }
 
 /// A closed store can be reopened at once.
@@ -250,68 +254,24 @@ pub(super) fn step_writes(step: u64) -> Vec<LogWrite> {
     }
 }
 
-/// Returns the path of a store's journal.
-pub(super) fn journal(path: &Path) -> PathBuf {
-    let mut journals = files(path)
-        .into_iter()
-        .filter(|file| file.extension() == Some("jnl".as_ref()));
-    journals.next().unwrap()
+/// Returns the length of a store's log file without the zeros at its end.
+fn used_len(path: &Path) -> usize {
+    let bytes = fs::read(log_path(path)).unwrap();
+    // The last seal may end with zeros too, so copies keep the length of the file.
+    bytes.iter().rposition(|byte| *byte != 0).unwrap() + 1
 }
 
-/// Returns the number of a store's table files.
-pub(super) fn table_count(path: &Path) -> usize {
-    files(path)
-        .iter()
-        .filter(|file| file.parent().unwrap().ends_with("tables"))
-        .count()
-}
-
-/// Returns the used length of a journal, which is preallocated.
-fn used_len(journal: &Path) -> usize {
-    contents(journal).len()
-}
-
-/// Returns the content of a file without trailing zeros.
-pub(super) fn contents(path: &Path) -> Vec<u8> {
-    let file = fs::File::open(path).unwrap();
-    // The rest is a sparse hole, which uses no blocks but takes long to read.
-    #[cfg(unix)]
-    let blocks = std::os::unix::fs::MetadataExt::blocks(&file.metadata().unwrap()) * 512;
-    #[cfg(windows)]
-    let blocks = u64::MAX;
-    let mut bytes = Vec::new();
-    file.take(blocks).read_to_end(&mut bytes).unwrap();
-    let end = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
-    bytes.truncate(end);
-    bytes
-}
-
-/// Every file below a folder.
-pub(super) fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    entries
-        .flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] })
-        .collect()
-}
-
-/// Opens a copy of the store, with the journal cut at `end`.
+/// Opens a copy of the store without its header file, and with zeros from `end` on.
 async fn open_copy(path: &Path, end: Option<usize>) -> (RaftId, StoreContent) {
     let folder = tempfile::tempdir().unwrap();
     let copy = folder.path().join("group");
-    for file in files(path) {
-        let to = copy.join(file.strip_prefix(path).unwrap());
-        fs::create_dir_all(to.parent().unwrap()).unwrap();
-        if file.extension() == Some("jnl".as_ref()) {
-            let mut bytes = contents(&file);
-            bytes.truncate(end.unwrap_or(usize::MAX));
-            fs::write(&to, bytes).unwrap();
-            let copy = fs::OpenOptions::new().write(true).open(to).unwrap();
-            copy.set_len(file.metadata().unwrap().len()).unwrap();
-        } else if let Err(error) = fs::copy(&file, &to) {
-            // fjall has merged this table into another one since the files were listed.
-            assert_eq!(error.kind(), std::io::ErrorKind::NotFound, "{error}");
-        }
+    let mut bytes = fs::read(log_path(path)).unwrap();
+    if let Some(end) = end {
+        bytes[end..].fill(0);
     }
+    fs::create_dir(&copy).unwrap();
+    fs::write(log_path(&copy), bytes).unwrap();
+
     let (_disk, loaded) = LogDisk::open(&copy).await.unwrap();
     (loaded.id, loaded.into())
 }

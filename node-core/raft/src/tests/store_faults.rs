@@ -4,17 +4,15 @@ use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_cluster_logic::{cluster_state::ApplyResponse, coordination::CoordinationCommand};
-use covey_types::{NodeId, certificate::Role, wire};
+use covey_types::{NodeId, certificate::Role};
 use tempfile::TempDir;
 
 use super::{
-    CLUSTER, CoordinationResponse, MembershipSnapshot, ProposeError, RaftRole, Site, hits, id,
-    name,
-    storage::{contents, journal},
+    CLUSTER, CoordinationResponse, MembershipSnapshot, ProposeError, RaftRole, Site, hits, id, name,
 };
 use crate::{
     ConsensusHandle, QuarantineError, RaftGroupId, RaftStoreFault, RaftTransport,
-    disk::{LogDisk, LogWrite},
+    disk::{create_with_format, log_path},
 };
 
 /// Two of three voters lost their stores, so they are up but cannot vote. The third reports this at
@@ -66,7 +64,7 @@ async fn damaged_store_of_a_lone_node_is_quarantined_on_request() {
     fault.wait_for(is_damaged).await.unwrap();
     assert!(node.group().is_none());
     let new_generation = node.quarantine_store().await.unwrap();
-    assert!(new_generation.quarantined.join("keyspaces").exists(), "{new_generation:?}");
+    assert!(log_path(&new_generation.quarantined).exists(), "{new_generation:?}");
     let next = RaftGroupId { generation: new_generation.generation, ..CLUSTER };
     update_membership(&node, next, 1, false);
     fault.wait_for(Option::is_none).await.unwrap();
@@ -147,12 +145,7 @@ async fn refill_of_a_store_completes_despite_restarts() {
 async fn store_of_a_later_format_is_not_quarantined() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(CLUSTER.to_string());
-    let (disk, _) = LogDisk::open(&path).await.unwrap();
-    let later_format = wire::to_bytes(&99_u32).unwrap();
-    disk.write_durable(vec![LogWrite::Meta(LogDisk::FORMAT, later_format)])
-        .await
-        .unwrap();
-    disk.close().await;
+    create_with_format(&path, 99).await;
 
     let node = open(&folder, 2);
 
@@ -233,11 +226,9 @@ async fn add(node: &ConsensusHandle) -> i64 {
     node.group().unwrap().read_local(|state| hits(state.coordination())).0
 }
 
-/// Flips a bit of a commit in the middle of the journal.
+/// Flips a bit in the first record of the log file.
 fn corrupt(path: &Path) {
-    let journal = journal(path);
-    let mut bytes = contents(&journal);
-    let middle = bytes.windows(4).position(|window| window == b"FJL\x03").unwrap();
-    bytes[middle - 1] ^= 1;
-    fs::write(journal, bytes).unwrap();
+    let mut bytes = fs::read(log_path(path)).unwrap();
+    bytes[64] ^= 1;
+    fs::write(log_path(path), bytes).unwrap();
 }
