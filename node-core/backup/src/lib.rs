@@ -37,7 +37,7 @@ use covey_node::{
     control::{Extension, ExtensionState},
 };
 
-pub use self::commands::*;
+pub use self::{commands::*, manifest::FORMAT};
 use self::{
     access::{open_own, own_access, own_storage},
     error::BackupError,

@@ -31,7 +31,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// Version of the manifests and of the layout.
-pub(crate) const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 1;
 
 /// Manifest of the snapshot of one agent or replica.
 #[derive(Clone, Debug, Serialize, Deserialize)]

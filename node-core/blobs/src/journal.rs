@@ -18,7 +18,7 @@ use std::{
     fs::{self, File},
     io::{self, ErrorKind, Write as _},
     mem,
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 use covey_os::folder;
@@ -191,25 +191,9 @@ impl Journal {
     ///
     /// I/O errors. The file is unchanged, and the call may be repeated.
     pub fn recover(&mut self, checkpoint: u64) -> Result<Option<Vec<u8>>, ContentError> {
-        let bytes = match fs::read(&self.path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            bytes => bytes?,
-        };
-
         let mut objects = BTreeMap::new();
-        let mut last = None;
-        let mut rest = bytes.as_slice();
-        let mut decoder = Decoder::new(Vec::new())?;
-        while let Some((body, after)) = split_record(rest) {
-            decoder.write_all(body)?;
-            decoder.flush()?;
-            let plain = mem::take(decoder.get_mut());
-
-            let mut record: Record = wire::from_bytes(&plain).map_err(io::Error::other)?;
-            objects.extend(record.objects.0.drain(..).map(|object| (hash(&object.0), object)));
-            last = Some(record);
-            rest = after;
-        }
+        let last =
+            read_records(&self.path, |object| drop(objects.insert(hash(&object.0), object)))?;
         let Some(last) = last.filter(|record| record.revision > checkpoint) else {
             return Ok(None);
         };
@@ -232,6 +216,15 @@ impl Journal {
             index.touch(id, 0, Class::Data);
         }
         Ok(Some(last.state.0))
+    }
+
+    /// Returns the last state in the journal at `path`, which may be in use. Changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors, also for an intact record that this version cannot decode.
+    pub fn last_state(path: &Path) -> io::Result<Option<Vec<u8>>> {
+        Ok(read_records(path, drop)?.map(|record| record.state.0))
     }
 
     /// Moves those `objects` to the store that `tree` lacks there.
@@ -349,6 +342,30 @@ impl fmt::Debug for Compressor {
 fn frame(body: &[u8]) -> io::Result<Vec<u8>> {
     let length = u32::try_from(body.len()).map_err(io::Error::other)?;
     Ok([hash(body).0.as_slice(), length.to_be_bytes().as_slice(), body].concat())
+}
+
+/// Passes the objects of all intact records at `path` to `on_object`, and returns the last record.
+fn read_records(path: &Path, mut on_object: impl FnMut(Bytes)) -> io::Result<Option<Record>> {
+    let bytes = match fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        bytes => bytes?,
+    };
+
+    let mut last = None;
+    let mut rest = bytes.as_slice();
+    let mut decoder = Decoder::new(Vec::new())?;
+    while let Some((body, after)) = split_record(rest) {
+        decoder.write_all(body)?;
+        decoder.flush()?;
+        let plain = mem::take(decoder.get_mut());
+
+        let mut record: Record = wire::from_bytes(&plain).map_err(io::Error::other)?;
+        record.objects.0.drain(..).for_each(&mut on_object);
+        last = Some(record);
+        rest = after;
+    }
+
+    Ok(last)
 }
 
 /// Returns the body of the first record, and the bytes after it; `None` if the record is torn.

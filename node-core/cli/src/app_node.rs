@@ -35,21 +35,20 @@ async fn serve(profile: &str, pipe: &mut PipeEndpoint) -> Result<End, StartFailu
         .map_err(|error| StartFailure::new(FailureKind::Settings, &error))?;
     let folder = options.data_dir.clone();
     let address = options.control;
-    let control = covey_extensions::start(options)
+    let prepared = covey_extensions::prepare(options)
         .await
         .map_err(|error| StartFailure::new(failure_kind(&error), &error))?;
 
+    let control = prepared.control().clone().with_demo(env::current_exe().ok());
     let node = control.node().clone();
     node.set_autostart(Box::new(NodeOrigin::App(profile.to_owned())));
-    let control = control.with_demo(env::current_exe().ok());
-    let opened = HttpEndpoint::open_in(control.clone(), address, &folder).await;
-    let (http, control_file) = match opened {
-        Ok(endpoint_and_file) => endpoint_and_file,
-        Err(error) => {
-            node.stop("its control interface did not start").await;
-            return Err(StartFailure::new(FailureKind::Other, &error));
-        }
-    };
+    let (http, control_file) = HttpEndpoint::open_in(control.clone(), address, &folder)
+        .await
+        .map_err(|error| StartFailure::new(FailureKind::Other, &error))?;
+
+    prepared
+        .start()
+        .map_err(|error| StartFailure::new(FailureKind::Other, &error))?;
     let endpoint = control_file.endpoint().clone();
     pipe.send(Report::Started { endpoint, port: http.address().port() })
         .await;

@@ -5,7 +5,7 @@ use std::{error::Error, io, process::ExitCode};
 use covey_node::{
     base::options::OptionsError,
     control::{ApiError, ErrorCode},
-    driver::{Holder, StartError, StoreQuarantineError},
+    driver::{FolderCheckError, Holder, StartError, StoreQuarantineError},
     endpoints::http::HttpEndpointError,
     maps::JobSetupError,
 };
@@ -75,6 +75,9 @@ pub(super) enum CliError {
     /// The node did not start.
     #[error("Covey did not start")]
     Start(#[from] StartError),
+    /// The check of a data folder has failed.
+    #[error("this version of Covey can't use the data folder, and changed nothing in it")]
+    Check(#[from] FolderCheckError),
     /// A damaged database could not be moved aside.
     #[error(transparent)]
     Quarantine(#[from] StoreQuarantineError),
@@ -109,6 +112,7 @@ impl CliError {
             | Self::MalformedResponse(_)
             | Self::Io { .. }
             | Self::Start(_)
+            | Self::Check(_)
             | Self::Quarantine(_)
             | Self::Endpoint(_)
             | Self::Stopped(_) => "failed",
@@ -133,6 +137,7 @@ impl CliError {
             | Self::MalformedResponse(_)
             | Self::Io { .. }
             | Self::Start(_)
+            | Self::Check(_)
             | Self::Quarantine(_)
             | Self::Endpoint(_)
             | Self::Stopped(_) => 1,

@@ -36,6 +36,15 @@ pub enum StoreError {
         path.display()
     )]
     Format { path: PathBuf, found: i64, known: i64 },
+    /// The disk has no room for a migration: free some space.
+    #[error(
+        "converting {} to the format of this version needs {} MiB of free space, and the disk has \
+         {} MiB: free some space, and try again",
+        path.display(),
+        needed_bytes.div_ceil(1 << 20),
+        free_bytes >> 20
+    )]
+    NoRoom { path: PathBuf, needed_bytes: u64, free_bytes: u64 },
     /// The file cannot be read or written: check its permissions and the space on its disk.
     #[error("the database {} cannot be used", path.display())]
     Unusable {

@@ -19,6 +19,8 @@
 //! - **S6 Never again.** A node numbers its events and its starts (*incarnations*). Each number is
 //!   recorded in the *recovery file* beside the database before any member learns of it. Even a
 //!   node that has lost its database therefore never uses a number twice.
+//! - **S7 Reversible.** Until a migration is committed, the next start undoes it, also in the version
+//!   that wrote the database before.
 //!
 //! # Not here
 //!
@@ -39,6 +41,7 @@ mod outdated;
 mod quarantine;
 mod query;
 mod recovery_file;
+mod rehearsal;
 mod retention;
 mod rows;
 mod schema;
@@ -46,6 +49,7 @@ mod sql;
 mod statistics;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 mod writer;
 
 pub use columns::StoredAddresses;
@@ -57,5 +61,8 @@ pub use quarantine::{
     QuarantineDatabaseError, QuarantinedDatabase, quarantine_database, quarantine_later_stores,
 };
 pub use query::{CursorError, EventCursor, EventOrder, StoreEventPage, StoreEventQuery};
+pub use rehearsal::{Rehearsal, rehearse_open};
+pub use schema::FORMAT;
 pub use statistics::{EventCheck, EventOrigin, StoreEventStatistics};
+pub use upgrade::{commit_upgrade, undo_upgrade};
 pub use writer::StoreEvent;

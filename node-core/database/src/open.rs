@@ -4,13 +4,13 @@
 //! Reads go through a small pool of read-only connections. A reader that finds damage tells the
 //! writer, which then rejects all further writes.
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{io, path::Path, sync::Arc, time::Duration};
 
 use covey_node_logic::{
     node::StoredState,
     outbox::{Expiry, StoreRecord},
 };
-use covey_os::task::Task;
+use covey_os::task::{Task, spawn_blocking};
 use covey_types::{Incarnation, NodeId, Ticket, Wall, event::EventRecord};
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -25,10 +25,11 @@ use super::{
     recovery_file::RecoveryFileWriter,
     schema,
     sql::{
-        self, ConnectOptions as _, SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode,
-        SqlitePool, SqlitePoolOptions, SqliteSynchronous,
+        self, ConnectOptions as _, Connection as _, SqliteAutoVacuum, SqliteConnectOptions,
+        SqliteConnection, SqliteJournalMode, SqlitePool, SqlitePoolOptions, SqliteSynchronous,
     },
     statistics::{self, EventCheck, StoreEventStatistics},
+    upgrade,
     writer::{DatabaseFile, StoreEvent, StoreWriter, WriterJob},
 };
 
@@ -80,6 +81,9 @@ impl Store {
     /// Opens or creates the database of node `own_id` at `path`, and reads the data for the start
     /// of the node. The outcomes of appends are sent to `events`, in order.
     ///
+    /// A database of an earlier format is migrated. The next start undoes the migration and all
+    /// later writes, unless the caller has called [`commit_upgrade`](crate::commit_upgrade).
+    ///
     /// # Errors
     ///
     /// See [`StoreError`].
@@ -88,26 +92,42 @@ impl Store {
         own_id: NodeId,
         events: mpsc::Sender<StoreEvent>,
     ) -> Result<(Self, StoredState), StoreError> {
-        Self::open_with(path, own_id, events, writer_options(path)).await
+        Self::open_with(path, own_id, events, writer_options, schema::STEPS).await
     }
 
-    /// Opens the store with the given options for its writing connection.
+    /// Opens the store with the given options for its writing connection, and the migrations `steps`.
     pub(super) async fn open_with(
         path: &Path,
         own_id: NodeId,
         events: mpsc::Sender<StoreEvent>,
-        options: SqliteConnectOptions,
+        options: impl FnOnce(&Path) -> SqliteConnectOptions,
+        steps: &[&'static str],
     ) -> Result<(Self, StoredState), StoreError> {
         let sql_error = |source| StoreError::from_sql(path, source);
+        upgrade::undo_upgrade(upgrade::folder_of(path)).map_err(|error| sql_error(error.into()))?;
+        let options = options(path);
 
         // The first checks only read, so that a damaged or incompatible database is left unchanged.
         // They use the recovery file, which lies beside the database and records how far it had
         // got.
         let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
-        check_existing(path, &recovery_file).await?;
+        let format = check_existing(path, &recovery_file).await?;
+
+        if schema::needs_migration(format, steps) {
+            tracing::info!(from = format, "migrating the database to a later format");
+            upgrade::check_room(path)?;
+            let database = path.to_owned();
+            let result = spawn_blocking(move || upgrade::begin(&database)).await;
+            let result = result.map_err(io::Error::other).flatten();
+            result.map_err(|error| sql_error(error.into()))?;
+        }
 
         let mut connection = options.clone().connect().await.map_err(sql_error)?;
-        schema::migrate(&mut connection, path).await?;
+        if let Err(error) = schema::migrate(&mut connection, steps).await {
+            // A connection that closes in the background could delete the log that an undo restores.
+            drop(connection.close().await);
+            return Err(sql_error(error));
+        }
         integrity::check_all_but_events(&mut connection, path).await?;
 
         // If a damaged database was moved aside, the new one starts with the recovery file's data.
@@ -364,14 +384,13 @@ fn is_unfinished(path: &Path) -> bool {
     Path::new(&journal).exists()
 }
 
-/// Checks an existing database without changing its data. Fails if it has an unsupported format, or
-/// if the recovery file shows that it has lost data. Damaged rows are left for `load` to report.
+/// Runs [`check_content`] on the database at `path`, if it exists, without changing its data.
 pub(super) async fn check_existing(
     path: &Path,
     recovery_file: &RecoveryFileWriter,
-) -> Result<(), StoreError> {
+) -> Result<i64, StoreError> {
     if !tokio::fs::try_exists(path).await.unwrap_or(false) {
-        return Ok(());
+        return Ok(0);
     }
 
     // SQLite can't read an unfinished database before it has rolled it back.
@@ -382,7 +401,24 @@ pub(super) async fn check_existing(
         .connect()
         .await
         .map_err(sql_error)?;
-    let format_version = schema::format(&mut connection).await.map_err(sql_error)?;
+
+    let format = check_content(&mut connection, path, recovery_file).await?;
+
+    // A migration copies the files next, and closing a file drops all locks of this process on it.
+    connection.close().await.map_err(sql_error)?;
+    Ok(format)
+}
+
+/// Returns the format of a database; 0 is an empty one. Fails if the format is unsupported, or if
+/// the recovery file shows that it has lost data. Damaged rows are left for `load` to report.
+pub(super) async fn check_content(
+    connection: &mut SqliteConnection,
+    path: &Path,
+    recovery_file: &RecoveryFileWriter,
+) -> Result<i64, StoreError> {
+    let format_version = schema::format(connection)
+        .await
+        .map_err(|source| StoreError::from_sql(path, source))?;
     schema::check(path, format_version)?;
 
     let is_empty = format_version == 0;
@@ -391,12 +427,12 @@ pub(super) async fn check_existing(
     }
 
     if format_version == schema::FORMAT
-        && let Ok(Some(incarnation)) = load::incarnation(&mut connection).await
-        && let Ok(ranges) = load::extents(&mut connection).await
+        && let Ok(Some(incarnation)) = load::incarnation(connection).await
+        && let Ok(ranges) = load::extents(connection).await
         && recovery_file.expects_newer_data(incarnation, &ranges)
     {
         return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
     }
 
-    Ok(())
+    Ok(format_version)
 }

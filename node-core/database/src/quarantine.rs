@@ -23,6 +23,7 @@ use super::{
     schema,
     sql::{self, SqliteConnection, SqlitePool},
     statistics,
+    upgrade::with_suffix,
 };
 
 /// Separates the name of a database from the time of its quarantine.
@@ -138,7 +139,7 @@ pub async fn quarantine_later_stores(
     match check_existing(path, &recovery_file).await {
         Err(StoreError::Format { found, known, .. }) if found > known => {}
         Err(error) => return Err(error.into()),
-        Ok(()) => return Err(QuarantineDatabaseError::NotLater),
+        Ok(_) => return Err(QuarantineDatabaseError::NotLater),
     }
 
     let recovery_path = RecoveryFile::path_for(path);
@@ -235,12 +236,6 @@ fn damaged_page(path: &Path, fault: String) -> StoreError {
 async fn fault_in_pages(connection: &mut SqliteConnection) -> Result<Option<String>, sql::Error> {
     let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(connection).await?;
     Ok(report.into_iter().find(|line| line != "ok"))
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    PathBuf::from(name)
 }
 
 /// Renames a file; returns `false` if there was none.

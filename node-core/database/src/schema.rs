@@ -4,36 +4,30 @@
 //! tables of the oldest readable format, and then passes through the same migration steps as an
 //! existing database.
 
-use std::{
-    io::ErrorKind,
-    iter::once,
-    path::{Path, PathBuf},
-};
+use std::{iter::once, path::Path};
 
 use super::{
     error::StoreError,
     sql::{self, AssertSqlSafe, Connection as _, SqliteConnection},
 };
 
-/// Oldest readable format.
-pub(super) const OLDEST_FORMAT: i64 = 12;
+/// Format of the first release. It never rises, because every version reads the data of all releases.
+pub(super) const OLDEST_FORMAT: i64 = 13;
 /// Statements that create the tables of `OLDEST_FORMAT`.
-const TABLES: &str = include_str!("../migrations/0012_tables.sql");
+const TABLES: &str = include_str!("../migrations/0013_tables.sql");
 
 /// Migration steps: step `n` leads from format `OLDEST_FORMAT + n` to the next.
 ///
 /// This format also guards the rest of the data folder: a node opens the database first, and an
-/// older Covey stops when it finds a newer format. So if you change any other file in the folder
-/// incompatibly, add a step here too, even if it is only `SELECT 1`.
+/// older Covey stops when it finds a newer format. So if older versions must not read some other
+/// file in the folder, add a step here too, even if it is only `SELECT 1`.
 ///
-/// In that case, also raise the format of the recovery file. Otherwise a user could get around the
-/// guard with `covey node store refill`, which replaces only the database and the Raft stores, and
-/// the older Covey would go on to read the changed file.
+/// A released step never changes. "Formats" in `docs/internals/storage.md` has the other rules.
 pub(super) const STEPS: &[&str] = &[];
 
 /// Format that this version writes.
 #[expect(clippy::cast_possible_wrap, reason = "a handful of steps")]
-pub(super) const FORMAT: i64 = OLDEST_FORMAT + STEPS.len() as i64;
+pub const FORMAT: i64 = OLDEST_FORMAT + STEPS.len() as i64;
 
 /// Returns an error if the format `found` is not readable; 0 is an empty database.
 pub(super) fn check(path: &Path, found: i64) -> Result<(), StoreError> {
@@ -44,20 +38,14 @@ pub(super) fn check(path: &Path, found: i64) -> Result<(), StoreError> {
     Err(StoreError::Format { path: path.to_owned(), found, known: FORMAT })
 }
 
-/// Migrates the database behind `connection` to [`FORMAT`].
-pub(super) async fn migrate(
-    connection: &mut SqliteConnection,
-    path: &Path,
-) -> Result<(), StoreError> {
-    apply_migrations(connection, path, STEPS)
-        .await
-        .map_err(|source| StoreError::from_sql(path, source))
+/// Returns `true` if a database in the format `found` has content, and lacks some of `steps`.
+pub(super) fn needs_migration(found: i64, steps: &[&str]) -> bool {
+    usize::try_from(found - OLDEST_FORMAT).is_ok_and(|applied| applied < steps.len())
 }
 
-/// Applies the missing steps, each atomically. A database that is not empty is backed up first.
-pub(super) async fn apply_migrations(
+/// Applies those of `steps` that the database lacks, each atomically.
+pub(super) async fn migrate(
     connection: &mut SqliteConnection,
-    path: &Path,
     steps: &[&'static str],
 ) -> Result<(), sql::Error> {
     let current_format = format(connection).await?;
@@ -69,11 +57,6 @@ pub(super) async fn apply_migrations(
         .filter(|(format, _)| *format > current_format)
         .collect();
 
-    if current_format > 0 && !missing_steps.is_empty() {
-        tracing::info!(from = current_format, "migrating the database to a later format");
-        write_backup(connection, &copy_of(path, current_format)).await?;
-    }
-
     for (format, step) in missing_steps {
         let mut transaction = connection.begin().await?;
         sql::raw_sql(*step).execute(&mut *transaction).await?;
@@ -82,30 +65,6 @@ pub(super) async fn apply_migrations(
         transaction.commit().await?;
     }
 
-    Ok(())
-}
-
-/// Path of the backup of a database in an earlier format, which an earlier version can open.
-pub(super) fn copy_of(path: &Path, format: i64) -> PathBuf {
-    path.with_extension(format!("format-{format}.db"))
-}
-
-async fn write_backup(
-    connection: &mut SqliteConnection,
-    backup_path: &Path,
-) -> Result<(), sql::Error> {
-    // A backup from before a crash may be incomplete.
-    if let Err(error) = std::fs::remove_file(backup_path)
-        && error.kind() != ErrorKind::NotFound
-    {
-        return Err(error.into());
-    }
-
-    let backup_path = backup_path.to_string_lossy().into_owned();
-    sql::query("VACUUM INTO ?")
-        .bind(backup_path)
-        .execute(connection)
-        .await?;
     Ok(())
 }
 

@@ -6,6 +6,7 @@ mod format;
 mod quarantine;
 mod query;
 mod retention;
+mod upgrade;
 mod write_failures;
 
 use std::{
@@ -244,9 +245,10 @@ async fn full_disk_fails_the_whole_append_and_all_later_ones() {
     let folder = Folder::new();
     let (events, receiver) = mpsc::channel(16);
     let options = writer_options(&folder.database()).pragma("max_page_count", "60");
-    let (store, _) = Store::open_with(&folder.database(), A, events, options)
-        .await
-        .unwrap();
+    let (store, _) =
+        Store::open_with(&folder.database(), A, events, |_| options, crate::schema::STEPS)
+            .await
+            .unwrap();
     let mut store = TestStore { store, receiver };
 
     store.append(1, vec![event(A, 1, 1, started())]).await;

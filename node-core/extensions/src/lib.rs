@@ -7,7 +7,7 @@
 mod tests;
 
 use covey_node::{
-    StartOptions,
+    PreparedNode, StartOptions,
     control::{self, CommandEntry, Control, Extension},
     driver::StartError,
 };
@@ -27,6 +27,15 @@ pub const ALL: &[Extension] = &[
 /// See [`StartError`].
 pub async fn start(options: StartOptions) -> Result<Control, StartError> {
     covey_node::start_with(options, ALL).await
+}
+
+/// Prepares a node with every extension, on the current runtime.
+///
+/// # Errors
+///
+/// See [`StartError`].
+pub async fn prepare(options: StartOptions) -> Result<PreparedNode, StartError> {
+    covey_node::prepare(options, ALL).await
 }
 
 /// Returns the commands of the node and of every extension, in display order.

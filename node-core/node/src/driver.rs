@@ -18,6 +18,7 @@
 //! Decisions of the node: `covey_node_logic`. Agent messages: [`rpc`](crate::rpc).
 
 pub(crate) mod adapters;
+mod check;
 mod default_name;
 mod effects;
 mod event_loop;
@@ -42,6 +43,7 @@ mod tests;
 mod uplink;
 mod views;
 
+pub use check::{FolderCheckError, check_folder};
 pub(crate) use event_loop::Driver;
 pub use folder::StartError;
 pub(crate) use folder::{DATABASE, open_folder};

@@ -65,4 +65,4 @@ pub mod wake_on_lan;
 
 pub use base::{options::StartOptions, views::Views};
 pub use handle::NodeHandle;
-pub use start::{start, start_with};
+pub use start::{PreparedNode, prepare, start, start_with};

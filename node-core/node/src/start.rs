@@ -1,10 +1,10 @@
 //! Start of a node: the only file that knows all layers.
 //!
-//! [`start`] opens the data folder and the two networks: the lobby for joining nodes, and the
+//! [`prepare`] opens the data folder and the two networks: the lobby for joining nodes, and the
 //! fabric for members. It then builds the `Base`, which holds the handles that all features share,
-//! starts the features, and hands the node to the event loop.
+//! and starts the features. [`PreparedNode::start`] hands the node to the event loop.
 
-use std::sync::Arc;
+use std::{fmt, sync::Arc};
 
 use covey_blobs::ContentStore;
 use covey_database::Store;
@@ -70,6 +70,45 @@ struct Foundation {
     names: watch::Receiver<u64>,
 }
 
+/// Node whose event loop does not run yet, and which serves no member.
+///
+/// It has acknowledged nothing: it has cast no vote, and published no event, snapshot or
+/// incarnation. If its process ends now, the next start can therefore undo a migration of the data
+/// folder without breaking a promise. Containers of an earlier run keep running, as after a crash.
+pub struct PreparedNode {
+    control: Control,
+    run: Box<dyn FnOnce() + Send>,
+}
+
+impl PreparedNode {
+    /// Control interface of the node. Commands for the event loop wait until [`Self::start`].
+    #[must_use]
+    pub fn control(&self) -> &Control {
+        &self.control
+    }
+
+    /// Commits a migration of the data folder, and lets the node run. Earlier versions may refuse
+    /// the folder from then on, so this must follow every step of a start that can fail.
+    ///
+    /// # Errors
+    ///
+    /// [`StartError::Folder`] if the disk rejects the commit; the node does not run.
+    pub fn start(self) -> Result<Control, StartError> {
+        let path = &self.control.node().parts.data_dir;
+        covey_database::commit_upgrade(path)
+            .map_err(|source| StartError::Folder { path: path.clone(), source })?;
+
+        (self.run)();
+        Ok(self.control)
+    }
+}
+
+impl fmt::Debug for PreparedNode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PreparedNode").finish_non_exhaustive()
+    }
+}
+
 /// Starts a node without extensions on the current runtime.
 ///
 /// # Errors
@@ -84,18 +123,30 @@ pub async fn start(options: StartOptions) -> Result<NodeHandle, StartError> {
 /// # Errors
 ///
 /// See [`StartError`].
-pub fn start_with(
+pub async fn start_with(
     options: StartOptions,
     extensions: &'static [Extension],
-) -> BoxFuture<'static, Result<Control, StartError>> {
-    // Each crate that awaits a future without a box compiles it again, with all that it awaits.
-    Box::pin(start_node(options, extensions))
+) -> Result<Control, StartError> {
+    prepare(options, extensions).await?.start()
 }
 
-async fn start_node(
+/// Prepares a node with `extensions` on the current runtime.
+///
+/// # Errors
+///
+/// See [`StartError`].
+pub fn prepare(
+    options: StartOptions,
+    extensions: &'static [Extension],
+) -> BoxFuture<'static, Result<PreparedNode, StartError>> {
+    // Each crate that awaits a future without a box compiles it again, with all that it awaits.
+    Box::pin(prepare_node(options, extensions))
+}
+
+async fn prepare_node(
     mut options: StartOptions,
     extensions: &'static [Extension],
-) -> Result<Control, StartError> {
+) -> Result<PreparedNode, StartError> {
     // Raise the limit on open files.
     descriptors::raise();
 
@@ -195,14 +246,12 @@ async fn start_node(
     agent_api.open(&handle);
     discard_join_key_after_use(&base, &options, &handle);
 
-    // Members are served only once every feature has registered its queries and tunnels.
     let states = extensions
         .iter()
         .map(|extension| (extension.start)(&base, &handle))
         .collect();
     let control = Control::with_extensions(handle, extensions, states);
     management::start(&base, &control);
-    fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
 
     let driver_inputs = DriverInputs {
         net: from_net,
@@ -212,15 +261,14 @@ async fn start_node(
         route_requests,
         results,
     };
-    Driver::new(&base, node, clock, parts, views, lobby).spawn(
-        driver_inputs,
-        startup_commands,
-        folder_lock,
-        stopped_sender,
-    );
-
-    tracing::info!(node = ?id, ?incarnation, "node started");
-    Ok(control)
+    let run = Box::new(move || {
+        // Members are served only once every feature has registered its queries and tunnels.
+        fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
+        let driver = Driver::new(&base, node, clock, parts, views, lobby);
+        driver.spawn(driver_inputs, startup_commands, folder_lock, stopped_sender);
+        tracing::info!(node = ?id, ?incarnation, "node started");
+    });
+    Ok(PreparedNode { control, run })
 }
 
 /// Starts the features in the order of their dependencies.

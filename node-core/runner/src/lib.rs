@@ -99,7 +99,8 @@ pub use runtime::container::{
     writers::{WriterScope, other_writer},
 };
 pub use runtime::data::STARTING_OR_ENDING;
-pub use runtime::folders::{GrantNeed, PlaceGrant, SnapshotDisk};
+pub use runtime::folders::check::check_records;
+pub use runtime::folders::{GrantNeed, PlaceGrant, SnapshotDisk, stored_catalogs};
 pub use sandbox::can_confine;
 pub use span::agent_span;
 pub use wait_meter::MeasuredWait;

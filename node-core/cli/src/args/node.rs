@@ -324,7 +324,7 @@ pub(crate) enum NodeVerb {
         #[command(subcommand)]
         verb: RebalanceVerb,
     },
-    /// Repair Covey's data folder, while Covey is stopped
+    /// Check Covey's data folder, or repair it while Covey is stopped
     Store {
         #[command(subcommand)]
         verb: StoreVerb,
@@ -372,6 +372,11 @@ pub(crate) enum RebalanceVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreVerb {
+    /// Check whether this version of Covey can start with the data folder
+    ///
+    /// This changes nothing, and works while another version is running. Run it with the new
+    /// version before an update, as the user that runs Covey.
+    Check,
     /// Set a damaged database aside, so that Covey starts with an empty one
     ///
     /// Your other computers, if you have any, fill it again. You lose what only this computer had:

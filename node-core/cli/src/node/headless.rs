@@ -31,18 +31,14 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     let address = options.control;
     let origin = NodeOrigin::of_headless(&options);
 
-    let control = covey_extensions::start(options).await?;
+    let prepared = covey_extensions::prepare(options).await?;
+    let control = prepared.control().clone().with_demo(env::current_exe().ok());
     let handle = control.node().clone();
     handle.set_autostart(Box::new(origin));
-    let control = control.with_demo(env::current_exe().ok());
-    let result = HttpEndpoint::open_in(control.clone(), address, &data).await;
-    let (endpoint, control_file) = match result {
-        Ok(endpoint_and_file) => endpoint_and_file,
-        Err(error) => {
-            handle.stop("the control endpoint did not open").await;
-            return Err(error.into());
-        }
-    };
+    let (endpoint, control_file) = HttpEndpoint::open_in(control.clone(), address, &data).await?;
+
+    // The node is ready. A failure up to here leaves the data folder to the previous version.
+    prepared.start()?;
 
     if out.json {
         let Endpoint { url, pid, .. } = control_file.endpoint();

@@ -1,6 +1,6 @@
-//! Implements `covey node store`, which repairs the data folder of a stopped node.
+//! Implements `covey node store`, which checks a data folder, or repairs that of a stopped node.
 //!
-//! Both subcommands *quarantine* the node's databases ("stores"): they move them aside, so that the
+//! Both repairs *quarantine* the node's databases ("stores"): they move them aside, so that the
 //! node starts with empty ones that other members can refill. `quarantine` is for a damaged
 //! database. `refill` is for stores that a newer version of Covey has written, and that this
 //! version cannot read.
@@ -9,12 +9,14 @@ use covey_database::{QuarantineDatabaseError, QuarantinedDatabase};
 use covey_node::{
     StartOptions,
     driver::{self, StoreQuarantineError},
+    endpoints::http::HttpEndpointError,
 };
 
 use crate::{CliError, CliResult, args::StoreVerb, out::Out};
 
 pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> CliResult<()> {
     match verb {
+        StoreVerb::Check => check(options, out).await,
         StoreVerb::Quarantine => quarantine(options, out).await,
         StoreVerb::Refill { yes: false } => Err(CliError::Failed(
             "nothing changed: this computer would forget its vote and its copy of the cluster's \
@@ -24,6 +26,25 @@ pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> 
         )),
         StoreVerb::Refill { yes: true } => refill(options, out).await,
     }
+}
+
+async fn check(options: &StartOptions, out: &Out) -> CliResult<()> {
+    if !options.control.ip().is_loopback() {
+        return Err(HttpEndpointError::NotLoopback { address: options.control }.into());
+    }
+    Box::pin(driver::check_folder(options)).await?;
+
+    let path = &options.data_dir;
+    let formats = serde_json::json!({
+        "backup": covey_backup::FORMAT,
+        "database": covey_database::FORMAT,
+        "encoding": covey_types::wire::VERSION,
+        "raft": covey_raft::STORE_FORMAT,
+    });
+    out.result(&serde_json::json!({ "path": path, "formats": formats }), || {
+        format!("Covey {} can start with {}", env!("CARGO_PKG_VERSION"), path.display())
+    });
+    Ok(())
 }
 
 async fn quarantine(options: &StartOptions, out: &Out) -> CliResult<()> {

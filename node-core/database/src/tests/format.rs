@@ -1,49 +1,16 @@
-//! Other formats: an earlier one is migrated, and any other is refused.
+//! Other formats: any that this version cannot migrate is refused.
 
 use std::fs;
 
 use tokio::sync::mpsc;
 
-use super::{A, Folder, SeqRange, edit, event, open, started, wait_until_closed};
+use super::{A, Folder, edit, event, open, started, wait_until_closed};
 use crate::{
     QuarantineDatabaseError, Store, StoreError,
     open::writer_options,
     outdated_format, quarantine_later_stores,
-    schema::{FORMAT, STEPS, apply_migrations, copy_of, format},
     sql::{self, ConnectOptions as _, Connection as _},
 };
-
-/// Simulates a next format with one more migration step. Afterwards the backup opens in the old
-/// format, provided that the recovery file is removed.
-#[tokio::test]
-async fn database_is_migrated_and_backed_up() {
-    let folder = folder_with_one_event().await;
-    let path = folder.database();
-    let backup = copy_of(&path, FORMAT);
-    fs::write(&backup, "left by an earlier update").unwrap();
-    let steps: Vec<_> = STEPS
-        .iter()
-        .copied()
-        .chain(["ALTER TABLE node ADD COLUMN tide INTEGER"])
-        .collect();
-
-    for _ in 0..2 {
-        let mut connection = writer_options(&path).connect().await.unwrap();
-        apply_migrations(&mut connection, &path, &steps).await.unwrap();
-        assert_eq!(format(&mut connection).await.unwrap(), FORMAT + 1);
-        let count_sql =
-            "SELECT count(*) FROM event JOIN node ON node.id = origin WHERE tide IS NULL";
-        let events: i64 = sql::query_scalar(count_sql).fetch_one(&mut connection).await.unwrap();
-        assert_eq!(events, 1);
-        connection.close().await.unwrap();
-    }
-
-    assert_eq!(refused_format(&folder).await, FORMAT + 1);
-    fs::rename(backup, &path).unwrap();
-    fs::remove_file(path.with_file_name("recovery")).unwrap();
-    let (_store, loaded) = open(&path).await;
-    assert_eq!(loaded.event_extents, [(A, SeqRange::up_to(1))].into());
-}
 
 #[tokio::test]
 async fn database_of_any_other_format_is_refused_and_left_unchanged() {
@@ -109,7 +76,7 @@ async fn stores_stay_unless_they_are_later_and_members_can_refill_them() {
     assert!(path.exists() && current.database().exists() && !target.exists());
 }
 
-async fn folder_with_one_event() -> Folder {
+pub(super) async fn folder_with_one_event() -> Folder {
     let folder = Folder::new();
     let (mut store, _) = open(&folder.database()).await;
     store.append(1, vec![event(A, 1, 10, started())]).await;
@@ -120,7 +87,7 @@ async fn folder_with_one_event() -> Folder {
 }
 
 /// Returns the format for which a database is refused.
-async fn refused_format(folder: &Folder) -> i64 {
+pub(super) async fn refused_format(folder: &Folder) -> i64 {
     let result = Store::open(&folder.database(), A, mpsc::channel(1).0).await;
     let Err(StoreError::Format { found, .. }) = result else {
         panic!("{result:?}")

@@ -18,9 +18,10 @@ async fn failed_write_is_retried_when_the_disk_recovers() {
     let folder = Folder::new();
     let options = writer_options(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, receiver) = mpsc::channel(16);
-    let (store, _) = Store::open_with(&folder.database(), A, events, options)
-        .await
-        .unwrap();
+    let (store, _) =
+        Store::open_with(&folder.database(), A, events, |_| options, crate::schema::STEPS)
+            .await
+            .unwrap();
     let mut store = TestStore { store, receiver };
     let mut blocker = writer_options(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut blocker).await.unwrap();
@@ -50,9 +51,10 @@ async fn steady_jobs_do_not_postpone_the_retry() {
     let folder = Folder::new();
     let options = writer_options(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, receiver) = mpsc::channel(16);
-    let (store, _) = Store::open_with(&folder.database(), A, events, options)
-        .await
-        .unwrap();
+    let (store, _) =
+        Store::open_with(&folder.database(), A, events, |_| options, crate::schema::STEPS)
+            .await
+            .unwrap();
     let mut store = TestStore { store, receiver };
     let mut blocker = writer_options(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut blocker).await.unwrap();
@@ -90,9 +92,10 @@ async fn pending_writes_are_bounded() {
     let folder = Folder::new();
     let options = writer_options(&folder.database()).busy_timeout(Duration::from_millis(10));
     let (events, receiver) = mpsc::channel(16);
-    let (store, _) = Store::open_with(&folder.database(), A, events, options)
-        .await
-        .unwrap();
+    let (store, _) =
+        Store::open_with(&folder.database(), A, events, |_| options, crate::schema::STEPS)
+            .await
+            .unwrap();
     let mut store = TestStore { store, receiver };
     let mut blocker = writer_options(&folder.database()).connect().await.unwrap();
     sql::raw_sql("BEGIN IMMEDIATE").execute(&mut blocker).await.unwrap();

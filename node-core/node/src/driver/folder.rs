@@ -15,7 +15,7 @@ use super::{
 use crate::StartOptions;
 
 /// Reason why a node did not start. Nothing runs and nothing listens; the data folder is unchanged,
-/// except for a possible new identity and an empty store.
+/// except for a possible new identity, an empty store, and a migration that the next start undoes.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// Stop the other instance, or use another profile.
@@ -62,9 +62,7 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     let folder_error = |source| StartError::Folder { path: path.clone(), source };
 
     // This check comes first, because even taking the lock writes to the folder.
-    if let Some(format) = covey_database::outdated_format(&options.path(DATABASE)) {
-        return Err(StartError::Outdated { path: path.clone(), format });
-    }
+    refuse_outdated(options)?;
 
     let others_had_access = folder::make_private(path).map_err(folder_error)?;
     if others_had_access {
@@ -82,6 +80,9 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
         LockFailure::Io(source) => folder_error(source),
     })?;
 
+    // A later version may have migrated the folder, and failed to start.
+    covey_database::undo_upgrade(path).map_err(folder_error)?;
+
     // If the identity file is gone, we start as a new node, which must not use the old node's data.
     quarantine::archive_lost_identity(options).map_err(folder_error)?;
 
@@ -90,4 +91,12 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     }
 
     Ok(lock)
+}
+
+/// Fails if a build from before the first release wrote the data folder.
+pub(super) fn refuse_outdated(options: &StartOptions) -> Result<(), StartError> {
+    match covey_database::outdated_format(&options.path(DATABASE)) {
+        Some(format) => Err(StartError::Outdated { path: options.data_dir.clone(), format }),
+        None => Ok(()),
+    }
 }

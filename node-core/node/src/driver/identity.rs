@@ -38,23 +38,34 @@ pub enum IdentityError {
 pub(crate) fn load_or_create(path: &Path) -> Result<SigningKey, IdentityError> {
     let io_error = |source| IdentityError::Io { path: path.to_owned(), source };
 
+    if let Some(key) = read(path)? {
+        File::open(path)
+            .and_then(|file| restrict_access(&file))
+            .map_err(io_error)?;
+        return Ok(key);
+    }
+
+    let key = SigningKey::from_bytes(&entropy::bytes()?);
+    volume::replace_private(path, &key.to_keypair_bytes()).map_err(io_error)?;
+    tracing::info!("identity made");
+    Ok(key)
+}
+
+/// Reads the identity at `path`; `None` if the file is missing. Changes nothing.
+pub(super) fn read(path: &Path) -> Result<Option<SigningKey>, IdentityError> {
+    let io_error = |source| IdentityError::Io { path: path.to_owned(), source };
+
     let file = match File::open(path) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            let key = SigningKey::from_bytes(&entropy::bytes()?);
-            volume::replace_private(path, &key.to_keypair_bytes()).map_err(io_error)?;
-            tracing::info!("identity made");
-            return Ok(key);
-        }
-        Err(error) => return Err(io_error(error)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        file => file.map_err(io_error)?,
     };
-    restrict_access(&file).map_err(io_error)?;
 
     // Read one byte more than a key pair has, so that a longer file counts as damaged.
     let mut bytes = Vec::with_capacity(64);
     file.take(65).read_to_end(&mut bytes).map_err(io_error)?;
 
-    parse_key_pair(&bytes).ok_or_else(|| IdentityError::Damaged(path.to_owned()))
+    let key = parse_key_pair(&bytes).ok_or_else(|| IdentityError::Damaged(path.to_owned()))?;
+    Ok(Some(key))
 }
 
 /// Parses a secret and a public key; `None` if the length is wrong or the keys do not match.

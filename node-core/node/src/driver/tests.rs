@@ -3,14 +3,14 @@
 use std::{net::Ipv4Addr, path::PathBuf};
 
 use super::{
-    StopCause,
+    StopCause, check_folder,
     identity::{self, IdentityError},
     lock::{Holder, Lock, LockFailure},
 };
 use crate::{
     StartOptions,
     base::requests::{AskError, DriverRequest},
-    start,
+    prepare, start,
 };
 
 #[test]
@@ -104,6 +104,83 @@ async fn failed_node_reports_it_and_unlocks_its_folder() {
     assert_eq!(*node.stopped().await, cause);
     assert_eq!(node.view_now().await.unwrap_err(), AskError::Stopped);
     start(isolated_options(&dir)).await.unwrap().kill().await;
+}
+
+/// The end of a runtime stands in for the end of a process.
+#[test]
+fn only_a_started_node_acts_and_keeps_its_migration() {
+    let dir = Scratch::new("upgrade");
+    let migrated = dir.0.join("migrated");
+    let migrate = || {
+        std::fs::create_dir_all(dir.0.join("before-upgrade")).unwrap();
+        let list = r#"{"restore":[],"delete":["migrated"]}"#;
+        std::fs::write(dir.0.join("before-upgrade/undo.json"), list).unwrap();
+        std::fs::write(&migrated, "").unwrap();
+    };
+    let runtime = || tokio::runtime::Runtime::new().unwrap();
+
+    runtime().block_on(async {
+        let prepared = prepare(isolated_options(&dir), &[]).await.unwrap();
+        migrate();
+        let store = prepared.control().node().parts.store.clone();
+        store.flush().await;
+        let events = store
+            .query_events(&covey_database::StoreEventQuery::default())
+            .await
+            .unwrap()
+            .events;
+        assert!(events.is_empty(), "{events:?}");
+        assert_eq!(dir.0.join("group").read_dir().unwrap().count(), 0);
+        store.close().await;
+    });
+
+    runtime().block_on(async {
+        let prepared = prepare(isolated_options(&dir), &[]).await.unwrap();
+        assert!(!migrated.exists());
+
+        migrate();
+        prepared.start().unwrap().node().kill().await;
+        start(isolated_options(&dir)).await.unwrap().kill().await;
+        assert!(migrated.exists());
+    });
+}
+
+#[tokio::test]
+async fn check_passes_beside_a_node_and_names_an_unreadable_file() {
+    let dir = Scratch::new("check");
+    let missing = StartOptions { data_dir: dir.0.join("missing"), ..isolated_options(&dir) };
+    check_folder(&missing).await.unwrap();
+    assert!(!missing.data_dir.exists());
+
+    let options = isolated_options(&dir);
+    let node = start(options.clone()).await.unwrap();
+    check_folder(&options).await.unwrap();
+    node.stop("test").await;
+
+    for name in [
+        "identity",
+        "covey.db",
+        "settings",
+        "disks.json",
+        "data/notes/catalog.json",
+        "data/wiki/places.json",
+        "running/wiki/record.json",
+    ] {
+        let path = dir.0.join(name);
+        let intact = std::fs::read(&path);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(&path, [0xa5; 8_192]).unwrap();
+
+        let error = check_folder(&options).await.unwrap_err();
+
+        let text = format!("{error:?}").replace(r"\\", "/");
+        assert!(text.contains(name), "{name}: {text}");
+        match intact {
+            Ok(bytes) => std::fs::write(&path, bytes).unwrap(),
+            Err(_) => std::fs::remove_file(&path).unwrap(),
+        }
+    }
+    check_folder(&options).await.unwrap();
 }
 
 /// Returns the options of a node without discovery.

@@ -58,6 +58,16 @@ impl SettingsFile {
         Ok((Self(path), stored))
     }
 
+    /// Fails if the file at `path` exists, and cannot be read or decoded. Changes nothing.
+    pub(crate) fn check(path: &std::path::Path) -> io::Result<()> {
+        match fs::read(path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            bytes => wire::decode::<StoredSettings>(&bytes?)
+                .map(drop)
+                .map_err(io::Error::other),
+        }
+    }
+
     /// Replaces the content of the file, and returns once it is synced to disk.
     ///
     /// # Errors

@@ -17,6 +17,7 @@
 mod access;
 mod adoption;
 mod attachment;
+pub(crate) mod check;
 mod closed;
 mod disks;
 mod edits;

@@ -28,7 +28,7 @@ use tokio::sync::watch;
 use crate::{process_guard::stack_watchdog::Renewal, span::agent_span};
 
 /// File with the record, in the folder of a stack.
-const RECORD: &str = "record.json";
+pub(super) const RECORD: &str = "record.json";
 /// File that marks a stack whose stop has begun, so that no instance attaches to it. It is empty
 /// unless the watchdog has begun the stop.
 const MARKER: &str = "ended";

@@ -28,7 +28,7 @@ use tokio::sync::Notify;
 use super::{DISCARDED, DataFolders, FILES, SENT, STAGED, crash_point, directory_name};
 
 /// Name of the `DiskRecord`, beside the root of the data folders.
-const RECORD: &str = "disks.json";
+pub(super) const RECORD: &str = "disks.json";
 /// Name of the folder on a disk that has a directory for each of its agents.
 const AGENTS: &str = "data";
 /// Folders of an agent that are deleted when it changes its disk.
@@ -57,7 +57,7 @@ pub struct SnapshotDisk {
 
 /// Durable record of the disks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct DiskRecord {
+pub(super) struct DiskRecord {
     /// Disk of the content store.
     store: Option<PathBuf>,
     /// Disk that a person has chosen. A move is due while it differs from `store`.

@@ -42,7 +42,7 @@ use self::{disk::DiskIdentity, writing::WriteIntent};
 use super::DataFolders;
 
 /// Name of the [`PlaceRecord`] in the directory of its agent.
-const RECORD: &str = "places.json";
+pub(super) const RECORD: &str = "places.json";
 /// Name of the file in which a scan notes file metadata, so that the next scan can skip unchanged
 /// files.
 pub(super) const FINGERPRINTS: &str = "stamps";
@@ -82,7 +82,7 @@ type Grants = BTreeMap<String, PlaceGrant>;
 
 /// Durable record of the grants for one agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct PlaceRecord {
+pub(super) struct PlaceRecord {
     /// Grants that become active at the next start that mounts their places.
     offered: Grants,
     /// Data set that the `offered` grants are for. A stack that is removed and created again gets a

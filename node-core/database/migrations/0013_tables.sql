@@ -1,4 +1,4 @@
--- The tables of format 11, the oldest that is read.
+-- The tables of format 13, that of the first release. Changes are steps in `schema.rs`.
 
 -- Single values: the incarnation, the profile and more. These values, those of `shared` and the bodies
 -- of `snapshot` and `local` end with a sum of four bytes over their row.
