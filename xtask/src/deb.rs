@@ -1,11 +1,13 @@
 //! Check of the app's Debian package, the stage `deb` of `cargo xtask lint`.
 //!
 //! The package must contain the expected files, and its `covey` must start. It must also depend on
-//! the libraries of the window, or it would fail on a fresh system.
+//! the libraries of the window, or it would fail on a fresh system. A release must be able to
+//! list the libraries inside it.
 
 use crate::{
     bundle::{self, Packing, Profile},
     files, packages, panel, places,
+    release::dependencies,
     shell::{Failure, cmd, print_line, read},
 };
 
@@ -32,6 +34,9 @@ const ENTRY_LINES: [&str; 2] = ["Exec=covey-desktop %u", "MimeType=x-scheme-hand
 /// Some of the packages that the package needs or recommends.
 const EXPECTED_RELATIONS: [&str; 3] =
     ["libc6 (>=", "libwebkit2gtk-4.1-0", "libayatana-appindicator3-1"];
+
+/// Start of a row of each kind in the list of dependencies.
+const EXPECTED_ROWS: [&str; 3] = ["c\tSQLite\t3.", "crate\ttokio\t1.", "npm\tsvelte\t"];
 
 /// Builds the package, unpacks it, and checks its files and its dependencies.
 pub(crate) fn check() -> Result<(), Failure> {
@@ -63,6 +68,13 @@ pub(crate) fn check() -> Result<(), Failure> {
     print_line(relations.trim());
     for name in EXPECTED_RELATIONS.iter().filter(|name| !relations.contains(*name)) {
         lines.push(format!("the package does not ask for {name}"));
+    }
+
+    let rows = dependencies::source_rows(bundle::DESKTOP_PACKAGES, "host-tuple")?;
+    for start in EXPECTED_ROWS {
+        if !rows.iter().any(|row| row.starts_with(start)) {
+            lines.push(format!("the list of dependencies lacks {start}"));
+        }
     }
 
     if !lines.is_empty() {

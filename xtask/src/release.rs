@@ -3,7 +3,7 @@
 //! The builds take hours, so everything else that can fail comes before them. The task uploads
 //! nothing, and knows no address but the one that the publisher gives it.
 
-mod dependencies;
+pub(crate) mod dependencies;
 pub(crate) mod key;
 pub(crate) mod repository;
 #[cfg(all(test, target_os = "linux"))]

@@ -141,7 +141,7 @@ fn npm_packages(lock: &str) -> Vec<Dependency> {
             continue;
         }
 
-        let Some((name, fields)) = entry.split_once('"') else {
+        let Some((path, fields)) = entry.split_once('"') else {
             continue;
         };
         let Some(version) = string_field(fields, "version") else {
@@ -149,12 +149,14 @@ fn npm_packages(lock: &str) -> Vec<Dependency> {
         };
         let licence = string_field(fields, "license").unwrap_or("see the text");
 
+        // A second version of a package lies in the `node_modules` of the package that needs it.
+        let name = path.rsplit("node_modules/").next().unwrap_or(path);
         packages.push(Dependency {
             kind: "npm",
             name: name.to_owned(),
             version: version.to_owned(),
             licence: licence.to_owned(),
-            folder: places::root().join("ui/node_modules").join(name),
+            folder: places::root().join("ui/node_modules").join(path),
         });
     }
 

@@ -20,7 +20,7 @@ const HELP_PLACES: [(&str, &str); 3] = [
 
 /// Documents of the tree, with their names in a package.
 const DOCUMENTS: [(&str, &str); 4] = [
-    ("LICENSE", "copyright"),
+    ("xtask/src/bundle/copyright.txt", "copyright"),
     ("LICENSE-APACHE", "LICENSE-APACHE"),
     ("LICENSE-MIT", "LICENSE-MIT"),
     ("CHANGELOG.md", "NEWS"),

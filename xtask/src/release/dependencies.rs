@@ -95,7 +95,7 @@ pub(super) fn list() -> Result<String, Failure> {
 }
 
 /// Returns the rows of all that is compiled from source into `crates` and the panel.
-fn source_rows(crates: &str, triple: &str) -> Result<Vec<String>, Failure> {
+pub(crate) fn source_rows(crates: &str, triple: &str) -> Result<Vec<String>, Failure> {
     let compiler = cmd("rustc").arg("--version").read()?;
     let rust_version = compiler.split(' ').nth(1).unwrap_or_default();
     let mut rows = vec![row("rust", "std", rust_version, "MIT OR Apache-2.0")];
@@ -137,7 +137,16 @@ fn bundled_row(dependency: &Dependency) -> Result<String, Failure> {
     }
 
     let licence = library.licence.unwrap_or(&dependency.licence);
-    Ok(row("c", library.name, &parts.join("."), licence))
+    Ok(row("c", library.name, &dotted_version(&parts), licence))
+}
+
+/// Joins the parts of a version. mimalloc has a single number, in which 30703 stands for 3.7.3.
+fn dotted_version(parts: &[&str]) -> String {
+    let version = parts.join(".");
+    match version.parse::<u32>() {
+        Ok(number) => format!("{}.{}.{}", number / 10_000, number / 100 % 100, number % 100),
+        Err(_) => version,
+    }
 }
 
 /// Returns the value of `#define NAME VALUE`, without quotes.

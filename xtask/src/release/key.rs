@@ -46,7 +46,6 @@ impl Key {
     }
 
     /// Generates a key for a test. Nothing of it remains after the value is dropped.
-    #[cfg_attr(not(test), expect(dead_code, reason = "only tests sign with it"))]
     pub(crate) fn throwaway() -> Result<Self, Failure> {
         Self::from_keyring(Keyring::with_new_key("ed25519", "sign")?)
     }
@@ -69,7 +68,11 @@ impl Key {
         // Only a signature shows that the passphrase is right and that the secret part is present.
         let sample = key.keyring.folder.join("sample");
         write(&sample, "")?;
-        key.sign_detached(&sample, &sample.with_extension("asc"))?;
+        if key.sign_detached(&sample, &sample.with_extension("asc")).is_err() {
+            let text = "the key did not sign; if it has a passphrase, gpg needs a terminal to ask";
+            return Err(Failure::Missing(text.to_owned()));
+        }
+
         Ok(key)
     }
 
