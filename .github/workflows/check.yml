@@ -20,20 +20,13 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
-  other-systems:
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - { system: linux-arm64, runner: ubuntu-24.04-arm }
-          - { system: macos, runner: macos-15 }
-          - { system: windows, runner: windows-2025 }
-    runs-on: ${{ matrix.runner }}
+  # Windows and macOS are in previews.yml, because a release waits for every job of this file.
+  linux-arm64:
+    runs-on: ubuntu-24.04-arm
     timeout-minutes: 90
     steps:
-      - run: git config --global core.autocrlf false
       - uses: actions/checkout@v5
       - uses: ./.github/actions/setup
       - run: >-
-          cargo xtask cross ${{ matrix.system }} test --no-fail-fast --lib
+          cargo xtask cross linux-arm64 test --no-fail-fast --lib
           -p covey-cli -p covey-blobs -p covey-runner -p covey-os
