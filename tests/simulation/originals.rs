@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, CommandOutcome, problems::Operation};
+use covey_node_logic::{Command, CommandOutcome, node::DataLocation, problems::Operation};
 use covey_simulator::World;
 use covey_types::{
     Name, NodeId,
@@ -136,6 +136,61 @@ fn stack_is_still_updated_after_its_home_is_revoked() {
     assert_eq!(world.agent(1, &notes()).unwrap().node, Some(to));
     assert_eq!((world.count(&notes()), world.original_folder(0, &notes()).len()), (Some(1), 1));
     assert!(has_problem(&world, "are out of date"));
+}
+
+#[test]
+fn temporary_node_starts_nothing_on_folders_that_may_be_outdated() {
+    let mut world = taken_over(0);
+    world.power_off(1);
+    let earlier_starts = starts(&world, &notes());
+
+    boot_temporary_node(&mut world);
+    world.run_for(LATER);
+
+    assert_eq!(location(&world), Some(DataLocation::Unconfirmed { standby: world.id(1) }));
+    assert_eq!(starts(&world, &notes()), earlier_starts);
+}
+
+#[test]
+fn temporary_node_learns_of_a_takeover_and_brings_the_stack_home() {
+    let mut world = taken_over(0);
+    world.write_unasked(1, &notes());
+    let current = world.folder(1, &notes());
+
+    boot_temporary_node(&mut world);
+    world.run_for(SOON);
+    assert_eq!(location(&world), Some(DataLocation::Reachable(world.id(1))));
+    let to = Some(world.id(0));
+    execute(&mut world, Command::MoveAgent { name: notes(), to });
+    world.run_for(SOON);
+
+    assert_eq!(location(&world), Some(DataLocation::Here));
+    assert_eq!(world.folder(0, &notes()), current);
+}
+
+#[test]
+fn stack_that_kept_running_has_its_data_here_without_the_standby() {
+    let mut world = cluster(0);
+    adopt(&mut world);
+    world.run_for(SOON);
+    world.power_off(1);
+    world.run_for(SOON);
+
+    world.kill(0);
+    world.disk_mut(0).running_stacks = vec![notes()];
+    boot_temporary_node(&mut world);
+    world.run_for(SOON);
+
+    assert_eq!(location(&world), Some(DataLocation::Here));
+}
+
+fn boot_temporary_node(world: &mut World) {
+    world.disk_mut(0).boots_temporary_node = true;
+    world.boot(0);
+}
+
+fn location(world: &World) -> Option<DataLocation> {
+    world.node(0).unwrap().data_location(&notes())
 }
 
 /// Returns a stack with one bind mount, whose service runs `script` in a version.

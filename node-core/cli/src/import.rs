@@ -7,6 +7,7 @@
 
 mod adopt;
 mod batch;
+mod release;
 mod running;
 pub(super) mod stack;
 #[cfg(test)]
@@ -26,7 +27,7 @@ use covey_node::control::to_json;
 use covey_types::{Name, secret::SecretName};
 use serde_json::json;
 
-pub(super) use self::{adopt::adopt, batch::release, text::access_text};
+pub(super) use self::{adopt::adopt, release::run as release, text::access_text};
 use super::{
     CliError, CliResult,
     args::{ImportArgs, NodeSelector},

@@ -154,7 +154,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Apply(args) => import::run(&selector, out, &args).await,
         Verb::Stack { verb } => Box::pin(import::stack::run(&selector.client()?, out, verb)).await,
         Verb::Adopt(args) => Box::pin(import::adopt(&selector.client()?, out, &args)).await,
-        Verb::Release(args) => Box::pin(import::release(&selector.client()?, out, &args)).await,
+        Verb::Release(args) => Box::pin(import::release(&selector, out, &args)).await,
         Verb::Export => import::export(&selector.client()?, out).await,
         Verb::Status { name: None } => node::status(&selector.client()?, out).await,
         Verb::Status { name: Some(name) } => agent::status(&selector.client()?, out, &name).await,

@@ -22,6 +22,7 @@
 //!     retention: Default::default(),
 //!     machine: Default::default(),
 //!     pairing: Default::default(),
+//!     is_temporary: false,
 //! };
 //! let now = Now { at: Instant(0), wall: Wall(1_750_000_000_000) };
 //! let mut node = Node::new(now, restore);

@@ -2,6 +2,7 @@
 
 mod batch;
 mod grants;
+mod leaving;
 mod power_loss;
 mod remote;
 mod variants;

@@ -45,6 +45,8 @@ pub struct Disk {
     pub sync_micros: u64,
     /// Stacks whose containers the next process finds running.
     pub running_stacks: Vec<Name>,
+    /// `true` if the next process is a node that runs only to release stacks.
+    pub boots_temporary_node: bool,
     /// `true` if the disk has returned to an image.
     pub(crate) is_restored: bool,
     /// Set by the first rejected write of this process. All later writes are rejected too, because

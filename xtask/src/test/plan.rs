@@ -80,6 +80,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::clocks::",
         "::consensus::two_nodes_survive_the_loss_of_the_learner",
         "::adopt::grants::",
+        "::adopt::leaving::variants::",
         "::adopt::power_loss::",
         "::adopt::variants::",
         "::days::",

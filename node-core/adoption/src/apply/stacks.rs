@@ -14,7 +14,7 @@ mod plan;
 mod release;
 mod release_plan;
 
-pub use self::release_plan::ReleasePreview;
+pub use self::release_plan::{ComposeLaunch, ReleasePreview};
 pub(crate) use self::{
     adopt::{adopt, grant},
     plan::{examine, plan_file},

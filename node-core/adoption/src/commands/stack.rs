@@ -26,7 +26,7 @@ use crate::{
 
 pub use crate::{
     apply::stacks::{
-        ReleasePreview,
+        ComposeLaunch, ReleasePreview,
         batch::{
             AdoptionPreview, AdoptionsPreview, ConfirmedRelease, PreviewAdoptions, StackOutcome,
         },
@@ -205,6 +205,8 @@ async fn preview_release_here(
     control: &Control,
     names: Option<Vec<Name>>,
 ) -> ApiResult<Vec<ReleasePreview>> {
+    control.state::<Stacks>()?.await_known_state(names.clone()).await;
+
     let mut previews = Box::pin(batch::preview_releases(control.node(), names)).await?;
     for preview in &mut previews {
         preview.notes = control.addressed_to_caller(std::mem::take(&mut preview.notes)).await;

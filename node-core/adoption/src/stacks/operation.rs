@@ -13,7 +13,7 @@ use covey_node::{
     driver::ProblemSource,
 };
 use covey_node_logic::{
-    Command,
+    Command, Node,
     problems::{ProblemKind, ProblemView},
     procedures::{JournalEntry, Next, Procedure, StackStep},
 };
@@ -29,6 +29,9 @@ use super::journal::Journal;
 
 /// Interval at which a waiting procedure is polled; short compared with the start of a container.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// Longest wait of a release for a node that has just started: the snapshot of a folder that a crash
+/// left open reads all files that have changed.
+const START_WAIT: Duration = Duration::from_mins(2);
 /// Time for which a failure is listed, unless another attempt begins.
 const FAILURE_TTL: Duration = Duration::from_hours(24);
 
@@ -57,6 +60,8 @@ struct StacksState {
     failures: BTreeMap<Name, RecentFailure>,
     /// Problems about containers outside of Covey that use the files of a stack.
     foreign_containers: Vec<ProblemView>,
+    /// `true` once each operation that an earlier process left unfinished has had an attempt.
+    has_recovered: bool,
 }
 
 /// Progress of an operation that is under way.
@@ -105,6 +110,31 @@ impl Stacks {
 
         operation.clear_failure();
         Ok(operation)
+    }
+
+    /// Waits, for at most `START_WAIT`, until a node that has just started knows the state of the
+    /// stacks `names`, or of all stacks. Before that, it would take outdated folders for current.
+    pub(crate) async fn await_known_state(&self, names: Option<Vec<Name>>) {
+        let is_known = move |node: &Node| {
+            let mut stacks = node.specs().filter(|spec| {
+                spec.compose_project().is_some()
+                    && names.as_ref().is_none_or(|names| names.contains(&spec.name))
+            });
+            stacks.all(|spec| node.has_caught_up() && !node.is_closing_folder(&spec.name))
+        };
+
+        let deadline = Instant::now() + START_WAIT;
+        while Instant::now() < deadline {
+            let has_recovered = self.state.lock().has_recovered;
+            if has_recovered && self.base.requests.read(is_known.clone()).await.unwrap_or(true) {
+                return;
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    pub(super) fn set_recovered(&self) {
+        self.state.lock().has_recovered = true;
     }
 
     /// Cancels the copy of a stack's data, which makes its operation fail. Returns `false` if no

@@ -52,6 +52,7 @@ pub(super) async fn journal(base: Base, stacks: Stacks) {
             _ = join_all(recoveries) => {}
             () = base.inputs.closed() => return,
         }
+        stacks.set_recovered();
 
         if Instant::now() >= next_expiry {
             next_expiry = Instant::now() + EXPIRY_INTERVAL;

@@ -50,6 +50,9 @@ pub(crate) struct ReleaseArgs {
     /// Don't write the changes that you made in Covey to your compose file and `.env`
     #[arg(long)]
     pub(crate) keep_files: bool,
+    /// Covey is being removed: also start the stacks with Compose, and name those that stay
+    #[arg(long, hide = true, requires = "yes", conflicts_with_all = ["names", "keep_files", "dry_run", "on"])]
+    pub(crate) leaving: bool,
     #[command(flatten)]
     pub(crate) computer: OnComputer,
     #[command(flatten)]

@@ -67,6 +67,9 @@ pub(crate) struct NodeArgs {
     /// Maximum number of agents on this computer
     #[arg(long, value_name = "COUNT")]
     pub(crate) max_agents: Option<u32>,
+    /// Run for `covey release`: start no agents, and stop when standard input closes
+    #[arg(long, hide = true)]
+    pub(crate) temporary: bool,
 }
 
 #[derive(Debug, Args)]

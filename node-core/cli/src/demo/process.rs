@@ -45,7 +45,7 @@ pub(super) fn command(program: &Path, role: &str) -> Command {
 }
 
 /// Waits until standard input closes, which means that the parent process has ended.
-pub(super) async fn parent_ended() {
+pub(crate) async fn parent_ended() {
     let (sender, receiver) = oneshot::channel();
 
     // This is a plain thread, because a blocking task would keep the runtime from shutting down.

@@ -208,7 +208,7 @@ fn describe_adoptions(
 }
 
 /// Releases the named stacks, or all whose files are on this computer, after consent.
-pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> CliResult<()> {
+pub(super) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> CliResult<()> {
     let client = &args.computer.direct(client).await?;
     let names = if args.all { None } else { Some(args.names.clone()) };
     let previews = client.request_within(&PreviewRelease { names }, MAX_TIMEOUT).await?;

@@ -27,6 +27,13 @@ const RESTART_SIGNAL: &str = "SIGUSR1";
 pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) -> CliResult<()> {
     logging::to_stderr();
     apply_arguments(&mut options, args)?;
+    let is_temporary = options.is_temporary;
+    // The terminal may be root's, so the node must not be able to type into it.
+    #[cfg(unix)]
+    if is_temporary {
+        let _has_own_session = rustix::process::setsid();
+    }
+
     let data = options.data_dir.clone();
     let address = options.control;
     let origin = NodeOrigin::of_headless(&options);
@@ -50,6 +57,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     let stop_reason = tokio::select! {
         () = control.stop_requested() => Ok("user"),
         signal = termination_signal() => Ok(signal),
+        () = crate::demo::process::parent_ended(), if is_temporary => Ok("end of covey release"),
         cause = handle.stopped() => {
             // The node has stopped by itself. If it was asked to, as when the computer shuts down,
             // that is no failure. The reason can stay empty, because nothing is left to stop.
@@ -78,6 +86,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
 fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> {
     let key = join_key(&args)?;
 
+    options.is_temporary = args.temporary;
     if let Some(name) = args.name {
         options.name = Some(name);
     }

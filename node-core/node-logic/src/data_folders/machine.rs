@@ -521,6 +521,12 @@ impl DataService {
         self.agents.get(name).map_or(0, |local| local.catalog.revision)
     }
 
+    /// Returns the member that would take an agent's data over from this node.
+    #[must_use]
+    pub fn standby(&self, name: &Name) -> Option<NodeId> {
+        self.agents.get(name)?.catalog.copies.standby
+    }
+
     /// Returns the agents of which any member reports data.
     pub fn names(&self) -> impl Iterator<Item = &Name> {
         self.agents.keys()

@@ -39,6 +39,9 @@ pub struct Restore {
     pub retention: Retention,
     pub machine: Machine,
     pub pairing: PairingSettings,
+    /// `true` for a node that runs only to release stacks. It keeps the stacks that it finds
+    /// running, and starts no agent except a stack that returns to its home.
+    pub is_temporary: bool,
 }
 
 /// Data on the disk of a node, as read at its start.

@@ -333,6 +333,7 @@ impl TestNode {
             retention: Retention::default(),
             machine: Machine { os: "linux".to_owned(), ..Machine::default() },
             pairing: PairingSettings::default(),
+            is_temporary: false,
         };
         let node = Node::new(now(at_ms), restore);
         let mut test_node = Self {

@@ -523,8 +523,8 @@ impl Supervision {
             let is_announcing =
                 self.start_failures.get(&name).is_some_and(FailedStart::is_announced);
             let inputs = self.decision_inputs(view, &candidates);
-            let decision =
-                inputs.decide(&name, self.hosted.get(&name), may_place && !is_announcing);
+            let may_start = may_place && !is_announcing && self.may_start(&name, view);
+            let decision = inputs.decide(&name, self.hosted.get(&name), may_start);
             if !is_announcing {
                 self.log_wait(&name, &decision, view, &candidates, out);
             }

@@ -43,6 +43,9 @@ pub struct StartOptions {
     /// `true` for a node of the demo, which ignores the networks and model servers of its machine.
     #[serde(skip)]
     pub is_isolated: bool,
+    /// See [`covey_node_logic::Restore::is_temporary`].
+    #[serde(skip)]
+    pub is_temporary: bool,
     /// Name of the node; default: the name at the previous start, initially the host name.
     #[serde(deserialize_with = "name")]
     pub name: Option<String>,
@@ -258,6 +261,7 @@ impl Default for StartOptions {
             data_dir: PathBuf::new(),
             guard: None,
             is_isolated: false,
+            is_temporary: false,
             name: None,
             lobby_port: ANY_PORT,
             fabric_port: ANY_PORT,

@@ -42,6 +42,7 @@ pub(crate) fn restore_node(
         retention: options.retention(),
         machine: with_configured_limits(Machine { host_name, ..machine }, values),
         pairing: PairingSettings { join_key: options.join_key.as_ref().map(|link| link.key) },
+        is_temporary: options.is_temporary,
     };
 
     let clock = Clock::start();

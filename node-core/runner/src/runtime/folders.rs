@@ -56,6 +56,7 @@ use parking_lot::{Mutex, RwLock};
 use self::disks::Disks;
 pub use self::disks::SnapshotDisk;
 use self::journal::CatalogJournal;
+pub use self::loading::stored_catalogs;
 use self::places::{FolderRequest, crash_point};
 pub use self::places::{GrantNeed, PlaceGrant};
 pub(crate) use self::{

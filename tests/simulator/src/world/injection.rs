@@ -74,6 +74,7 @@ impl World {
         let machine = self.machine_mut(index);
         machine.disk.incarnation = Incarnation(wall.0.max(machine.disk.incarnation.0 + 1));
         let running_stacks = std::mem::take(&mut machine.disk.running_stacks);
+        let is_temporary = std::mem::take(&mut machine.disk.boots_temporary_node);
         let disk = &machine.disk;
         Restore {
             key: machine.key.clone(),
@@ -94,6 +95,7 @@ impl World {
                 addresses: Vec::new(),
             },
             retention,
+            is_temporary,
             machine: MachineFacts {
                 version: "0.1.0".to_owned(),
                 os,

@@ -5,13 +5,13 @@
 //! folder, can release it. The stack's *text* is the cluster's copy of its compose files, which may
 //! have been edited since the files on disk were written.
 
-use std::{collections::BTreeMap, net::Ipv4Addr, path::PathBuf, sync::Arc};
+use std::{collections::BTreeMap, io, net::Ipv4Addr, path::PathBuf, sync::Arc};
 
 use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
 use covey_node::NodeHandle;
-use covey_node_logic::procedures::ReleaseProcedure;
+use covey_node_logic::{Node, node::DataLocation, procedures::ReleaseProcedure};
 use covey_runner::{ComposeEngine, WriterScope};
-use covey_types::{Name, address::AddressUse, agent::AgentSpec};
+use covey_types::{Name, NodeId, address::AddressUse, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use tokio::fs::File;
 use ts_rs::TS;
@@ -31,6 +31,31 @@ pub struct ReleasePreview {
     pub notes: Vec<String>,
     /// Reasons why the stack cannot be released now; empty if it can.
     pub obstacles: Vec<String>,
+    /// The one of the `notes` on which a person has to decide before Compose starts the stack.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub caveat: Option<String>,
+    /// Location of the newest data, as a sentence; `None` for a stack without data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub location: Option<String>,
+    /// The `command` for a program; `None` only if there are obstacles.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub launch: Option<ComposeLaunch>,
+}
+
+/// Circumstances in which `docker compose up` starts a released stack as Covey has run it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct ComposeLaunch {
+    /// Working folder.
+    pub folder: PathBuf,
+    /// Arguments before `up`.
+    pub options: Vec<String>,
+    /// Value of `HOME`, to which `~` in the compose file refers.
+    pub home: Option<String>,
+    /// Socket of the container engine.
+    pub engine: PathBuf,
 }
 
 /// Release of one stack.
@@ -48,7 +73,16 @@ pub(crate) struct ReleasePlan {
 
 impl ReleasePreview {
     pub(super) fn new(name: Name, command: String, obstacles: Vec<String>) -> Self {
-        Self { name, command, diffs: Vec::new(), notes: Vec::new(), obstacles }
+        Self {
+            name,
+            command,
+            diffs: Vec::new(),
+            notes: Vec::new(),
+            obstacles,
+            caveat: None,
+            location: None,
+            launch: None,
+        }
     }
 }
 
@@ -60,7 +94,8 @@ impl ReleasePlan {
             .spec
             .compose_project()
             .ok_or_else(|| StackTextError::NoText(name.clone()))?;
-        let command = up_command(&stack.sources, project.compose_name.as_deref().unwrap_or(""));
+        let options = up_options(&stack.sources, project.compose_name.as_deref().unwrap_or(""));
+        let command = up_command(&stack.sources, &options);
 
         let me = node.id();
         let agent = name.clone();
@@ -93,6 +128,7 @@ impl ReleasePlan {
             return Ok(plan);
         }
 
+        plan.locate_data(node).await?;
         if is_away {
             plan.note("The stack first moves back to this computer, and starts here once.");
         }
@@ -103,9 +139,50 @@ impl ReleasePlan {
         }
 
         plan.compare_files(node, &stack).await?;
-        Box::pin(plan.check_engine(node)).await;
+        if let Some(engine) = Box::pin(plan.check_engine(node)).await {
+            let StackSources { folder, mut environment, .. } = stack.sources;
+            let home = environment.remove("HOME");
+            plan.preview.launch = Some(ComposeLaunch { folder, options, home, engine });
+        }
 
         Ok(plan)
+    }
+
+    /// Says where the newest data is, and objects if a computer that is offline may have it.
+    async fn locate_data(&mut self, node: &NodeHandle) -> Result<(), StackTextError> {
+        let name = self.spec.name.clone();
+        let (location, members) = node
+            .read(move |node: &Node| (node.data_location(&name), node.nodes()))
+            .await?;
+        let name_of = |id: NodeId| {
+            let member = members.iter().find(|member| member.id == id);
+            member.map_or_else(|| id.short(), |member| member.name.clone())
+        };
+        let elsewhere = |id| {
+            format!("Its newest data is on {}, so don't start it on the folders here.", name_of(id))
+        };
+
+        self.preview.location = match location {
+            None => None,
+            Some(DataLocation::Here) => Some("Its newest data is on this computer.".to_owned()),
+            Some(DataLocation::Reachable(id)) => Some(elsewhere(id)),
+            Some(DataLocation::Awaited(id)) => {
+                if self.preview.obstacles.is_empty() {
+                    let text = format!("{} is offline: switch it on", name_of(id));
+                    self.preview.obstacles.push(text);
+                }
+                Some(elsewhere(id))
+            }
+            Some(DataLocation::Unconfirmed { standby }) => {
+                let standby = name_of(standby);
+                self.caveat(&format!(
+                    "{standby} is offline, and may have taken the stack over while Covey wasn't \
+                     running here. If it has, the data here is out of date: switch it on first."
+                ));
+                Some(format!("Its newest data is on this computer or on {standby}."))
+            }
+        };
+        Ok(())
     }
 
     /// Warns that the stack's own address ends, and refuses if Compose could not start without it.
@@ -130,7 +207,7 @@ impl ReleasePlan {
         stack: &StoredStack,
     ) -> Result<(), StackTextError> {
         if !stack.is_local(node).await? {
-            self.note(
+            self.caveat(
                 "Its text was last changed on another computer, so your files stay as they are. \
                  Save the text with `covey stack cat` before you release the stack.",
             );
@@ -184,19 +261,21 @@ impl ReleasePlan {
         }
     }
 
-    /// Checks that no container or volume in the engine is in the way of the release.
-    async fn check_engine(&mut self, node: &NodeHandle) {
+    /// Checks that no container or volume in the engine is in the way of the release. Returns the
+    /// engine's socket if it answers.
+    async fn check_engine(&mut self, node: &NodeHandle) -> Option<PathBuf> {
         let ReleasePreview { notes, obstacles, .. } = &mut self.preview;
-        let Some(project) = self.spec.compose_project() else {
-            return;
-        };
+        let project = self.spec.compose_project()?;
 
-        let listing = async { ComposeEngine::find().await?.volumes().await };
-        let volumes = match listing.await {
-            Ok(volumes) => volumes,
+        let listing = async {
+            let engine = ComposeEngine::find().await?;
+            io::Result::Ok((engine.socket().to_owned(), engine.volumes().await?))
+        };
+        let (socket, volumes) = match listing.await {
+            Ok(listing) => listing,
             Err(error) => {
                 obstacles.push(error.to_string());
-                return;
+                return None;
             }
         };
         obstacles.extend(covey_runner::other_writer(&self.spec, WriterScope::Home).await);
@@ -212,6 +291,13 @@ impl ReleasePlan {
                 notes.push(format!("The volume {source} is copied from Covey's folder to Docker."));
             }
         }
+
+        Some(socket)
+    }
+
+    fn caveat(&mut self, sentence: &str) {
+        self.note(sentence);
+        self.preview.caveat.get_or_insert_with(|| sentence.to_owned());
     }
 
     fn note(&mut self, sentence: &str) {
@@ -219,8 +305,8 @@ impl ReleasePlan {
     }
 }
 
-/// Returns the `docker compose up` of a project, without the options that are its defaults.
-fn up_command(sources: &StackSources, project: &str) -> String {
+/// Returns the arguments by which Compose finds a project, without those that are its defaults.
+fn up_options(sources: &StackSources, project: &str) -> Vec<String> {
     let StackSources { file, folder, overrides, env_files, profiles, .. } = sources;
 
     let mut options = Vec::new();
@@ -237,10 +323,15 @@ fn up_command(sources: &StackSources, project: &str) -> String {
     options.extend(env_files.iter().map(|path| ("--env-file", sources.label(path))));
     options.extend(profiles.iter().map(|profile| ("--profile", profile.clone())));
 
-    let arguments: Vec<String> = options
-        .iter()
-        .map(|(option, value)| format!("{option} {} ", quoted(value)))
-        .collect();
+    options
+        .into_iter()
+        .flat_map(|(option, value)| [option.to_owned(), value])
+        .collect()
+}
+
+/// Returns the `docker compose up` with `options`, for a shell.
+fn up_command(StackSources { folder, .. }: &StackSources, options: &[String]) -> String {
+    let arguments: Vec<String> = options.iter().map(|word| quoted(word) + " ").collect();
     format!(
         "cd {} && docker compose {}up -d",
         quoted(&folder.to_string_lossy()),

@@ -113,6 +113,9 @@ impl Node {
             deferred_commands: Vec::new(),
         };
 
+        if restore.is_temporary {
+            node.supervision.set_temporary();
+        }
         node.begin(now, first_start, &stored.running_stacks);
         node
     }

@@ -57,9 +57,29 @@ pub(super) struct LocalStacks {
     is_decided: bool,
     /// `true` during the local hours in which a restart of stacks disturbs nobody.
     is_night: bool,
+    /// See [`Restore::is_temporary`](crate::Restore::is_temporary).
+    is_temporary: bool,
 }
 
 impl Supervision {
+    /// Limits the starts on this node to those that a release needs.
+    pub(crate) fn set_temporary(&mut self) {
+        self.stacks.is_temporary = true;
+    }
+
+    /// Returns `false` if this node is temporary, unless the start brings a stack home. Any other
+    /// start would run a program for seconds, or leave a stack running on unconfirmed data.
+    pub(super) fn may_start(&self, name: &Name, view: LocalView<'_>) -> bool {
+        if !self.stacks.is_temporary {
+            return true;
+        }
+
+        let is_home = desired_state(view.gossip, name)
+            .and_then(|desired| desired.spec.compose_project())
+            .is_some_and(|project| project.home == Some(self.me));
+        is_home && Lineage::of(name, view).primary().is_none_or(|it| it.node != self.me)
+    }
+
     /// Records whether it is night at this computer.
     pub(crate) fn set_night(&mut self, is_night: bool) {
         self.stacks.is_night = is_night;

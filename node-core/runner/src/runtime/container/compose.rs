@@ -16,7 +16,7 @@ mod parking;
 mod release;
 mod switch;
 
-use std::io;
+use std::{io, path::Path};
 
 use covey_types::{Wall, agent::ExitReason};
 
@@ -48,6 +48,12 @@ impl ComposeEngine {
                 Err(io::Error::other(text.trim_start_matches("cannot run: ")))
             }
         }
+    }
+
+    /// Returns the path of the engine's socket.
+    #[must_use]
+    pub fn socket(&self) -> &Path {
+        &self.0.socket
     }
 
     /// Returns the time at which a container last started; `None` if the engine does not tell.

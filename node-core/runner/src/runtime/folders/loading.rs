@@ -4,7 +4,7 @@
 //! knows which agent owns them. A damaged catalog can therefore be rebuilt, and an agent whose
 //! directory is missing, as on a disk that is not mounted, is not mistaken for a new agent.
 
-use std::{fs, io, sync::Arc};
+use std::{collections::BTreeMap, fs, io, path::Path, sync::Arc};
 
 use covey_types::{
     ContentId, Name,
@@ -14,6 +14,23 @@ use covey_types::{
 use super::{
     CATALOG, DataFolders, OWNER_PREFIX, SnapshotContext, files_of, journal::JOURNAL, owner_of,
 };
+
+/// Reads the intact catalogs in `root`, the folder of all agents' data, without a node and without
+/// a write. They lack the snapshots that are only in their journals. Blocks.
+#[must_use]
+pub fn stored_catalogs(root: &Path) -> BTreeMap<Name, Catalog> {
+    let read = |entry: fs::DirEntry| {
+        let name = Name::new(&entry.file_name().to_str()?.replace('+', "/")).ok()?;
+        let text = fs::read(entry.path().join(CATALOG)).ok()?;
+        Some((name, serde_json::from_slice(&text).ok()?))
+    };
+    fs::read_dir(root)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(read)
+        .collect()
+}
 
 impl DataFolders {
     /// Reads all catalogs. A data folder that no catalog lists has an unknown history, and the next

@@ -117,6 +117,29 @@ impl ComposeEngine {
         Ok(containers)
     }
 
+    /// Returns the containers that Covey has created for stacks, by the name of their agent.
+    ///
+    /// # Errors
+    ///
+    /// The engine does not answer.
+    pub async fn own_containers(&self) -> io::Result<BTreeMap<Name, Vec<ComposeContainer>>> {
+        let volumes = self.volume_entries().await?;
+
+        let mut stacks = BTreeMap::<Name, Vec<_>>::new();
+        for entry in self.container_entries().await? {
+            let agent = entry.label("covey.agent").and_then(|name| Name::new(name).ok());
+            if let (Some(agent), Some(_)) = (agent, entry.label(Project::COMPOSE_LABEL)) {
+                let container = self.describe(&entry.id, &volumes).await;
+                stacks
+                    .entry(agent)
+                    .or_default()
+                    .push(container.map_err(io::Error::other)?);
+            }
+        }
+
+        Ok(stacks)
+    }
+
     /// Counts the containers that Covey has created for an agent, as `(running, total)`.
     ///
     /// # Errors
