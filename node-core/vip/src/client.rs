@@ -22,7 +22,9 @@ use tokio::{
 use self::linux::{Connection, user_name};
 #[cfg(not(target_os = "linux"))]
 use self::unsupported::{Connection, user_name};
-use crate::protocol::{AddressState, FOLDER, Hold, Reply, Request, SOCKET, Status};
+use crate::protocol::{
+    AddressState, CONFIG, FOLDER, Hold, MAX_ADDRESSES, Reply, Request, SOCKET, Status,
+};
 
 /// Timeout of a reply. The helper answers at once, unless it is frozen.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -69,13 +71,15 @@ impl Client {
         Ok(Self { connection: Arc::new(Mutex::new(connection)) })
     }
 
-    /// Returns the state of the helper.
+    /// Returns the state of the helper. If root has allowed any address, the status lists those of
+    /// `wanted` as allowed.
     ///
     /// # Errors
     ///
     /// Fails if the connection is lost.
-    pub async fn status(&self) -> Result<Status, ClientError> {
-        match self.call(&Request::Status).await? {
+    pub async fn status(&self, wanted: &[Ipv4Addr]) -> Result<Status, ClientError> {
+        let wanted = wanted.iter().copied().take(MAX_ADDRESSES).collect();
+        match self.call(&Request::Status(wanted)).await? {
             (Reply::Status(status), _) => Ok(status),
             (other, _) => Err(unexpected(&other)),
         }
@@ -161,6 +165,22 @@ fn unexpected(reply: &Reply) -> ClientError {
 pub fn socket_path() -> PathBuf {
     env::var_os("COVEY_ADDRESS_SOCKET")
         .map_or_else(|| Path::new(FOLDER).join(SOCKET), PathBuf::from)
+}
+
+/// Summary of what root has allowed on this computer.
+#[derive(Clone, Copy, Debug, serde::Deserialize)]
+pub struct Permission {
+    /// User whom the helper serves.
+    pub uid: u32,
+    /// `true` if that user may hold every private address, and not only listed ones.
+    #[serde(default, rename = "any")]
+    pub is_for_any_address: bool,
+}
+
+/// Reads the helper's list; `None` if the helper is not set up.
+#[must_use]
+pub fn permission() -> Option<Permission> {
+    serde_json::from_slice(&std::fs::read(CONFIG).ok()?).ok()
 }
 
 /// Returns the shell command that lets this process's user hold `addresses` on this computer. The

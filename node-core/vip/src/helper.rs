@@ -29,9 +29,11 @@ use std::{
 use rustix::{fs::Mode, process};
 
 use self::access::AllowList;
-use crate::{protocol::FOLDER, users};
+use crate::{
+    protocol::{CONFIG, FOLDER},
+    users,
+};
 
-const CONFIG: &str = "/etc/covey-address.json";
 const USAGE: &str = "\
 Lets Covey hold extra IP addresses on this computer. Run it with sudo.
 
@@ -40,12 +42,15 @@ Lets Covey hold extra IP addresses on this computer. Run it with sudo.
   covey-address-helper uninstall                 remove the list and the service
   covey-address-helper serve [--folder DIR]      run the service, for systems without systemd
 
+In place of an IP, `any` stands for every private address.
 With --config FILE, the list is in that file, and the service is left as it is.";
 
 #[derive(Debug, Default)]
 struct Arguments {
     command: String,
     addresses: Vec<Ipv4Addr>,
+    /// `true` if the addresses include the word `any`.
+    any: bool,
     user: Option<String>,
     config: Option<PathBuf>,
     folder: Option<PathBuf>,
@@ -78,6 +83,7 @@ fn parse(mut words: impl Iterator<Item = String>) -> io::Result<Arguments> {
             ("--user", _) => arguments.user = Some(value()?),
             ("--config", _) => arguments.config = Some(value()?.into()),
             ("--folder", _) => arguments.folder = Some(value()?.into()),
+            ("any", _) => arguments.any = true,
             (_, Ok(ip)) => arguments.addresses.push(ip),
             _ => return Err(usage(&format!("{word} is not an address such as 192.168.1.5"))),
         }
@@ -96,27 +102,30 @@ fn run(arguments: &Arguments) -> io::Result<()> {
     }
     process::umask(Mode::WGRP | Mode::WOTH);
 
-    let Arguments { command, addresses, user, config, folder } = arguments;
+    let Arguments { command, addresses, any, user, config, folder } = arguments;
     let manages_service = config.is_none();
     let config = config.as_deref().unwrap_or(Path::new(CONFIG));
     files::check_parents(config)?;
 
-    match (command.as_str(), addresses.as_slice(), user, folder.as_deref()) {
-        ("allow", [_, ..], Some(user), None) => {
-            allow(config, addresses, user)?;
+    let has_addresses = *any || !addresses.is_empty();
+    match (command.as_str(), has_addresses, user, folder.as_deref()) {
+        ("allow", true, Some(user), None) => {
+            allow(config, arguments, user)?;
             if manages_service { install::install() } else { Ok(()) }
         }
-        ("deny", [_, ..], None, None) => deny(config, addresses),
-        ("uninstall", [], None, None) => {
+        ("deny", true, None, None) => deny(config, arguments),
+        ("uninstall", false, None, None) => {
             files::remove(config)?;
             if manages_service { install::uninstall() } else { Ok(()) }
         }
-        ("serve", [], None, folder) => server::serve(config, folder.unwrap_or(Path::new(FOLDER))),
+        ("serve", false, None, folder) => {
+            server::serve(config, folder.unwrap_or(Path::new(FOLDER)))
+        }
         _ => Err(usage("the command or its arguments are wrong")),
     }
 }
 
-fn allow(config: &Path, addresses: &[Ipv4Addr], user: &str) -> io::Result<()> {
+fn allow(config: &Path, arguments: &Arguments, user: &str) -> io::Result<()> {
     let Some(uid) = users::id_of(user) else {
         return Err(io::Error::other(format!(
             "there is no local user {user}: give the name or id of the user who runs Covey"
@@ -125,7 +134,8 @@ fn allow(config: &Path, addresses: &[Ipv4Addr], user: &str) -> io::Result<()> {
 
     let mut list: AllowList = files::read(config)?;
     let former_user = list.uid.filter(|former| *former != uid);
-    list.allow(uid, addresses)?;
+    list.allow(uid, &arguments.addresses)?;
+    list.any |= arguments.any;
     files::write_json(config, &list)?;
 
     if let Some(former) = former_user {
@@ -135,11 +145,23 @@ fn allow(config: &Path, addresses: &[Ipv4Addr], user: &str) -> io::Result<()> {
     for ip in &list.addresses {
         println!("The user {user} may hold {ip}.");
     }
+    if list.any {
+        println!("The user {user} may hold any private address.");
+    }
     Ok(())
 }
 
-fn deny(config: &Path, addresses: &[Ipv4Addr]) -> io::Result<()> {
+fn deny(config: &Path, arguments: &Arguments) -> io::Result<()> {
+    let addresses = &arguments.addresses;
     let mut list: AllowList = files::read(config)?;
+    list.any &= !arguments.any;
+
+    if list.any {
+        return Err(io::Error::other(
+            "Covey may hold any private address here: run `deny any`, and then allow those that \
+             you want to keep",
+        ));
+    }
     if let Some(ip) = addresses.iter().find(|ip| !list.addresses.contains(ip)) {
         return Err(io::Error::other(format!("{ip} is not on the list in {}", config.display())));
     }

@@ -5,7 +5,8 @@
 //!
 //! # Invariants
 //!
-//! - **V1 Allowed.** The helper acts only on addresses that root has listed, for one user.
+//! - **V1 Allowed.** The helper acts only on addresses that root has allowed, for one user: listed
+//!   ones, or all private ones.
 //! - **V2 Harmless.** It never takes a gateway's address, or changes one that it did not add.
 //! - **V3 Probed.** It raises no address that another host answers for, except in a handover.
 //! - **V4 Finite.** An address ends with its lease, and about ten seconds after the helper does.
@@ -31,7 +32,7 @@ mod transport;
 #[cfg(target_os = "linux")]
 mod users;
 
-pub use client::{Client, ClientError, allow_command, socket_path};
+pub use client::{Client, ClientError, Permission, allow_command, permission, socket_path};
 #[cfg(target_os = "linux")]
 pub use helper::helper_main;
 pub use protocol::{AddressState, Hold, Mac, Status};

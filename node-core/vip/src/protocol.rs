@@ -9,6 +9,11 @@ use serde::{Deserialize, Serialize};
 
 /// Folder of the socket and the leases. The system empties it at boot.
 pub(crate) const FOLDER: &str = "/run/covey-address";
+/// File in which root lists what is allowed.
+pub(crate) const CONFIG: &str = "/etc/covey-address.json";
+/// Limit of the addresses on the list and in use, which bounds the helper's memory, packets and
+/// replies.
+pub(crate) const MAX_ADDRESSES: usize = 64;
 /// Name of the socket in the folder.
 pub(crate) const SOCKET: &str = "socket";
 
@@ -74,7 +79,8 @@ pub struct Status {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Request {
-    Status,
+    /// Carries the addresses that the cluster uses, which count as allowed if any address is.
+    Status(Vec<Ipv4Addr>),
     Probe(Ipv4Addr),
     ProbeState(Ipv4Addr),
     Hold(Hold),

@@ -15,7 +15,7 @@ use socket2::{Domain, Socket, Type};
 use tokio::io::{Interest, unix::AsyncFd};
 
 /// Version of the protocol. Both ends must have the same.
-pub(crate) const VERSION: u32 = 1;
+pub(crate) const VERSION: u32 = 2;
 /// Size limit of a packet, in bytes: several times the status of a full allow list.
 const MAX_PACKET: usize = 32 * 1024;
 

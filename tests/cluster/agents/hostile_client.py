@@ -64,7 +64,7 @@ idle = [connect() for _ in range(200)]
 deaf = session()
 try:
     for _ in range(5000):
-        deaf.send(b'[1,"status"]')
+        deaf.send(b'[1,{"status":[]}]')
 except ConnectionError:
     pass
 

@@ -66,7 +66,9 @@ pub(super) async fn run(base: Base, addresses: Addresses) {
                 break;
             }
             let Some(client) = addresses.client() else { break };
-            let Ok(latest) = client.status().await else { break };
+            let Ok(latest) = client.status(&configured(&plan)).await else {
+                break;
+            };
             status = Ok(latest);
         }
 
@@ -114,7 +116,7 @@ async fn apply(addresses: &Addresses, plan: &AddressPlan) -> Result<Status, Clie
     };
     addresses.set_client(Some(client.clone()));
 
-    let status = client.status().await?;
+    let status = client.status(&configured(plan)).await?;
     let (releases, holds) = changes(plan, &status);
     let has_leases = !status.leases.is_empty() || !holds.is_empty();
     let is_candidate = plan.configured.values().any(|ip| status.allowed.contains(ip));
@@ -131,7 +133,11 @@ async fn apply(addresses: &Addresses, plan: &AddressPlan) -> Result<Status, Clie
         result?;
     }
 
-    client.status().await
+    client.status(&configured(plan)).await
+}
+
+fn configured(plan: &AddressPlan) -> Vec<Ipv4Addr> {
+    plan.configured.values().copied().collect()
 }
 
 /// Returns the leases to release, and those to start or renew.
@@ -177,7 +183,7 @@ fn report_of(plan: &AddressPlan, status: Result<Status, ClientError>) -> Address
         }
     };
 
-    let ips: Vec<Ipv4Addr> = plan.configured.values().copied().collect();
+    let ips = configured(plan);
     let needs_command = !matches!(helper, HelperState::Unsupported | HelperState::Busy)
         && ips.iter().any(|ip| !is_allowed(&helper, *ip));
     let command = needs_command.then(|| covey_vip::allow_command(&ips));

@@ -6,19 +6,23 @@ use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
 use serde::{Deserialize, Serialize};
 use socket2::Socket;
 
-use crate::transport::Admission;
-
-/// Limit of the list, which bounds the helper's memory, packets and replies.
-const MAX_ADDRESSES: usize = 64;
+use crate::{protocol::MAX_ADDRESSES, transport::Admission};
 
 /// Content of the configuration file. The default allows nothing.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct AllowList {
     pub(super) uid: Option<u32>,
     pub(super) addresses: BTreeSet<Ipv4Addr>,
+    /// `true` if every private address (RFC 1918) is allowed too.
+    #[serde(default)]
+    pub(super) any: bool,
 }
 
 impl AllowList {
+    pub(super) fn allows(&self, ip: Ipv4Addr) -> bool {
+        self.addresses.contains(&ip) || (self.any && ip.is_private())
+    }
+
     /// Adds addresses. Another user does not inherit the addresses of the previous one.
     pub(super) fn allow(&mut self, uid: u32, addresses: &[Ipv4Addr]) -> io::Result<()> {
         if let Some(ip) = addresses
@@ -32,6 +36,7 @@ impl AllowList {
 
         if self.uid.replace(uid) != Some(uid) {
             self.addresses.clear();
+            self.any = false;
         }
         self.addresses.extend(addresses);
 
@@ -122,6 +127,17 @@ mod tests {
 
         assert_eq!(list.addresses, [[10, 0, 0, 6].into()].into());
         assert!(list.allow(2, &[Ipv4Addr::UNSPECIFIED]).is_err());
+    }
+
+    #[test]
+    fn any_address_means_private_ones_for_one_user() {
+        let mut list = AllowList { uid: Some(1), any: true, ..AllowList::default() };
+        assert!(list.allows([192, 168, 1, 5].into()));
+        assert!(!list.allows([203, 0, 113, 5].into()));
+
+        list.allow(2, &[]).unwrap();
+
+        assert!(!list.allows([192, 168, 1, 5].into()));
     }
 
     #[test]

@@ -1,7 +1,13 @@
 //! Drives all claims and probes: gives them time and packets, and carries out their effects.
 
 use std::{
-    collections::BTreeMap, fs, future::pending, io, net::Ipv4Addr, path::PathBuf, time::Duration,
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    future::pending,
+    io,
+    net::Ipv4Addr,
+    path::PathBuf,
+    time::Duration,
 };
 
 use rustix::time::{ClockId, clock_gettime};
@@ -14,7 +20,7 @@ use super::{
     probe::{Pace, Probe},
     quota::Quota,
 };
-use crate::protocol::{AddressState, Hold};
+use crate::protocol::{AddressState, Hold, MAX_ADDRESSES};
 
 /// Longest wait with a lease. Timers stand still during sleep, and the allow list may change.
 const MAX_WAIT: Duration = Duration::from_millis(500);
@@ -68,6 +74,22 @@ impl Leases {
             boot_id,
             time_asleep: time_asleep(),
         })
+    }
+
+    /// Returns `true` if `ip` may get a claim or a probe. With any address allowed, the list does not
+    /// limit their number.
+    pub(super) fn make_room(&mut self, ip: Ipv4Addr) -> bool {
+        if self.probe_states.len() > MAX_ADDRESSES {
+            self.probe_states
+                .retain(|other, _| *other == ip || self.probes.contains_key(other));
+        }
+
+        let others = self
+            .claims
+            .keys()
+            .chain(self.probes.keys())
+            .filter(|other| **other != ip);
+        others.collect::<BTreeSet<_>>().len() < MAX_ADDRESSES
     }
 
     pub(super) fn hold(&mut self, mut hold: Hold) {

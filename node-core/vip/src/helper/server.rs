@@ -21,7 +21,7 @@ use super::{
     leases::Leases,
 };
 use crate::{
-    protocol::{AddressState, Reply, Request, SOCKET, Status},
+    protocol::{AddressState, MAX_ADDRESSES, Reply, Request, SOCKET, Status},
     transport::{self, Admission, VERSION},
 };
 
@@ -120,7 +120,7 @@ impl Server<'_> {
             self.end_session();
         }
         for (ip, claim) in &mut self.leases.claims {
-            if !self.list.addresses.contains(ip) {
+            if !self.list.allows(*ip) {
                 claim.release();
             }
         }
@@ -176,7 +176,7 @@ impl Server<'_> {
 
     async fn answer(&mut self, request: Request) -> (Reply, Option<Socket>) {
         let ip = match request {
-            Request::Status => return (Reply::Status(self.status()), None),
+            Request::Status(wanted) => return (Reply::Status(self.status(wanted)), None),
             Request::Hold(ref hold) => hold.ip,
             Request::Probe(ip)
             | Request::ProbeState(ip)
@@ -184,7 +184,7 @@ impl Server<'_> {
             | Request::Release(ip)
             | Request::Listen(ip, _) => ip,
         };
-        if !self.list.addresses.contains(&ip) {
+        if !self.list.allows(ip) || !self.leases.make_room(ip) {
             return (Reply::State(AddressState::NotAllowed), None);
         }
 
@@ -196,7 +196,7 @@ impl Server<'_> {
             Request::Release(_) => {
                 self.leases.claims.entry(ip).and_modify(Claim::release);
             }
-            Request::Status | Request::ProbeState(_) | Request::HoldState(_) => {}
+            Request::Status(_) | Request::ProbeState(_) | Request::HoldState(_) => {}
         }
         self.leases.step().await;
 
@@ -208,8 +208,12 @@ impl Server<'_> {
         (Reply::State(state.cloned().unwrap_or(AddressState::Free)), None)
     }
 
-    fn status(&self) -> Status {
-        let allowed: Vec<_> = self.list.addresses.iter().copied().collect();
+    fn status(&self, wanted: Vec<Ipv4Addr>) -> Status {
+        let mut allowed = self.list.addresses.clone();
+        let wanted = wanted.into_iter().filter(|ip| self.list.allows(*ip));
+        allowed.extend(wanted.take(MAX_ADDRESSES.saturating_sub(allowed.len())));
+        let allowed = Vec::from_iter(allowed);
+
         let leases = self
             .leases
             .claims
