@@ -51,6 +51,7 @@ mod schedule;
 mod secret;
 mod session;
 mod setting;
+mod setup;
 mod stack_text;
 mod task;
 mod trace;
@@ -95,6 +96,7 @@ pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
 pub(super) use session::{AskModelsArgs, SessionArgs, SessionVerb, SubjectArgs};
 pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
+pub(super) use setup::{PackageVerb, SetupArgs, SetupPairing, SetupPart};
 pub(super) use stack_text::{FileTransfer, StackTextVerb, TextSelector};
 pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, parse_key};
 pub(super) use trace::TraceVerb;
@@ -287,7 +289,7 @@ pub(super) enum Verb {
     },
     /// Try Covey with three pretend computers
     Demo(DemoArgs),
-    /// Find out why your computers can't reach each other
+    /// Check the network, and Docker or Podman
     Doctor,
     /// Join a cluster, by invite link or by address
     #[command(after_help = "Examples:\n  covey join 'covey://join/…'\n  covey join 192.168.1.7")]
@@ -493,6 +495,15 @@ pub(super) enum Verb {
     },
     /// Run Covey without a window, or add and remove computers
     Node(Box<NodeArgs>),
+    /// Prepare this Linux computer: Docker, start at boot, firewall and floating IP
+    #[command(after_help = setup::SETUP_HELP)]
+    Setup(SetupArgs),
+    /// Serve the scripts of a Linux package
+    #[command(hide = true)]
+    Package {
+        #[command(subcommand)]
+        verb: PackageVerb,
+    },
     /// Start Covey with the computer, without a window
     #[command(after_help = autostart::AUTOSTART_HELP)]
     Autostart {

@@ -13,7 +13,6 @@ mod windows;
 use std::{
     env,
     path::{Path, PathBuf},
-    process::Command,
     time::Duration,
 };
 
@@ -22,13 +21,17 @@ use covey_os::profile::DEFAULT_PROFILE;
 use serde::Serialize;
 use tokio::time::{sleep, timeout};
 
-pub(crate) use self::entry::NodeOrigin;
+pub(crate) use self::{
+    entry::NodeOrigin,
+    systemd::{SUPERVISION, SYSTEMD, UNIT_FOLDER, quote, unit_name},
+};
 use super::{
     CliError, CliResult,
     args::{AutostartVerb, NodeSelector},
     client::Client,
     out::Out,
     shutdown,
+    tool::run_tool,
 };
 
 /// Timeout for the first answer of a node, which may have to open large stores on a memory card.
@@ -37,7 +40,7 @@ const START_TIMEOUT: Duration = Duration::from_mins(1);
 const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Variables that a service keeps from the shell: they locate the data folder, programs, and the
 /// container engine.
-const KEPT_VARIABLES: [&str; 4] = ["HOME", "XDG_DATA_HOME", "PATH", "DOCKER_HOST"];
+pub(crate) const KEPT_VARIABLES: [&str; 4] = ["HOME", "XDG_DATA_HOME", "PATH", "DOCKER_HOST"];
 
 /// Everything that the operating system needs to know to run one profile's node.
 #[derive(Debug)]
@@ -53,6 +56,11 @@ struct Service {
 trait Launcher {
     /// Returns the trigger of the service; `None` unless it is installed and enabled.
     fn trigger(&self) -> Option<Trigger>;
+
+    /// Returns `true` if only root can give this computer the right kind of service.
+    fn needs_root(&self) -> bool {
+        false
+    }
 
     /// Installs the service, or replaces its definition.
     fn install(&self, out: &Out) -> CliResult<()>;
@@ -212,16 +220,12 @@ impl Service {
         } else if cfg!(target_os = "macos") {
             Ok(Box::new(launchd::Daemon::of(self)?))
         } else {
-            Ok(Box::new(systemd::UserUnit::of(self)?))
+            Ok(Box::new(systemd::Unit::of(self)?))
         }
     }
 
-    /// Returns a name that is unique among the services of a user.
     fn name(&self) -> String {
-        match self.profile.as_str() {
-            DEFAULT_PROFILE => "covey".to_owned(),
-            profile => format!("covey-{profile}"),
-        }
+        service_name(&self.profile)
     }
 
     /// Returns the option that selects the profile, which needs no quoting.
@@ -230,20 +234,10 @@ impl Service {
     }
 }
 
-/// Runs a tool of the system, and returns its output. An error contains the tool's message.
-fn run_tool(program: &str, arguments: &[&str]) -> CliResult<String> {
-    let failure = |cause: &str| {
-        CliError::Failed(format!("`{program} {}` failed: {}", arguments.join(" "), cause.trim()))
-    };
-
-    let output = Command::new(program)
-        .args(arguments)
-        .output()
-        .map_err(|error| failure(&error.to_string()))?;
-
-    if output.status.success() {
-        Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
-    } else {
-        Err(failure(&String::from_utf8_lossy(&output.stderr)))
+/// Returns a name for the service of `profile` that is unique among the services of a user.
+pub(crate) fn service_name(profile: &str) -> String {
+    match profile {
+        DEFAULT_PROFILE => "covey".to_owned(),
+        profile => format!("covey-{profile}"),
     }
 }

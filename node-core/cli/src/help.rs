@@ -13,7 +13,7 @@ use super::{CliError, CliResult, args::Covey};
 const FRONT_PAGE: &str = "\
 Get started:
   demo               Try Covey with three pretend computers
-  node, open         Run Covey here without a window; open its panel
+  setup, open        Prepare this computer (with sudo); open the panel
   join, accept       Connect a second computer
   adopt, apply       Take over a running Compose stack; start a compose file
 
@@ -66,7 +66,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ),
     ("Updates", &["pull", "rollback", "history"]),
     ("Compose files", &["apply", "adopt", "release", "stack", "export"]),
-    ("Cluster", &["demo", "status", "nodes", "doctor", "join", "accept", "node", "autostart"]),
+    ("Cluster", &["demo", "status", "nodes", "doctor", "join", "accept", "node"]),
     ("Jobs", &["run", "map", "job", "schedule", "workflow"]),
     ("Data and settings", &["data", "backup", "secret", "registry", "setting"]),
     ("Other devices", &["address", "https", "device"]),
@@ -74,7 +74,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Models and assistants", &["ask", "model", "mcp", "assistant", "question"]),
     ("Sessions and auctions", &["session", "auction", "reserve", "reservation", "ledger"]),
     ("For programmers", &["coordination", "topic", "name", "guard", "task", "balancer", "api"]),
-    ("This program", &["completion", "help", "version"]),
+    ("This program", &["setup", "autostart", "completion", "help", "version"]),
 ];
 
 /// Returns the definition of the command line for the parser, whose `--help` shows what is common.

@@ -51,6 +51,7 @@ mod schedule;
 mod secret;
 mod session;
 mod setting;
+mod setup;
 mod shutdown;
 mod spec;
 mod suggestion;
@@ -60,6 +61,7 @@ mod task;
 mod tests;
 mod text;
 mod time;
+mod tool;
 mod trace;
 mod unprotected;
 mod wait;
@@ -207,6 +209,8 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Setting { verb } => setting::run(&selector.client()?, out, verb).await,
         Verb::Node(args) => node::run(&selector, out, *args).await,
         Verb::Autostart { verb } => Box::pin(autostart::run(&selector, out, verb)).await,
+        Verb::Setup(args) => Box::pin(setup::run(&selector, out, args)).await,
+        Verb::Package { verb } => Box::pin(setup::hooks::run(out, verb)).await,
         Verb::Completion { shell } => completion::print_script(out, shell),
         Verb::Manual { folder } => clap_mangen::generate_to(help::full_command(), folder)
             .map_err(|source| CliError::Io { what: "write the manual pages", source }),

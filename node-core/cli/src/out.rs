@@ -123,12 +123,17 @@ impl Out {
         matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
     }
 
+    /// Returns `true` if a person can answer a question.
+    pub(super) fn can_ask(&self) -> bool {
+        !self.json && io::stdin().is_terminal()
+    }
+
     /// Fails unless the user agrees, with `--yes` or in a terminal.
     pub(super) fn require_consent(&self, yes: bool, question: &str) -> CliResult<()> {
         if yes {
             return Ok(());
         }
-        if self.json || !io::stdin().is_terminal() {
+        if !self.can_ask() {
             return Err(CliError::Usage(format!(
                 "nothing was changed. {question} Add `--yes` to confirm."
             )));

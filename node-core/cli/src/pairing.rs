@@ -189,7 +189,8 @@ async fn send_join_request(
     client.request(&RequestJoin { node }).await?;
     let Some(own_request) = wait_for_code(client, out, node).await? else {
         // Without a code no person is involved: a join key has admitted this node meanwhile.
-        return wait_until_joined(client, out, node, PERSON_TIMEOUT).await;
+        wait_until_joined(client, out, node, PERSON_TIMEOUT).await?;
+        return management::offer(client, out).await;
     };
 
     let OwnRequestView { name, digits, words, .. } = own_request;
@@ -215,7 +216,8 @@ async fn send_join_request(
     if !wait_for_answer {
         return Ok(());
     }
-    wait_until_joined(client, out, node, PERSON_TIMEOUT).await
+    wait_until_joined(client, out, node, PERSON_TIMEOUT).await?;
+    management::offer(client, out).await
 }
 
 /// Waits until the join request to `host` has a code. Returns `None` if the request is gone.
@@ -273,8 +275,7 @@ async fn wait_until_joined(
         result = wait_for_member(client, out, host, limit) => result,
         refusal = wait::until(client, out, &Topic::Pairing, limit * 2, check_refusal) => refusal,
     }?;
-    print_membership(client, out).await?;
-    management::offer(client, out).await
+    print_membership(client, out).await
 }
 
 /// Waits until `host` is a member of this node's cluster.
@@ -509,11 +510,20 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
     if args.wait {
         return Err(CliError::Usage("leave out --wait: an invite link needs no approval".into()));
     }
+    if join_by_link(client, out, target).await? {
+        management::offer(client, out).await?;
+    }
+    Ok(())
+}
+
+/// Joins with an invite. Returns `false` if this node was a member already.
+pub(super) async fn join_by_link(client: &Client, out: &Out, target: String) -> CliResult<bool> {
     let link = target
         .parse::<InviteLink>()
         .map_err(|error| CliError::Usage(error.to_string()))?;
     if client.request(&GetStatus {}).await?.cluster == link.key.cluster {
-        return print_existing_membership(client, out).await;
+        print_existing_membership(client, out).await?;
+        return Ok(false);
     }
 
     warn_of_lost_state(client, out).await?;
@@ -521,7 +531,8 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
         .request_within(&Join { link: target }, CODE_TIMEOUT * 2)
         .await?
         .node;
-    wait_until_joined(client, out, host, CODE_TIMEOUT).await
+    wait_until_joined(client, out, host, CODE_TIMEOUT).await?;
+    Ok(true)
 }
 
 /// Sends a join request to the node at `address`.

@@ -80,6 +80,10 @@ fn service_state(profile: &str) -> AutostartState {
         return AutostartState::Unknown;
     };
 
+    if launcher.needs_root() {
+        return AutostartState::NeedsSetup;
+    }
+
     match launcher.trigger() {
         Some(Trigger::Boot) => AutostartState::Boot,
         Some(Trigger::Login) if cfg!(windows) => AutostartState::Login,

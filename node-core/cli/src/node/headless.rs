@@ -3,7 +3,7 @@
 //! Besides the node, it opens the control endpoint that the panel and all other commands call.
 //! Those commands find the endpoint through the control file in the data folder.
 
-use std::env;
+use std::{convert::Infallible, env};
 
 use covey_node::{
     StartOptions,
@@ -55,9 +55,12 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     }
 
     let stop_reason = tokio::select! {
-        () = control.stop_requested() => Ok("user"),
+        // The signal handlers are in place before systemd learns that it may send a signal.
+        biased;
         signal = termination_signal() => Ok(signal),
         () = crate::demo::process::parent_ended(), if is_temporary => Ok("end of covey release"),
+        never = report_readiness() => match never {},
+        () = control.stop_requested() => Ok("user"),
         cause = handle.stopped() => {
             // The node has stopped by itself. If it was asked to, as when the computer shuts down,
             // that is no failure. The reason can stay empty, because nothing is left to stop.
@@ -80,6 +83,32 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     // Removing the control file last tells `covey node stop` that the node has stopped.
     drop(control_file);
     Ok(())
+}
+
+/// Tells systemd that the node is ready, if systemd waits for that (`sd_notify(3)`).
+async fn report_readiness() -> Infallible {
+    #[cfg(target_os = "linux")]
+    if let Ok(socket) = env::var("NOTIFY_SOCKET")
+        && let Err(error) = notify_ready(&socket)
+    {
+        tracing::warn!(%error, "cannot report readiness to systemd");
+    }
+
+    std::future::pending().await
+}
+
+#[cfg(target_os = "linux")]
+fn notify_ready(socket: &str) -> std::io::Result<usize> {
+    use std::os::{
+        linux::net::SocketAddrExt as _,
+        unix::net::{SocketAddr, UnixDatagram},
+    };
+
+    let address = match socket.strip_prefix('@') {
+        Some(name) => SocketAddr::from_abstract_name(name)?,
+        None => SocketAddr::from_pathname(socket)?,
+    };
+    UnixDatagram::unbound()?.send_to_addr(b"READY=1", &address)
 }
 
 /// Overrides the settings file with the arguments.

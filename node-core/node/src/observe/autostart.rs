@@ -34,6 +34,8 @@ pub enum AutostartState {
     OffInPackage,
     /// Covey has found no entry of its own, and cannot create one. Something else may start it.
     Unknown,
+    /// Covey uses the system's Docker, and lacks the system unit that stops it before Docker.
+    NeedsSetup,
 }
 
 /// Entry with which the operating system starts this node. Both methods may block.

@@ -63,6 +63,8 @@ export function autostartAdvice({ name, state }: Starter): string {
       return `On ${name}, run: sudo systemctl enable covey`;
     case "needs_linger":
       return `On ${name}, Covey waits for a login. Run there: sudo loginctl enable-linger $USER`;
+    case "needs_setup":
+      return `On ${name}, Covey must start at boot, and stop before Docker does. Run there: sudo covey setup`;
     case "unknown":
       return `Covey can't tell what starts it on ${name}. If nothing does, stop Covey there and run: covey autostart install`;
     case undefined:

@@ -1,0 +1,176 @@
+//! Implements the hidden `covey package`, which the scripts in `packaging` call as root.
+
+use std::{
+    fs,
+    path::Path,
+    process::{Command, Stdio},
+};
+
+use covey_node::driver::Holder;
+use covey_os::profile::{self, DEFAULT_PROFILE};
+
+use super::{
+    account::Account,
+    install::{kept_variables, read_user_unit, this_program},
+    service::{Service, is_profile_name},
+    undo, upgrade,
+};
+use crate::{CliError, CliResult, args::PackageVerb, autostart::SYSTEMD, out::Out, tool::run_tool};
+
+pub(crate) async fn run(out: &Out, verb: PackageVerb) -> CliResult<()> {
+    let program = this_program()?;
+    let mut services = if Path::new(SYSTEMD).is_dir() {
+        Service::all()
+    } else {
+        Vec::new()
+    };
+    services
+        .retain(|service| service.is_of_package() || service.program() == Some(program.clone()));
+
+    match verb {
+        PackageVerb::Upgrade => switch(&services, out).await,
+        PackageVerb::Resume => {
+            for service in &services {
+                let own_program = service.program().unwrap_or_else(|| program.clone());
+                report(out, upgrade::resume(service, &own_program, out));
+            }
+            Ok(())
+        }
+        PackageVerb::Remove => {
+            // One failure must not keep the other stacks from their way out.
+            for service in services.into_iter().chain(nodes_without_service(&program)) {
+                report(out, remove(&service, out).await);
+            }
+            Ok(())
+        }
+    }
+}
+
+fn report(out: &Out, outcome: CliResult<()>) {
+    if let Err(error) = outcome {
+        out.error(&error);
+    }
+}
+
+/// Checks all data folders before it restarts any service.
+async fn switch(services: &[Service], out: &Out) -> CliResult<()> {
+    if services.is_empty() {
+        return Ok(());
+    }
+
+    run_tool("systemctl", &["daemon-reload"])?;
+    for service in services {
+        let program = service.program().map_or_else(this_program, Ok)?;
+        upgrade::check(service, &program, &service.variables())?;
+    }
+
+    for service in services {
+        if service.state()?.is_wanted() {
+            out.note(&format!("restarting {}; your stacks keep running", service.unit));
+            upgrade::restart(service).await?;
+            out.note(&format!("Covey {} is running", env!("CARGO_PKG_VERSION")));
+        }
+    }
+    Ok(())
+}
+
+async fn remove(service: &Service, out: &Out) -> CliResult<()> {
+    report(out, give_back(service, out).map(drop));
+    if !Path::new(SYSTEMD).is_dir() {
+        return Ok(());
+    }
+
+    // A plain stop hands the stacks of other computers over.
+    if !service.state()?.has_ended() {
+        service.systemctl(&["stop"])?;
+    }
+    for part in undo::parts_in_place(service).await {
+        report(out, undo::take_back(service, part));
+    }
+    Ok(())
+}
+
+/// Gives the stacks of `service` back to Compose, and names those that stay. Returns `true` if none
+/// needs attention.
+pub(super) fn give_back(service: &Service, out: &Out) -> CliResult<bool> {
+    // A service in its restart loop would compete for the lock of the data folder.
+    let state = service.state().unwrap_or_default();
+    if state.is_wanted() && !state.is_ready() {
+        service.systemctl(&["stop"])?;
+    }
+
+    let is_done = release(service, out)?;
+    if is_done || !state.is_ready() || service.client().is_err() || answers(service)? {
+        return Ok(is_done);
+    }
+
+    // The node holds its data folder, but hangs.
+    service.systemctl(&["kill", "--kill-who=main", "--signal=KILL"])?;
+    service.systemctl(&["stop"])?;
+    release(service, out)
+}
+
+fn answers(service: &Service) -> CliResult<bool> {
+    let report = service.run(&this_program()?, &service.variables(), &["nodes"])?;
+    Ok(report.has_succeeded)
+}
+
+fn release(service: &Service, out: &Out) -> CliResult<bool> {
+    let program = this_program()?;
+    let variables = [kept_variables(service)?, service.variables()].concat();
+    let arguments = ["release", "--all", "--yes", "--leaving"];
+
+    if !service.is_of_package() {
+        let report = service.run(&program, &variables, &arguments)?;
+        out.note(&report.text);
+        return Ok(report.has_succeeded);
+    }
+
+    // The user covey cannot read the compose files in a private home folder, but root can.
+    let status = Command::new(program)
+        .args(arguments)
+        .arg("--data")
+        .arg(service.data_folder_with(&variables))
+        .stdin(Stdio::null())
+        .status()
+        .map_err(|source| CliError::Io { what: "release the stacks", source })?;
+    Ok(status.success())
+}
+
+/// Lists the profiles that their users run with `program`: in the app, by `covey autostart`, or by
+/// hand. Those that use another installation of Covey are none of the package's business.
+fn nodes_without_service(program: &Path) -> Vec<Service> {
+    let installed: Vec<_> = Service::all().iter().map(Service::data_folder).collect();
+
+    let mut nodes = Vec::new();
+    for account in Account::all() {
+        let default_folder = Service::of(account.clone(), DEFAULT_PROFILE).data_folder_with(&[]);
+        let entries = default_folder.parent().and_then(|folder| fs::read_dir(folder).ok());
+        for entry in entries.into_iter().flatten().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let service = Service::of(account.clone(), &name);
+            if is_profile_name(&name)
+                && entry.path().join(profile::IDENTITY).is_file()
+                && !installed.contains(&entry.path())
+                && uses(&service, &entry.path(), program)
+            {
+                nodes.push(service);
+            }
+        }
+    }
+    nodes
+}
+
+fn uses(service: &Service, folder: &Path, program: &Path) -> bool {
+    let path = program.to_string_lossy();
+    if let Some(pid) = Holder::find(folder).and_then(|holder| holder.pid) {
+        // After an upgrade, the link ends with " (deleted)".
+        let running = fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
+        return running.to_string_lossy().trim_end_matches(" (deleted)") == path;
+    }
+
+    match read_user_unit(service).unwrap_or_default().as_str() {
+        "" => program.with_file_name("covey-desktop").exists(),
+        unit => unit.contains(&format!("ExecStart=\"{path}\"")),
+    }
+}
