@@ -107,8 +107,8 @@
             <Section title="Update Covey" card>
               <p>{behind}</p>
               <p class="quiet">
-                Update one computer at a time: quit Covey there, install the new version, and start
-                it again.
+                Update one computer at a time. If Covey runs in its app there, quit it before you
+                install the new version.
               </p>
             </Section>
           {/if}

@@ -1,6 +1,6 @@
 //! Makes a Debian package from a staged `usr` folder.
 //!
-//! `covey` and `covey-headless` get the same units, scripts and dependencies from
+//! `covey` and `covey-headless` get the same scripts and dependencies from
 //! `packaging/debian`, so both make the same promises. Each replaces the other.
 
 use std::path::{Path, PathBuf};
@@ -65,7 +65,7 @@ impl Package {
 pub(crate) fn pack(tree: &Tree, packing: &Packing<'_>) -> Result<PathBuf, Failure> {
     let root = &tree.root;
     let metadata = files::empty_folder(root.join("DEBIAN"))?;
-    stage_services(root, &metadata)?;
+    stage_services(tree, &metadata)?;
     write_checksums(root, &metadata)?;
 
     files::remove_folder(&root.join("etc"))?;
@@ -92,13 +92,13 @@ pub(crate) fn pack(tree: &Tree, packing: &Packing<'_>) -> Result<PathBuf, Failur
     Ok(path)
 }
 
-/// Adds the systemd units and the maintainer scripts.
-fn stage_services(root: &Path, metadata: &Path) -> Result<(), Failure> {
+/// Adds the maintainer scripts, and the unit of the headless package.
+fn stage_services(tree: &Tree, metadata: &Path) -> Result<(), Failure> {
     let sources = places::root().join("packaging/debian");
-    for unit in files::below(&sources, ".service")? {
+    if tree.package == Package::Headless {
         install("644")
             .arg("-t")
-            .args(&[root.join("usr/lib/systemd/system"), unit])
+            .args(&[tree.root.join("usr/lib/systemd/system"), sources.join("covey.service")])
             .read()?;
     }
 
