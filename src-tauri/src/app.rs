@@ -4,7 +4,7 @@
 //! panel, which reaches the node through `ipc`. The app outlives its window and stays in the tray,
 //! so that agents keep running.
 
-use covey_api::pipe::End;
+use covey_api::pipe::{End, FailureKind};
 use tauri::{App, AppHandle, Builder, Context, Manager as _, RunEvent, Wry, plugin::TauriPlugin};
 
 use crate::{
@@ -104,9 +104,16 @@ fn single_instance(identifier: String) -> TauriPlugin<Wry> {
 /// Starts the node and shows the panel, or a notice if the node does not start.
 fn start(app: &App, arguments: &Arguments) {
     let app = app.handle();
+    app.manage(arguments.clone());
+
     let handle = app.clone();
     let core = match Core::start(&arguments.profile, move |end| on_end(&handle, end)) {
         Ok(core) => core,
+        // At login, a service that already runs the node leaves the app nothing to do.
+        Err(failure) if arguments.hidden && matches!(failure.kind, FailureKind::Locked) => {
+            closing::quit(app);
+            return;
+        }
         Err(failure) => {
             tracing::warn!(error = %failure.detail, "node did not start");
             notice::show(app, &failure::notice(failure));
@@ -121,7 +128,6 @@ fn start(app: &App, arguments: &Arguments) {
         app.manage(core.stop_at_signals(move || on_end(&handle, End::Requested)));
     }
 
-    app.manage(arguments.clone());
     tray::create(app);
     app.manage(watch::follow(app, &core));
     app.manage(core);

@@ -9,8 +9,8 @@ pub(crate) fn notice(failure: StartFailure) -> Notice {
     let (title, text) = match failure.kind {
         FailureKind::Locked => (
             "Covey is running already",
-            "Another Covey uses this data folder, perhaps without a window. Close it and try \
-             again, or start this one with --profile and another name.",
+            "Another Covey uses this data folder, probably the one that starts with the computer. \
+             It has no window, but you can use all of it in your browser.",
         ),
         FailureKind::Outdated => (
             "Your data is from an older Covey",
@@ -27,12 +27,17 @@ pub(crate) fn notice(failure: StartFailure) -> Notice {
         ),
     };
 
+    let choices: &[Choice] = match failure.kind {
+        FailureKind::Locked => &[Choice::Browser, Choice::Restart],
+        _ => &[Choice::Restart, Choice::Quit],
+    };
+
     Notice {
         label: "failure",
         title: title.to_owned(),
         text: vec![text.to_owned()],
         detail: failure.detail,
-        choices: &[Choice::Restart, Choice::Quit],
+        choices,
     }
 }
 

@@ -145,9 +145,23 @@ impl Core {
     }
 }
 
+/// Opens the panel of the node that runs `profile` without the app.
+pub(crate) fn open_in_browser(profile: &str) {
+    let option = format!("--profile={profile}");
+    let started =
+        program().and_then(|program| Command::new(program).args([&option, "open"]).spawn());
+    if let Err(error) = started {
+        tracing::warn!(%error, "no browser could be opened");
+    }
+}
+
+fn program() -> io::Result<PathBuf> {
+    Ok(env::current_exe()?.with_file_name(format!("covey{EXE_SUFFIX}")))
+}
+
 /// Starts the process of the node. It logs to the standard error of the app.
 fn spawn(profile: &str) -> io::Result<(Child, ChildStdin, ChildStdout)> {
-    let program = env::current_exe()?.with_file_name(format!("covey{EXE_SUFFIX}"));
+    let program = program()?;
     let mut command = Command::new(&program);
     command.args([pipe::COMMAND, "--", profile]);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());

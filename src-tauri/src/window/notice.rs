@@ -13,7 +13,11 @@ use tauri::{
     http::{Request, Response, header},
 };
 
-use crate::window::{self, closing};
+use crate::{
+    arguments::Arguments,
+    node_process,
+    window::{self, closing},
+};
 
 /// URI scheme of the pages.
 pub(crate) const SCHEME: &str = "notice";
@@ -45,11 +49,13 @@ pub(crate) enum Choice {
     Restart,
     /// Give the node a new identity, and restart the app.
     Separate,
+    /// Open the panel of a node that is not the app's, and end the app.
+    Browser,
 }
 
 impl Choice {
-    const ALL: [Self; 5] =
-        [Self::Understood, Self::Stay, Self::Quit, Self::Restart, Self::Separate];
+    const ALL: [Self; 6] =
+        [Self::Understood, Self::Stay, Self::Quit, Self::Restart, Self::Separate, Self::Browser];
 
     /// Returns the name of the choice in the link of its button.
     fn word(self) -> &'static str {
@@ -59,6 +65,7 @@ impl Choice {
             Self::Quit => "quit",
             Self::Restart => "restart",
             Self::Separate => "separate",
+            Self::Browser => "browser",
         }
     }
 
@@ -69,6 +76,7 @@ impl Choice {
             Self::Quit => "Quit Covey",
             Self::Restart => "Try again",
             Self::Separate => "Make this a new computer",
+            Self::Browser => "Open it in the browser",
         }
     }
 }
@@ -150,6 +158,10 @@ fn apply_choice(app: &AppHandle, label: &str, choice: Choice) {
         Choice::Quit => closing::quit(app),
         Choice::Restart => app.request_restart(),
         Choice::Separate => closing::restart_with_new_identity(app),
+        Choice::Browser => {
+            node_process::open_in_browser(&app.state::<Arguments>().profile);
+            closing::quit(app);
+        }
     }
 }
 
