@@ -22,8 +22,8 @@ use crate::{
 };
 
 const VERSIONS: [&str; 2] = ["1", "2"];
-/// Timeout of a script, as an argument of `timeout`; each takes about a minute.
-const SCRIPT_TIMEOUT: &str = "20m";
+/// Timeout of a script, as an argument of `timeout`; the longest takes ten minutes.
+const SCRIPT_TIMEOUT: &str = "40m";
 
 /// Packs and tests all packages. Needs root on x86-64 Debian.
 pub(crate) fn check() -> Result<(), Failure> {
@@ -67,7 +67,7 @@ pub(crate) fn check_arm64() -> Result<(), Failure> {
 
 /// Returns the command for a script. The script runs in its own process namespace, so that no
 /// process outlives it.
-fn script(name: &str, folder: &Path) -> Cmd {
+pub(crate) fn script(name: &str, folder: &Path) -> Cmd {
     cmd("timeout")
         .args(&["--signal=KILL", SCRIPT_TIMEOUT])
         .words("unshare --net --pid --kill-child --mount-proc bash")

@@ -8,6 +8,7 @@
 
 mod bench;
 mod bindings;
+mod booted;
 mod borders;
 mod bundle;
 mod check;

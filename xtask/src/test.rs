@@ -8,7 +8,7 @@ mod build;
 mod plan;
 
 use crate::{
-    bindings, bundle,
+    bindings, booted, bundle,
     check::{self, Check, Depth, Scope, Stage},
     cross, files, fuzz, installers, javascript,
     jobs::{Job, Load},
@@ -91,6 +91,8 @@ const STAGES: &[Stage] = &[
     Stage::step("workflows", "workflows for hosted runners", workflows),
     Stage::step("installers", "archives, headless package, Windows", |_| installers::check())
         .needs(&[NODE_JS, WINDOW, MINGW, WINE, NSIS, ARM64_COMPILER, QEMU, INSTALLERS]),
+    Stage::step("booted", "packages on hosts that boot, with Docker and ufw", |_| booted::check())
+        .needs(&[COMPILER, NODE_JS, PYTHON, WINDOW, NETWORKS, DOCKER, INSTALLERS, REPOSITORY]),
     Stage::step("arm64", "the optimised package for ARM64 under qemu", |_| {
         installers::check_arm64()
     })
@@ -129,7 +131,7 @@ const DEEP: [Run; 3] = [
         words: &["deep", "platforms"],
         depth: Depth::Full,
         stages: "servers apps models versions bindings lints site cross systems workflows \
-                 installers arm64",
+                 installers booted arm64",
     },
     // Has each stage of `behaviour` whose plan can leave a test out.
     Run {

@@ -44,9 +44,8 @@ export class App {
   #session;
 
   static async open(binary, args, env) {
-    const app = new App();
     const port = await findFreePort();
-    app.#driver = spawn("WebKitWebDriver", [`--port=${port}`], {
+    const driver = spawn("WebKitWebDriver", [`--port=${port}`], {
       env: {
         ...process.env,
         TAURI_AUTOMATION: "true",
@@ -55,7 +54,15 @@ export class App {
       },
       stdio: ["ignore", "ignore", "inherit"],
     });
-    app.#base = `http://127.0.0.1:${port}`;
+    const app = await App.openThrough(`http://127.0.0.1:${port}`, binary, args);
+    app.#driver = driver;
+    return app;
+  }
+
+  /** Opens the app through a driver that something else has started, at the URL `base`. */
+  static async openThrough(base, binary, args) {
+    const app = new App();
+    app.#base = base;
     await until("the driver listens", () => app.#request("GET", "/status"));
     const options = { "webkitgtk:browserOptions": { binary, args } };
     const session = await app.#request("POST", "/session", {
