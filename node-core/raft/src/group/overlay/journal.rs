@@ -60,9 +60,8 @@ impl Journal {
         }
         journal.len = (bytes.len() - rest.len()) as u64;
 
-        // A power cut can tear only the last record, so a bad record before an intact one is
-        // damage.
-        if has_later_entry(rest) {
+        // A power cut can tear only the last record, so an intact one in the rest reveals damage.
+        if has_intact_record(rest) {
             fs::write(&quarantine_path, &bytes)?;
             journal.replace(&overlay)?;
             journal.quarantine_path = Some(quarantine_path);
@@ -139,21 +138,13 @@ fn sync_parent(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Parts of a record whose hash has not been verified.
-struct RawRecord<'a> {
-    hash: &'a [u8; blake3::OUT_LEN],
-    value: &'a [u8],
-    /// Bytes that follow the record.
-    rest: &'a [u8],
-}
-
-/// Splits off the first record; `None` if `bytes` ends before the record does.
-fn split_record(bytes: &[u8]) -> Option<RawRecord<'_>> {
+/// Splits the first record's value from the bytes behind it; `None` unless the record is intact.
+fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (len, rest) = bytes.split_first_chunk()?;
     let len = usize::try_from(u32::from_le_bytes(*len)).ok()?;
     let (hash, rest) = rest.split_first_chunk::<{ blake3::OUT_LEN }>()?;
     let (value, rest) = rest.split_at_checked(len)?;
-    Some(RawRecord { hash, value, rest })
+    (blake3::hash(value) == *hash).then_some((value, rest))
 }
 
 /// Encodes a value as a record: length, hash, and the encoded value.
@@ -165,23 +156,16 @@ fn encode_record(value: &impl Serialize) -> io::Result<Vec<u8>> {
 
 /// Takes a record from the start of `bytes`; `None` unless it is intact.
 fn take_record<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
-    let record = split_record(bytes)?;
-    if blake3::hash(record.value) != *record.hash {
-        return None;
-    }
-
-    let value = wire::from_bytes(record.value).ok()?;
-    *bytes = record.rest;
+    let (value, rest) = split_record(bytes)?;
+    let value = wire::from_bytes(value).ok()?;
+    *bytes = rest;
     Some(value)
 }
 
-/// Returns `true` if an intact entry follows the first record of `bytes`.
-fn has_later_entry(bytes: &[u8]) -> bool {
-    let Some(RawRecord { mut rest, .. }) = split_record(bytes) else {
-        return false;
-    };
-
-    take_record::<ProposalEntry>(&mut rest).is_some()
+/// Returns `true` if an intact record begins anywhere in `bytes`. All offsets are tried, because
+/// the damage may be in a length.
+fn has_intact_record(bytes: &[u8]) -> bool {
+    (0..bytes.len()).any(|start| bytes.get(start..).and_then(split_record).is_some())
 }
 
 #[cfg(test)]
@@ -237,13 +221,17 @@ mod tests {
         let state = encode_record(&Overlay::new(NODE, ClusterState::default())).unwrap();
         let entry = ProposalEntry::new(NODE, Wall(1), TaskCommand::Submit(Vec::new()));
         let intact = encode_record(&entry).unwrap();
-        let mut damaged = intact.clone();
-        damaged[10] ^= 1;
-        fs::write(&path, [state, damaged, intact].concat()).unwrap();
 
-        let (journal, overlay) = Journal::open(&path).unwrap();
+        // The bytes belong to the length, the hash, and the value.
+        for offset in [0, 3, 10, 36] {
+            let mut damaged = intact.clone();
+            damaged[offset] ^= 1;
+            fs::write(&path, [&state[..], &damaged, &intact].concat()).unwrap();
 
-        assert!(overlay.is_some() && journal.quarantine_path.is_some());
-        assert!(Journal::open(&path).unwrap().0.quarantine_path.is_none());
+            let (journal, overlay) = Journal::open(&path).unwrap();
+
+            assert!(overlay.is_some() && journal.quarantine_path.is_some(), "byte {offset}");
+            assert!(Journal::open(&path).unwrap().0.quarantine_path.is_none());
+        }
     }
 }
