@@ -28,6 +28,7 @@ use std::{
 };
 
 use covey_os::task::TaskSet;
+use openraft::LogIdOptionExt as _;
 use tokio::sync::{mpsc, oneshot};
 
 use durable::DurableLog;
@@ -113,8 +114,8 @@ pub(super) struct LogDisk {
     durable: Arc<DurableLog>,
     /// Number of append requests.
     append_count: Arc<AtomicU64>,
-    /// Last entry that the snapshot on disk covers.
-    snapshot_index: Arc<AtomicU64>,
+    /// Index of the first entry that the snapshot on disk lacks; 0 without a snapshot.
+    snapshot_end: Arc<AtomicU64>,
 }
 
 /// Content of a store, as read when the store was opened.
@@ -163,14 +164,14 @@ impl LogDisk {
         let (requests, queue) = mpsc::channel(QUEUE_CAPACITY);
         let durable = Arc::new(DurableLog::new(loaded.last_index()));
         let snapshot = loaded.snapshot.as_ref().and_then(|(meta, _)| meta.last_log_id);
-        let snapshot_index = Arc::new(AtomicU64::new(snapshot.map_or(0, |id| id.index)));
+        let snapshot_end = Arc::new(AtomicU64::new(snapshot.next_index()));
 
         let disk = Self {
             jobs: requests,
             tasks: TaskSet::default(),
             durable: Arc::clone(&durable),
             append_count: Arc::default(),
-            snapshot_index,
+            snapshot_end,
         };
         (disk, run_writer(target, queue, durable))
     }
@@ -242,13 +243,14 @@ async fn run_writer(
     durable: Arc<DurableLog>,
 ) {
     loop {
+        // The header comes first, because the queue of a busy disk may never be empty.
         let first = tokio::select! {
             biased;
-            first = requests.recv() => first,
             () = target.wait_for_header_due() => {
                 target.sync_header().await;
                 continue;
             }
+            first = requests.recv() => first,
         };
         let Some(first) = first else { return };
         let RequestBatch { jobs, close_reply } = collect_batch(first, &mut requests);

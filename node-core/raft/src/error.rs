@@ -32,8 +32,8 @@ pub enum ProposeError {
     /// changed.
     #[error("the role of this node does not allow it")]
     Forbidden,
-    /// The deadline passed after the proposal was forwarded: it may still be applied. Retry with
-    /// the same idempotency key.
+    /// The deadline passed, or the leader stopped, after the proposal was forwarded: it may still
+    /// be applied. Retry with the same idempotency key.
     #[error("the outcome is unknown: the deadline passed")]
     Unknown,
     /// The store accepts no more writes; nothing changed as far as this node knows. Check the disk,

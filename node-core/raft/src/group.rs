@@ -410,6 +410,9 @@ impl RaftGroup {
                         Ok(RaftResponse::Proposed(Err(
                             ProposeError::NoLeader | ProposeError::NoQuorum { .. },
                         ))) => {}
+                        // That says nothing about the earlier attempt, but the next leader can.
+                        Ok(RaftResponse::Proposed(Err(ProposeError::Stopped { .. })))
+                            if was_forwarded => {}
                         // The leader may have appended the entry. Retrying is safe all the same,
                         // because duplicates are recognized by their proposal number.
                         Ok(RaftResponse::Proposed(Err(ProposeError::Unknown)))

@@ -392,6 +392,14 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
         let _turn = self.snapshot_turn.lock().await;
         let (meta, bytes) = {
             let machine = self.machine.read();
+            // No purge would follow a second copy, so the log file would grow with each request.
+            if let Some((meta, bytes)) = &machine.snapshot
+                && meta.last_log_id == machine.applied
+            {
+                let snapshot = Box::new(Cursor::new(bytes.clone()));
+                return Ok(Snapshot { meta: meta.clone(), snapshot });
+            }
+
             let bytes = encode(ErrorSubject::StateMachine, &machine.state)?;
             let (term, index) = machine.applied.map_or((0, 0), |id| (id.leader_id.term, id.index));
             let meta = SnapshotMeta {

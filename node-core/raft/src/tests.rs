@@ -4,6 +4,7 @@
 mod calls;
 mod changes;
 mod damage;
+mod durability;
 mod laptops;
 mod leaving;
 mod linearizability;

@@ -8,6 +8,7 @@
 use std::{io, sync::atomic::Ordering};
 
 use covey_types::wire;
+use openraft::LogIdOptionExt as _;
 
 use super::{LogDisk, LogWrite};
 use crate::types::LogId;
@@ -15,7 +16,7 @@ use crate::types::LogId;
 impl LogDisk {
     /// Purges the entries up to `last`, unless the snapshot on disk lacks some of them.
     pub(crate) async fn purge(&self, last: LogId) -> io::Result<()> {
-        if last.index > self.snapshot_index.load(Ordering::Relaxed) {
+        if last.index >= self.snapshot_end.load(Ordering::Relaxed) {
             return Ok(());
         }
 
@@ -36,8 +37,7 @@ impl LogDisk {
         }
 
         self.write_durable(writes).await?;
-        self.snapshot_index
-            .store(last.map_or(0, |id| id.index), Ordering::Relaxed);
+        self.snapshot_end.store(last.next_index(), Ordering::Relaxed);
         Ok(())
     }
 }

@@ -163,7 +163,8 @@ async fn write(
         Err(RaftError::APIError(
             ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_),
         )) => Err(ProposeError::NoLeader),
-        Err(RaftError::Fatal(fatal)) => Err(ProposeError::Stopped { reason: fatal.to_string() }),
+        // The followers may have the entry, and so may this disk, although its sync failed.
+        Err(RaftError::Fatal(_)) => Err(ProposeError::Unknown),
     }
 }
 

@@ -150,6 +150,35 @@ async fn log_is_purged_once_a_snapshot_has_it() {
     assert!(loaded.snapshot.is_some());
 }
 
+/// The snapshot of an empty generation ends at index 0, which must not pass for "no snapshot".
+#[tokio::test]
+async fn first_entry_is_not_purged_without_a_snapshot() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("group");
+    let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
+
+    RaftLog::new(disk, &mut loaded).purge(LogId::default()).await.unwrap();
+
+    assert_eq!(open_copy(&path, None).await.1, StoreContent::default());
+}
+
+/// A member with a long log and no leader asks for a snapshot in every round. No purge follows, so
+/// nothing would free the space.
+#[tokio::test]
+async fn snapshot_of_an_unchanged_state_is_written_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("group");
+    let (disk, mut loaded) = LogDisk::open(&path).await.unwrap();
+    let mut state = StateMachine::new(disk, &mut loaded).unwrap();
+    let first = state.build_snapshot().await.unwrap();
+    let old_len = used_len(&path);
+
+    let second = state.build_snapshot().await.unwrap();
+
+    assert_eq!(used_len(&path), old_len);
+    assert_eq!((second.meta, second.snapshot), (first.meta, first.snapshot));
+}
+
 /// A restarted leader answers no read before it is elected again, because it no longer knows which
 /// entries of its term were acknowledged.
 #[tokio::test]

@@ -190,7 +190,7 @@ impl Client {
                 Err(ProposeError::Refused(ApplyError::Coordination(error))) => {
                     return Some(result_of_error(operation, &error));
                 }
-                Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => was_submitted = true,
+                Err(ProposeError::Unknown) => was_submitted = true,
                 // Only this attempt failed. An earlier one may still be applied.
                 Err(_) if was_submitted => {}
                 Err(_) => return Some(OpResult::NoEffect),

@@ -338,7 +338,7 @@ impl Pending {
                     other => panic!("an error for another request: {other:?}"),
                 }
             }
-            Err(ProposeError::Unknown | ProposeError::Stopped { .. }) => {
+            Err(ProposeError::Unknown) => {
                 self.may_still_apply = true;
                 None
             }
