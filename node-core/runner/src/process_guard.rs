@@ -26,6 +26,8 @@
 
 #[cfg(target_os = "linux")]
 pub(crate) mod daemons;
+#[cfg(unix)]
+mod engine;
 pub(crate) mod stack_watchdog;
 
 use std::{
@@ -220,11 +222,8 @@ mod unix {
     use std::{
         collections::BTreeMap,
         ffi::OsString,
-        io::{self, BufRead as _, Read as _, Write as _},
-        os::unix::{
-            net::UnixStream,
-            process::{CommandExt as _, parent_id},
-        },
+        io::{self, BufRead as _, Write as _},
+        os::unix::process::{CommandExt as _, parent_id},
         path::Path,
         process::{Child, Command, ExitCode, Stdio},
         str::FromStr,
@@ -236,7 +235,7 @@ mod unix {
     use covey_blobs::FileProxy;
     use rustix::process::{Pid, Signal, kill_process_group};
 
-    use super::{GUARD, GuardProgram, NOT_STARTED, stack_watchdog};
+    use super::{GUARD, GuardProgram, NOT_STARTED, engine, stack_watchdog};
     use crate::{process_setup::ProcessSetup, sandbox::Sandbox};
     use covey_os::{clock, descriptors};
 
@@ -406,7 +405,7 @@ mod unix {
         // The input has ended, which means that the node is gone.
         kill(node, &groups.into_keys().collect::<Vec<_>>());
         for (name, socket) in containers {
-            let _ended_already = post(Path::new(&socket), &name, "kill");
+            let _ended_already = engine::post(Path::new(&socket), &name, "kill");
         }
 
         ExitCode::SUCCESS
@@ -474,23 +473,6 @@ mod unix {
             Some((name, socket)) => containers.insert(name.to_owned(), socket.to_owned()),
             None => containers.remove(line),
         };
-    }
-
-    /// Requests an action on a container from its engine, and waits for the response: engines
-    /// cancel a request whose connection closes.
-    pub(super) fn post(socket: &Path, name: &str, action: &str) -> io::Result<()> {
-        /// Timeout for the response, which takes seconds if the engine is busy.
-        const TIMEOUT: Duration = Duration::from_secs(30);
-
-        let mut engine = UnixStream::connect(socket)?;
-        engine.set_read_timeout(Some(TIMEOUT))?;
-
-        let head = "Host: localhost\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
-        let request = format!("POST /containers/{name}/{action} HTTP/1.1\r\n{head}");
-        engine.write_all(request.as_bytes())?;
-
-        // The first byte of the response shows that the engine is done. The status is ignored.
-        engine.read_exact(&mut [0])
     }
 
     /// Kills process groups and the daemons that have left them. `node` is the node's process id.

@@ -16,7 +16,7 @@ use std::{
 use covey_os::clock;
 
 use super::{Renewal, WatchedStack};
-use crate::process_guard::unix::post;
+use crate::process_guard::engine::post;
 
 /// Interval at which the leases are checked. One long timer would fire too late, because timers
 /// stand still while the computer sleeps.
