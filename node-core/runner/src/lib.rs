@@ -93,7 +93,9 @@ pub use runtime::container::mount_survey::{
     MountSurvey, SurveyedContainer, SurveyedMount, SurveyedVolume,
 };
 pub use runtime::container::{
+    EngineDescription, EngineReport,
     compose::{ComposeEngine, ComposeProject, OldContainer},
+    engine_report,
     foreign::{ForeignContainer, ForeignMeter},
     project::network::preparation::bridge_networks,
     writers::{WriterScope, other_writer},

@@ -263,4 +263,14 @@ impl Host {
         }
         services
     }
+
+    /// Returns the warnings about the container of a service of the stack `name`, as sentences. Most
+    /// come from the engine, and name a setting that it has dropped.
+    #[must_use]
+    pub fn service_warnings(&self, name: &Name, service: &str) -> Vec<String> {
+        self.table
+            .latest(name)
+            .and_then(|agent| Some(agent.instance.project()?.warnings(service)))
+            .unwrap_or_default()
+    }
 }

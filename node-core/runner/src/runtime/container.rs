@@ -45,6 +45,7 @@ use covey_types::{
 };
 use tokio::time::{self, Instant};
 
+pub use self::engine::report::{EngineDescription, EngineReport, engine_report};
 use self::engine::{ContainerState, Engine, EngineError};
 pub(crate) use self::image::{ImageSource, locate_image};
 use super::resources::RuntimeResources;

@@ -79,6 +79,9 @@ pub(crate) struct ServiceRecord {
     pub(crate) halt: Option<Halt>,
     /// Last start of a retained container before it entered this record, in nanoseconds since 1970.
     pub(crate) former_start_ns: Option<i64>,
+    /// Warnings about settings that have no effect in this container, as sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) warnings: Vec<String>,
 }
 
 /// Reason why a service is not started again.

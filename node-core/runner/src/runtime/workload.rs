@@ -70,6 +70,9 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
 
     /// Returns the status of each service.
     fn statuses(&self) -> BTreeMap<String, ServiceStatus>;
+
+    /// Returns the warnings about the container of a service.
+    fn warnings(&self, service: &str) -> Vec<String>;
 }
 
 /// TCP ports of a service, by their numbers in its container.

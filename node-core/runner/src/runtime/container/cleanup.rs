@@ -131,7 +131,7 @@ pub(crate) async fn stop_retained(
         if container.is_retainable() && container.is_active() {
             // Without a time, the engine grants the container's own. `end` confirms the result.
             let path = format!("/containers/{}/stop", container.id);
-            let _killed_instead = engine.call_patiently(&path, Duration::ZERO).await;
+            let _killed_instead = engine.call_patiently(&path, None, Duration::ZERO).await;
             engine
                 .end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT)
                 .await?;

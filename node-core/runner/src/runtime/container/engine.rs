@@ -1,13 +1,17 @@
 //! Client of the HTTP API that Docker and Podman share.
 //!
-//! Requests specify no API version, so each engine responds in its own version. The structs contain
-//! only the fields that the node uses, because the engines disagree on the values of the others.
+//! Callers give paths without a version of the API, and `version` adds the negotiated one. The
+//! structs contain only the fields that the node uses, because the engines disagree on the values
+//! of the others.
+
+pub(super) mod report;
+mod version;
 
 use std::{
     env,
     ffi::OsStr,
     fmt::Display,
-    io,
+    io, mem,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -28,6 +32,8 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
+pub(super) use self::version::ApiVersion;
+use self::version::is_version_refusal;
 use super::socket::connect;
 use crate::runtime::{lifecycle::ProgramStartError, usage::GroupUsage};
 
@@ -54,6 +60,26 @@ pub(super) enum EngineError {
     /// The connection broke, or the response is unreadable.
     #[error("the container engine does not answer: {0}")]
     NoResponse(String),
+}
+
+/// Reason why the node has no engine. The messages have the remedy.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+enum SearchError {
+    /// `DOCKER_HOST` names no socket of this computer.
+    #[error(
+        "DOCKER_HOST is {host}, and the engine has to run on this computer: set it to `unix://` \
+         and the path of a socket, or to nothing"
+    )]
+    Remote { host: String },
+    /// Docker's socket exists, and is closed to the node's user.
+    #[error("the user who runs Covey may not use Docker; {ACCESS_REMEDY} ({causes})")]
+    Denied { causes: String },
+    /// No socket accepts a connection.
+    #[error(
+        "there is no container engine on this computer; install Podman or Docker, or start it, as \
+         with `{START_COMMAND}` ({causes})"
+    )]
+    Absent { causes: String },
 }
 
 /// Description of a container.
@@ -85,11 +111,18 @@ const START_COMMAND: &str = if cfg!(target_os = "macos") {
 } else {
     "systemctl --user start podman.socket"
 };
-/// Timeout of a request that does not wait for the program in a container. A busy engine takes
-/// seconds to create a container.
+/// Remedy for a socket of Docker that is closed to the node's user.
+const ACCESS_REMEDY: &str = if cfg!(target_os = "linux") {
+    "run `sudo covey setup` on this computer"
+} else {
+    "give that user access to Docker's socket"
+};
+/// Long enough for an engine that was swapped out, or that systemd has to start.
+const PING_TIMEOUT: Duration = Duration::from_secs(20);
+/// Timeout of a request that does not wait for a container, which takes a busy engine seconds.
 const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
-/// Longest wait for a start or a stop while the engine answers pings. It only ends the wait for a
-/// container that hangs in the engine.
+/// Longest wait for a creation, a start or a stop while the engine answers pings. It only ends the
+/// wait for a container that hangs in the engine.
 const PATIENT_TIMEOUT: Duration = Duration::from_hours(1);
 /// Maximum size of a response in bytes: the description of an image is some 10 KiB.
 const MAX_RESPONSE_LEN: usize = 4 << 20;
@@ -103,10 +136,15 @@ impl Engine {
     /// Connects to the first socket at which an engine listens. The result is not cached, so that
     /// an engine that was started later is found.
     pub(super) async fn find() -> Result<Self, ProgramStartError> {
+        Self::search()
+            .await
+            .map_err(|error| ProgramStartError::CannotRun(error.to_string()))
+    }
+
+    async fn search() -> Result<Self, SearchError> {
         let host = env::var("DOCKER_HOST").unwrap_or_default();
         let runtime_folder = env::var_os("XDG_RUNTIME_DIR");
-        let candidates =
-            sockets(&host, runtime_folder.as_deref()).map_err(ProgramStartError::CannotRun)?;
+        let candidates = sockets(&host, runtime_folder.as_deref())?;
 
         let mut failures = Vec::new();
         for socket in candidates {
@@ -116,21 +154,23 @@ impl Engine {
             }
         }
 
-        Err(ProgramStartError::CannotRun(describe_failures(&failures)))
+        Err(search_error(&failures))
     }
 
     /// Returns `true` if the engine responds to a request that costs it no work.
     pub(super) async fn answers(&self) -> bool {
-        /// Long enough for an engine that was swapped out, or that systemd has to start.
-        const PING_TIMEOUT: Duration = Duration::from_secs(20);
-
-        matches!(timeout(PING_TIMEOUT, self.call(Method::GET, "/_ping", None)).await, Ok(Ok(_)))
+        matches!(timeout(PING_TIMEOUT, self.ping()).await, Ok(Ok(_)))
     }
 
-    /// Creates a container; `request` describes it.
-    pub(super) async fn create(&self, name: &str, request: &Value) -> Result<(), EngineError> {
+    /// Creates a container; `request` describes it. Returns the engine's warnings, which name the
+    /// settings that it has dropped.
+    pub(super) async fn create(
+        &self,
+        name: &str,
+        request: &Value,
+    ) -> Result<Vec<String>, EngineError> {
         let path = format!("/containers/create?name={name}");
-        let result = self.call(Method::POST, &path, Some(request)).await;
+        let mut result = self.call_patiently(&path, Some(request), Duration::ZERO).await;
 
         // If the power fails while Podman creates a container, storage is left that occupies the
         // name although the container does not exist. Remove that storage, and try again.
@@ -140,23 +180,31 @@ impl Engine {
         {
             tracing::info!(container = name, "removing the remains of an interrupted creation");
             self.call(Method::DELETE, &format!("/containers/{id}"), None).await?;
-            return self.call(Method::POST, &path, Some(request)).await.map(drop);
+            result = self.call_patiently(&path, Some(request), Duration::ZERO).await;
         }
 
-        result.map(drop)
+        Ok(log_warnings(&path, &result?))
+    }
+
+    /// Posts a change whose response has nothing but warnings of interest, and logs them.
+    pub(super) async fn change(&self, path: &str, request: &Value) -> Result<(), EngineError> {
+        log_warnings(path, &self.call(Method::POST, path, Some(request)).await?);
+        Ok(())
     }
 
     pub(super) async fn start(&self, name: &str) -> Result<(), EngineError> {
-        self.call_patiently(&format!("/containers/{name}/start"), Duration::ZERO)
+        self.call_patiently(&format!("/containers/{name}/start"), None, Duration::ZERO)
             .await
+            .map(drop)
     }
 
     /// Requests a graceful stop. The engine kills the container after `grace`, which is rounded up
     /// to whole seconds.
     pub(super) async fn stop(&self, name: &str, grace: Duration) -> Result<(), EngineError> {
         let seconds = grace.as_secs() + u64::from(grace.subsec_nanos() > 0);
-        self.call_patiently(&format!("/containers/{name}/stop?t={seconds}"), grace)
+        self.call_patiently(&format!("/containers/{name}/stop?t={seconds}"), None, grace)
             .await
+            .map(drop)
     }
 
     /// Freezes all processes of a container.
@@ -271,14 +319,15 @@ impl Engine {
     }
 
     /// Posts to `path`, and waits for as long as the engine answers pings. A slow computer can take
-    /// minutes to start or stop a container, and would do so even if the request were given up.
-    /// The timeouts begin after `grace`.
+    /// minutes to create, start or stop a container, and would do so even if the request were given
+    /// up. The timeouts begin after `grace`.
     pub(super) async fn call_patiently(
         &self,
         path: &str,
+        body: Option<&Value>,
         grace: Duration,
-    ) -> Result<(), EngineError> {
-        let request = self.request(Method::POST, path, None);
+    ) -> Result<Bytes, EngineError> {
+        let request = async { read(self.request(Method::POST, path, body).await?).await };
         let request = Box::pin(timeout(grace + PATIENT_TIMEOUT, request));
         let silence = Box::pin(async {
             sleep(grace + REQUEST_TIMEOUT).await;
@@ -289,7 +338,7 @@ impl Engine {
 
         tokio::select! {
             biased;
-            response = request => response.map_err(no_response)?.map(drop),
+            response = request => response.map_err(no_response)?,
             () = silence => Err(no_response("it has stopped answering pings")),
         }
     }
@@ -328,13 +377,41 @@ impl Engine {
         content_type: &str,
         body: Bytes,
     ) -> Result<Response<Incoming>, EngineError> {
-        let request = Request::builder().method(method).uri(path);
-        self.exchange(request.header(CONTENT_TYPE, content_type), Full::new(body))
-            .await
+        let mut version = self.version().await?;
+        loop {
+            let request = Request::builder().method(&method).uri(version.path(path));
+            let request = request.header(CONTENT_TYPE, content_type);
+            let result = self.transmit(request, Full::new(body.clone())).await;
+            if !result.as_ref().is_err_and(is_version_refusal) {
+                return result;
+            }
+
+            // Another engine has taken over the socket since the negotiation.
+            let refused = mem::replace(&mut version, self.negotiate().await?);
+            if version == refused {
+                return result;
+            }
+        }
     }
 
-    /// Like [`Self::request`], with any headers and body.
+    /// Like [`Self::request`], with any headers and body. Negotiates first, because a stream cannot
+    /// be sent twice.
     pub(super) async fn exchange<B>(
+        &self,
+        request: request::Builder,
+        body: B,
+    ) -> Result<Response<Incoming>, EngineError>
+    where
+        B: Body<Data = Bytes> + Send + 'static,
+        B::Error: std::error::Error + Send + Sync + 'static,
+    {
+        let path = request.uri_ref().map(ToString::to_string).unwrap_or_default();
+        let version = self.negotiate().await?;
+        self.transmit(request.uri(version.path(&path)), body).await
+    }
+
+    /// Sends a request with its path as it is, on a new connection.
+    async fn transmit<B>(
         &self,
         request: request::Builder,
         body: B,
@@ -380,6 +457,37 @@ fn response_error(status: StatusCode, body: &[u8]) -> EngineError {
     }
 }
 
+/// Returns the error that one line of a streamed response reports. Docker has deprecated the field
+/// `error`, and Podman 4 may leave `errorDetail` empty.
+pub(super) fn stream_error(line: &Value) -> Option<&str> {
+    ["/errorDetail/message", "/error"]
+        .into_iter()
+        .find_map(|pointer| line.pointer(pointer)?.as_str().filter(|text| !text.is_empty()))
+}
+
+/// Logs and returns the warnings in the response to the request `path`. A container has a list of
+/// them, and a network has at most one.
+fn log_warnings(path: &str, response: &[u8]) -> Vec<String> {
+    let response: Value = serde_json::from_slice(response).unwrap_or_default();
+    let list = response.get("Warnings").and_then(Value::as_array);
+
+    let mut warnings = Vec::new();
+    for entry in list.into_iter().flatten().chain(response.get("Warning")) {
+        let warning = one_line(entry.as_str().unwrap_or_default());
+        if !warning.is_empty() {
+            tracing::warn!(request = path, warning, "the container engine warns");
+            warnings.push(warning);
+        }
+    }
+    warnings
+}
+
+/// Returns a warning of the engine on one line, without its prefix.
+fn one_line(warning: &str) -> String {
+    let words: Vec<&str> = warning.trim_start_matches("WARNING:").split_whitespace().collect();
+    words.join(" ")
+}
+
 /// Returns the filter for the objects of a node: `{"label":["LABEL=NODE"]}`, URL-encoded.
 pub(super) fn node_filter(node: NodeId) -> String {
     format!("%7B%22label%22%3A%5B%22{NODE_LABEL}%3D{node}%22%5D%7D")
@@ -397,15 +505,12 @@ pub(super) fn no_response(error: impl Display) -> EngineError {
 
 /// Returns the sockets at which an engine may answer. `host` is the value of `DOCKER_HOST`, which
 /// replaces the usual sockets unless it is empty.
-fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, String> {
+fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, SearchError> {
     if let Some(socket) = host.strip_prefix("unix://") {
         return Ok(vec![socket.into()]);
     }
     if !host.is_empty() {
-        return Err(format!(
-            "DOCKER_HOST is {host}, and the engine has to run on this computer: set it to \
-             `unix://` and the path of a socket, or to nothing"
-        ));
+        return Err(SearchError::Remote { host: host.to_owned() });
     }
 
     let mut candidates: Vec<PathBuf> = Vec::new();
@@ -419,8 +524,8 @@ fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, S
     Ok(candidates)
 }
 
-/// Describes why no socket accepted a connection, with the remedy.
-fn describe_failures(failures: &[(PathBuf, io::Error)]) -> String {
+/// Returns the reason why no socket accepted a connection.
+fn search_error(failures: &[(PathBuf, io::Error)]) -> SearchError {
     let causes = failures
         .iter()
         .map(|(socket, error)| format!("{}: {error}", socket.display()))
@@ -433,16 +538,10 @@ fn describe_failures(failures: &[(PathBuf, io::Error)]) -> String {
         socket.ends_with("docker.sock") && error.kind() == io::ErrorKind::PermissionDenied
     });
     if is_docker_denied {
-        return format!(
-            "the user who runs Covey may not use Docker; add that user to the group docker, as \
-             with `sudo usermod -aG docker USER`, and restart the computer ({causes})"
-        );
+        SearchError::Denied { causes }
+    } else {
+        SearchError::Absent { causes }
     }
-
-    format!(
-        "there is no container engine on this computer; install Podman or Docker, or start it, as \
-         with `{START_COMMAND}` ({causes})"
-    )
 }
 
 impl From<EngineError> for ProgramStartError {
@@ -482,11 +581,12 @@ mod tests {
 
     #[test]
     fn closed_socket_of_docker_is_not_taken_for_a_missing_engine() {
-        let describe =
-            |socket: &str, kind: io::ErrorKind| describe_failures(&[(socket.into(), kind.into())]);
+        let describe = |socket: &str, kind: io::ErrorKind| {
+            search_error(&[(socket.into(), kind.into())]).to_string()
+        };
         let [podman, docker] = SYSTEM_SOCKETS;
 
-        assert!(describe(docker, io::ErrorKind::PermissionDenied).contains("usermod -aG docker"));
+        assert!(describe(docker, io::ErrorKind::PermissionDenied).contains(ACCESS_REMEDY));
         assert!(describe(docker, io::ErrorKind::NotFound).contains("install Podman or Docker"));
         assert!(describe(podman, io::ErrorKind::PermissionDenied).contains(START_COMMAND));
     }

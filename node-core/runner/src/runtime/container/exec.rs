@@ -145,8 +145,10 @@ impl InstanceContainer {
     ) -> io::Result<(BufReader<OwnedReadHalf>, OwnedWriteHalf)> {
         let size = terminal.map(|size| [size.rows, size.columns]);
         let body = json!({ "Tty": terminal.is_some(), "ConsoleSize": size }).to_string();
+        let version = self.engine.version().await.map_err(io::Error::other)?;
+        let path = version.path(&format!("/exec/{id}/start"));
         let request = format!(
-            "POST /exec/{id}/start HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n\
+            "POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\n\
              Upgrade: tcp\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
         );

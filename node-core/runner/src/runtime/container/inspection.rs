@@ -29,6 +29,15 @@ pub(super) struct Inspection {
     pub(super) image: String,
     state: RunState,
     config: InspectedConfig,
+    #[serde(default)]
+    host_config: InspectedLimits,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+struct InspectedLimits {
+    /// Limit in bytes, or 0 for none.
+    memory: i64,
 }
 
 #[derive(Deserialize)]
@@ -58,6 +67,10 @@ struct TimedEvent {
 impl Inspection {
     pub(super) fn is_running(&self) -> bool {
         self.state.running
+    }
+
+    pub(super) fn has_memory_limit(&self) -> bool {
+        self.host_config.memory > 0
     }
 
     /// Returns the time of the last start in nanoseconds since 1970; `None` before the first one.

@@ -3,11 +3,9 @@
 //! A container has its own loopback, so it needs another address for the node. That address depends
 //! on whether the engine runs as root, without root, or in a virtual machine.
 
-use std::{net::Ipv4Addr, time::Duration};
+use std::net::Ipv4Addr;
 
-use hyper::Method;
 use serde_json::Value;
-use tokio::time::timeout;
 
 use super::{
     engine::{Engine, EngineError, no_response},
@@ -27,11 +25,6 @@ pub(super) struct NodeRoute {
     pub(super) bridge: Option<ContainerNetwork>,
 }
 
-/// Timeout of a request that concerns no container.
-const PING_TIMEOUT: Duration = Duration::from_secs(10);
-/// Response header in which Podman reports its version.
-const PODMAN_VERSION: &str = "libpod-api-version";
-
 impl Engine {
     /// Returns the route from new containers in a network of the engine to this node.
     pub(super) async fn route_from(&self, network: &str) -> Result<NodeRoute, EngineError> {
@@ -48,19 +41,6 @@ impl Engine {
 
         let podman_version = self.podman_version().await?;
         Ok(NodeRoute::for_rootless_engine(podman_version.as_deref()))
-    }
-
-    /// Returns the version of Podman; `None` for Docker.
-    pub(super) async fn podman_version(&self) -> Result<Option<String>, EngineError> {
-        let ping = self.request(Method::GET, "/_ping", None);
-        let response = timeout(PING_TIMEOUT, ping).await.map_err(no_response)??;
-
-        let podman_version = response
-            .headers()
-            .get(PODMAN_VERSION)
-            .and_then(|version| version.to_str().ok());
-
-        Ok(podman_version.map(str::to_owned))
     }
 }
 

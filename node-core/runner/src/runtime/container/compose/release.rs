@@ -99,8 +99,10 @@ impl ComposeEngine {
         }
 
         let request = json!({ "Name": name });
-        let result = self.0.call(Method::POST, "/networks/create", Some(&request)).await;
-        result.map(drop).map_err(io::Error::other)
+        self.0
+            .change("/networks/create", &request)
+            .await
+            .map_err(io::Error::other)
     }
 
     /// Deletes a volume with its files, if it exists.

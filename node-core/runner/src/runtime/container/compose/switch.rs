@@ -183,9 +183,7 @@ impl ComposeEngine {
         let limit = current_limit % PIDS_FENCE + fence;
         if limit != current_limit {
             let body = json!({ "PidsLimit": limit });
-            self.0
-                .call(Method::POST, &format!("{path}/update"), Some(&body))
-                .await?;
+            self.0.change(&format!("{path}/update"), &body).await?;
         }
         Ok(())
     }
@@ -217,10 +215,10 @@ impl ComposeEngine {
 
         let body = json!({ "RestartPolicy": { "Name": policy, "MaximumRetryCount": attempts } });
         let path = format!("/containers/{}/update", container.id);
-        match self.0.call(Method::POST, &path, Some(&body)).await {
+        match self.0.change(&path, &body).await {
             // Podman 4 lacks this request. If a boot then starts the old container, Covey does not
             // start its own.
-            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            Ok(()) | Err(EngineError::Missing(_)) => Ok(()),
             Err(error) => Err(error),
         }
     }

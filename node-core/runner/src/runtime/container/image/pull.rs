@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use super::RegistryLogin;
 use crate::{
     log::InstanceLog,
-    runtime::container::engine::{Engine, EngineError, no_response},
+    runtime::container::engine::{Engine, EngineError, no_response, stream_error},
 };
 
 /// Time without a byte after which a pull or a copy is given up. An engine on a memory card is
@@ -171,7 +171,7 @@ impl PullProgress {
         let Ok(line) = serde_json::from_slice::<Value>(line) else {
             return Ok(());
         };
-        if let Some(error) = line.get("error").and_then(Value::as_str) {
+        if let Some(error) = stream_error(&line) {
             return Err(error.to_owned());
         }
 

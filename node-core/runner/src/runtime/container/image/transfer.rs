@@ -16,7 +16,7 @@ use tokio::{
 };
 
 use super::{ImageError, ImageStore, local::copy_alias, pull::STALL_TIMEOUT};
-use crate::runtime::container::engine::{no_response, read};
+use crate::runtime::container::engine::{no_response, read, stream_error};
 
 /// Size of one read from a member, in bytes.
 const CHUNK_LEN: usize = 64 << 10;
@@ -66,7 +66,7 @@ impl ImageStore {
         let report = read(self.engine.exchange(request, body).await?).await?;
 
         let report = String::from_utf8_lossy(&report);
-        let id = loaded_id(&report).ok_or_else(|| ImageError::new(report.trim()))?;
+        let id = loaded_id(&report).ok_or_else(|| ImageError::new(load_error(&report)))?;
 
         // The mark allows the node to remove the image later, so only a new image gets it.
         if earlier_images.iter().all(|earlier| earlier.id != id) {
@@ -96,6 +96,14 @@ async fn read_frame<R: AsyncRead + Unpin>(mut archive: R) -> io::Result<Option<(
     }
 
     Ok(Some((Frame::data(chunk.into()), archive)))
+}
+
+/// Returns the error in the report of a failed load, or else the whole report.
+fn load_error(report: &str) -> String {
+    report
+        .lines()
+        .find_map(|line| stream_error(&serde_json::from_str(line).ok()?).map(str::to_owned))
+        .unwrap_or_else(|| report.trim().to_owned())
 }
 
 /// Returns the id in `Loaded image ID: sha256:…` of Docker, or `Loaded image: sha256:…` of Podman.

@@ -94,4 +94,13 @@ impl ContainerGroup for ProjectContainers {
     fn statuses(&self) -> BTreeMap<String, ServiceStatus> {
         Self::statuses(self)
     }
+
+    fn warnings(&self, service: &str) -> Vec<String> {
+        let record = self.record();
+        record
+            .services
+            .get(service)
+            .map(|it| it.warnings.clone())
+            .unwrap_or_default()
+    }
 }

@@ -201,7 +201,7 @@ impl Engine {
             _ => ("/networks/create", definition::for_docker(name, network)),
         };
 
-        self.call(Method::POST, creation_path, Some(&request)).await.map(drop)
+        self.change(creation_path, &request).await
     }
 
     /// Removes a network whose setting `key` differs from the compose file. Fails if a container

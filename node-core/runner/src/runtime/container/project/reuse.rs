@@ -130,6 +130,23 @@ pub(super) async fn find(
     Ok(fits.then_some(found))
 }
 
+/// Returns the warnings about the `retained` container `name`.
+///
+/// The engine warns only at a creation. A memory limit that it dropped then stays away, even after
+/// the computer has gained the ability to enforce it.
+pub(super) fn warnings(retained: &Inspection, name: &str, request: &Value) -> Vec<String> {
+    let limit = request.pointer("/HostConfig/Memory").and_then(Value::as_u64);
+    if limit.unwrap_or(0) == 0 || retained.has_memory_limit() {
+        return Vec::new();
+    }
+
+    vec![format!(
+        "It has no memory limit, because this computer couldn't enforce one when the container was \
+         created. Once `covey doctor` no longer warns about that, run `docker rm -f {name}`, and \
+         restart the stack."
+    )]
+}
+
 /// Returns `request` without the image, and without the parts that differ at each start.
 fn lasting_settings(request: &Value) -> Value {
     let mut settings = request.clone();

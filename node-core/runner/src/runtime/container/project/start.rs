@@ -252,16 +252,21 @@ async fn create_container(
     reuse::add_labels(engine, spec, &ports, &mut request).await?;
 
     let retained = reuse::find(programs, engine, &container, service, &request).await?;
-    if retained.is_none() {
+    let warnings = if let Some(retained) = &retained {
+        reuse::warnings(retained, &container, &request)
+    } else {
         cleanup::free_name(engine, programs, &container).await?;
-        engine.create_service(&container, &request).await?;
-    }
+        engine.create_service(&container, &request).await?
+    };
     inline_files::copy(engine, &container, service, secrets).await?;
     if cpu_limit::quota(service, &spec.limits) > 0 {
         engine.check_cpu_limit(&container).await?;
     }
     let verb = if retained.is_some() { "kept" } else { "created" };
     log.write(LogStream::Host, format!("{verb} the container {container}"));
+    for warning in &warnings {
+        log.write(LogStream::Host, format!("warning for the container {container}: {warning}"));
+    }
 
     let Some(created) = engine.find_container(&container).await? else {
         return Err(io::Error::other("its container was removed at once").into());
@@ -285,6 +290,7 @@ async fn create_container(
         ports,
         data_paths: data_paths(plan.project, service),
         halt: None,
+        warnings,
     })
 }
 
