@@ -4,8 +4,8 @@ use std::{fs, time::UNIX_EPOCH};
 
 use covey_cluster::{
     AgentViewExt as _, Cluster, Docker, Node, Registry,
-    api::{ProblemKind, Witness},
-    until,
+    api::{CheckKind, ProblemKind, Witness},
+    busybox, until,
 };
 
 use crate::containers::runs_in_container;
@@ -53,6 +53,27 @@ fn ports_and_terminals_work_as_with_docker() {
     assert_eq!(["-it", "-t", "-i", "-T"].map(has_terminal), [true, true, false, false]);
     assert_eq!(shell(second, "echo hi | covey exec -i web /busybox cat").1.trim(), "hi");
     assert!(!shell(second, "echo hi | covey exec -it web /busybox true").0);
+}
+
+#[test]
+fn engine_and_its_warnings_are_shown() {
+    let Some(cluster) = Cluster::new(1, 0) else { return };
+    let node = &cluster.nodes[0];
+    let Some(_engine) = Docker::beside(node) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("compose.yaml");
+    // Docker warns about this setting with either version of cgroups.
+    let service = format!("{{ image: '{}', oom_kill_disable: true }}", busybox::IMAGE);
+    fs::write(&file, format!("name: shop\nservices: {{ db: {service} }}")).unwrap();
+
+    node.cli_ok(&["apply", "--yes", file.to_str().unwrap()]);
+
+    node.await_log_line("shop", "warning for the container shop-db-1: ");
+    let (_, status) = node.shell(folder.path(), "covey status shop");
+    assert!(status.contains("Warning for db: "), "{status}");
+    let checks = node.doctor().checks;
+    let engine = checks.iter().find(|check| check.kind == CheckKind::Engine);
+    assert!(engine.is_some_and(|check| check.title.contains(" works")), "{checks:?}");
 }
 
 #[test]

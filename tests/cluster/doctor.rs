@@ -21,7 +21,15 @@ fn healthy_cluster_has_no_findings() {
         await_state(
             "all is well",
             || node.doctor(),
-            |report| report.verdict == Verdict::Ok && report.checks.iter().all(is_ok),
+            |report| {
+                // The machine that runs the test may have a Docker, which the nodes then find.
+                let (engine, own): (Vec<_>, Vec<_>) = report
+                    .checks
+                    .iter()
+                    .partition(|check| check.kind == CheckKind::Engine);
+                let verdict = engine.first().map_or(Verdict::Ok, |check| check.verdict);
+                report.verdict == verdict && own.into_iter().all(is_ok)
+            },
         );
     }
 }

@@ -41,10 +41,17 @@ pub(super) async fn act(
     Ok(())
 }
 
-/// Returns the state of each service, one per row.
+/// Returns the state of each service, one per row, and below that the warnings about their
+/// containers.
 pub(super) fn service_table(services: &[ServiceView]) -> String {
     let mut rows = Vec::new();
-    for ServiceView { name, status } in services {
+    let mut lines = Vec::new();
+    for ServiceView { name, status, warnings } in services {
+        lines.extend(
+            warnings
+                .iter()
+                .map(|warning| format!("Warning for {name}: {warning}")),
+        );
         rows.push(vec![
             name.clone(),
             phase_label(status.phase).to_owned(),
@@ -54,7 +61,8 @@ pub(super) fn service_table(services: &[ServiceView]) -> String {
         ]);
     }
 
-    table(&["SERVICE", "STATE", ">RESTARTS", ">MEMORY", "FAULT"], &rows)
+    lines.insert(0, table(&["SERVICE", "STATE", ">RESTARTS", ">MEMORY", "FAULT"], &rows));
+    lines.join("\n")
 }
 
 fn phase_label(phase: ServicePhase) -> &'static str {

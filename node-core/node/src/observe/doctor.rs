@@ -9,6 +9,7 @@
 mod address;
 mod backup;
 mod clusters;
+mod engine;
 mod facts;
 mod machine;
 mod paths;
@@ -21,6 +22,7 @@ mod tests;
 pub use report::{CheckKind, CheckView, DoctorReport, Verdict};
 
 pub(crate) use address::AddressFacts;
+pub(crate) use engine::check_engine;
 pub(crate) use facts::{DoctorConfig, DoctorFacts};
 #[cfg(test)]
 pub(crate) use machine::MachineEvidence;

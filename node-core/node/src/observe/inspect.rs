@@ -196,6 +196,10 @@ pub struct MemberLink {
 pub struct ServiceView {
     pub name: String,
     pub status: ServiceStatus,
+    /// Warnings about the service's container, as sentences. Most come from the container engine,
+    /// and name a setting that has no effect on its computer.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 /// Method of an agent, with its calls since the start of the agent's instance.
@@ -307,7 +311,10 @@ fn measured_profile(measure: &MethodMeasure) -> MethodProfile {
 fn services(host: &Host, name: &Name) -> Vec<ServiceView> {
     host.services(name)
         .into_iter()
-        .map(|(name, status)| ServiceView { name, status })
+        .map(|(service, status)| {
+            let warnings = host.service_warnings(name, &service);
+            ServiceView { name: service, status, warnings }
+        })
         .collect()
 }
 

@@ -1,5 +1,6 @@
 <!-- @component Services of a project, with their state, their buttons and a link to their lines in the log. -->
 <script lang="ts">
+  import Note from "$design/Note.svelte";
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
@@ -72,6 +73,11 @@
       {/each}
     </tbody>
   </Table>
+  {#each views as view (view.name)}
+    {#each view.warnings as warning, index (index)}
+      <Note tone="warn"><strong>{view.name}:</strong> {warning}</Note>
+    {/each}
+  {/each}
 </Section>
 
 <style>

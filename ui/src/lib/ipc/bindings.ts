@@ -1526,7 +1526,7 @@ link: string, };
 /**
  * Way in which Covey starts on a computer.
  */
-export type AutostartState = "boot" | "login" | "needs_linger" | "off" | "off_in_app" | "off_in_package" | "unknown";
+export type AutostartState = "boot" | "login" | "needs_linger" | "off" | "off_in_app" | "off_in_package" | "unknown" | "needs_setup";
 
 /**
  * Way in which Covey starts on one computer.
@@ -2327,7 +2327,7 @@ export type CheckEvents = Record<symbol, never>;
 /**
  * Kind of a check.
  */
-export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source" | "backup" | "address_helper" | "address_holder" | "address_stand_in" | "certificate" | "web_port" | "dns_record" | "services";
+export type CheckKind = "interface" | "multicast" | "port" | "firewall" | "one_way" | "members" | "other_cluster" | "version" | "clock" | "identity" | "settings" | "source" | "backup" | "address_helper" | "address_holder" | "address_stand_in" | "certificate" | "web_port" | "dns_record" | "services" | "engine";
 
 /**
  * Result of a check.
@@ -2472,6 +2472,27 @@ export type CompareStackVersions = { name: string, from: number,
  * Version to compare with; default: the version in effect.
  */
 to?: number, };
+
+/**
+ * Circumstances in which `docker compose up` starts a released stack as Covey has run it.
+ */
+export type ComposeLaunch = { 
+/**
+ * Working folder.
+ */
+folder: string, 
+/**
+ * Arguments before `up`.
+ */
+options: Array<string>, 
+/**
+ * Value of `HOME`, to which `~` in the compose file refers.
+ */
+home: string | null, 
+/**
+ * Socket of the container engine.
+ */
+engine: string, };
 
 /**
  * Containers of a member that has replied. A member without a container engine has none.
@@ -9334,7 +9355,19 @@ notes: Array<string>,
 /**
  * Reasons why the stack cannot be released now; empty if it can.
  */
-obstacles: Array<string>, };
+obstacles: Array<string>, 
+/**
+ * The one of the `notes` on which a person has to decide before Compose starts the stack.
+ */
+caveat?: string, 
+/**
+ * Location of the newest data, as a sentence; `None` for a stack without data.
+ */
+location?: string, 
+/**
+ * The `command` for a program; `None` only if there are obstacles.
+ */
+launch?: ComposeLaunch, };
 
 /**
  * Reason for the end of a lease.
@@ -10570,7 +10603,12 @@ export type ServiceUlimit = { soft: number, hard: number, };
 /**
  * Service of a running project.
  */
-export type ServiceView = { name: string, status: ServiceStatus, };
+export type ServiceView = { name: string, status: ServiceStatus, 
+/**
+ * Warnings about the service's container, as sentences. Most come from the container engine,
+ * and name a setting that has no effect on its computer.
+ */
+warnings: Array<string>, };
 
 /**
  * End of a session.
@@ -13816,4 +13854,4 @@ export const COMMANDS = [
   {"description":"End the access of a key on all computers.","keywords":["api key","delete","lost","llm"],"name":"model.revoke_key","role":"operator","tier":"t1","title":"Revoke a key for models"},
 ] as const satisfies readonly CommandEntry[];
 
-// Checksum of this file and its sources: 5525bcea89637071
+// Checksum of this file and its sources: b00dc4a1b186cc60

@@ -36,9 +36,9 @@ pub enum Verdict {
     Unknown,
     /// No fault.
     Ok,
-    /// Some nodes may not be discovered or reachable.
+    /// Some nodes may not be discovered or reachable, or a feature is impaired.
     Warn,
-    /// Nodes are not discovered or not reachable.
+    /// Nodes are not discovered or not reachable, or a feature does not work.
     Fail,
 }
 
@@ -86,6 +86,8 @@ pub enum CheckKind {
     DnsRecord,
     /// Reachability of agents at the addresses that devices use.
     Services,
+    /// Docker or Podman; listed only if one of them is running.
+    Engine,
 }
 
 impl DoctorReport {
