@@ -34,7 +34,7 @@ pub enum ProposeError {
     Forbidden,
     /// The deadline passed, or the leader stopped, after the proposal was forwarded: it may still
     /// be applied. Retry with the same idempotency key.
-    #[error("the outcome is unknown: the deadline passed")]
+    #[error("the outcome is unknown: the deadline passed, or the leader stopped")]
     Unknown,
     /// The store accepts no more writes; nothing changed as far as this node knows. Check the disk,
     /// then restart the node.
