@@ -2,7 +2,7 @@
 
 use std::{env, fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 
-use covey_cluster::{Computer, EngineKind, Household, until};
+use covey_cluster::{Computer, EngineKind, Household, Image, until};
 
 use super::{adopt_notes, containers_of_covey, leave, leaving_command, reboot_without_covey, run};
 
@@ -163,6 +163,59 @@ fn damaged_database_leaves_a_command_that_starts_the_stack() {
     reboot_without_covey(&mut desk);
     assert_eq!(desk.site(8080).rows(), [row].into());
     super::assert_private_files(&desk, "first");
+}
+
+#[test]
+fn stacks_made_in_covey_start_in_order_with_the_home_of_their_user() {
+    let Some((home, mut desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    home.registry.publish("web:1", Image::Busybox);
+    let proxy = home.write(
+        "proxy/compose.yaml",
+        "services: { web: { image: 'REGISTRY/web:1', ports: ['8081:80'], volumes: ['rows:/data'] } }
+volumes: { rows: {} }
+networks: { default: { name: front } }",
+    );
+    let app = home.write(
+        "app/compose.yaml",
+        "services: { web: { image: 'REGISTRY/web:1', ports: ['8080:80'], volumes: ['~/rows:/data'] } }
+networks: { default: { name: front, external: true } }",
+    );
+    fs::create_dir_all(home.path("ann/rows")).unwrap();
+    desk.node.kill();
+    desk.node
+        .set_env("HOME", &desk.node.data().with_file_name("").to_string_lossy());
+    desk.node.start();
+    desk.node.cli_ok(&["stack", "add", "proxy", &proxy, "--yes"]);
+    let mut apply = desk.node.covey();
+    apply.args(["apply", &app, "--yes"]).env("HOME", home.path("ann"));
+    assert_eq!(run(&desk, apply).0, Some(0));
+    let rows = [8080, 8081].map(|port| (port, desk.site(port).add_row()));
+
+    let (code, output) = leave(&desk);
+
+    assert_eq!(code, Some(0), "{output}");
+    assert_eq!(containers_of_covey(&desk), "");
+    for (port, row) in rows {
+        assert_eq!(desk.site(port).rows(), [row].into());
+    }
+}
+
+#[test]
+fn root_lends_no_rights_to_a_node_with_an_engine_of_its_own() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else {
+        return;
+    };
+    adopt_notes(&home, &desk);
+
+    // Without `DOCKER_HOST`, root does not know the node's socket as that of its own engine.
+    let mut command = leaving_command(&desk);
+    command.env_remove("DOCKER_HOST");
+    let output = desk.node.lan().inside(desk.node.host(), || command.output()).unwrap();
+
+    let report = String::from_utf8(output.stdout).unwrap();
+    assert!(report.contains("did NOT start: Permission denied"), "{report}");
 }
 
 fn power_cycle_without_covey(computer: &mut Computer) {
