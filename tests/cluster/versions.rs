@@ -21,7 +21,7 @@ use serde_json::json;
 
 use crate::{
     backup::run_block,
-    compatibility,
+    compatibility::Fixture,
     consensus::increment_counter,
     data::Journal,
     days::{await_stable, settle_conflicts},
@@ -240,16 +240,39 @@ fn last_tide_seq(node: &Node, origin: &str) -> Option<u64> {
 #[test]
 fn data_folder_opens_with_the_next_version_and_no_longer_with_this_one() {
     let next = next_program();
-    let Some(mut node) = compatibility::create_filled_node() else {
+    let fixture = Fixture::current();
+    let Some(mut node) = fixture.node_with_folder() else {
         return;
     };
 
     node.set_program(Some(&next));
     node.start();
-    compatibility::check(&node);
+    fixture.check_folder(&node);
 
     check_later_format_is_refused(&mut node, &next);
-    compatibility::check(&node);
+    fixture.check_folder(&node);
+}
+
+/// The control endpoint is the last step of a start, so the next version fails after its migration.
+#[test]
+fn data_folder_opens_with_this_version_after_a_failed_start_of_the_next() {
+    let fixture = Fixture::current();
+    let Some(mut node) = fixture.node_with_folder() else {
+        return;
+    };
+    let obstacle = node.data().join("control.json");
+    std::fs::create_dir(&obstacle).unwrap();
+    node.set_program(Some(&next_program()));
+    node.cli_ok(&["node", "store", "check"]);
+    node.launch();
+    assert_eq!(node.await_exit(TIMEOUT), Some(1));
+    assert!(node.log().contains("migrating the database"));
+
+    std::fs::remove_dir(&obstacle).unwrap();
+    node.set_program(None);
+    node.start();
+
+    fixture.check_folder(&node);
 }
 
 fn stop(node: &mut Node) {
