@@ -237,7 +237,9 @@ fn unit_text(service: &Service) -> String {
 
 /// Quotes a word (`systemd.syntax(7)`), and doubles `%` so that systemd does not expand it.
 pub(crate) fn quote(word: &str) -> String {
-    let word = word.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
+    let word = word.replace('\\', r"\\").replace('"', "\\\"");
+    // For systemd, each of these three ends a line.
+    let word = word.replace('\n', r"\n").replace('\r', r"\r").replace('\0', "");
     format!("\"{}\"", word.replace('%', "%%"))
 }
 
@@ -250,13 +252,13 @@ mod tests {
         let service = Service {
             profile: "second".to_owned(),
             program: "/opt/100% mine/covey".to_owned(),
-            variables: vec![("PATH", "/a\"\\\nUser=root".to_owned())],
+            variables: vec![("PATH", "/a\"\\\n\r\0User=root".to_owned())],
         };
 
         let text = unit_text(&service);
 
         assert!(text.contains("\nExecStart=\"/opt/100%% mine/covey\" node --profile=second\n"));
-        assert!(text.contains(r#"Environment="PATH=/a\"\\\nUser=root""#), "{text}");
+        assert!(text.contains(r#"Environment="PATH=/a\"\\\n\rUser=root""#), "{text}");
     }
 
     #[test]
