@@ -4,7 +4,7 @@
 
 use std::{
     fs,
-    io::{self, IsTerminal as _},
+    io::{self, IsTerminal as _, Read as _},
     net::SocketAddr,
     path::{Path, PathBuf},
 };
@@ -72,8 +72,11 @@ impl Endpoint {
     ///
     /// I/O errors, or an invalid file.
     pub fn find(data_dir: &Path) -> io::Result<Option<Self>> {
-        match fs::read(data_dir.join(Self::FILE)) {
-            Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
+        /// Limit in bytes. Root reads this file too, and its owner could make it fill the memory.
+        const MAX_LEN: u64 = 4 << 10;
+
+        match volume::open_regular(&data_dir.join(Self::FILE)) {
+            Ok(file) => Ok(Some(serde_json::from_str(&io::read_to_string(file.take(MAX_LEN))?)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
         }

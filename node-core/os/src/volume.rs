@@ -29,7 +29,7 @@ pub enum VolumeRefusal {
 }
 
 /// Free bytes that a stopped store needs to resume without stopping again at once. The amount
-/// covers a table of the Raft store, plus SQLite's writes between two checkpoints of a quiet node.
+/// covers the next growth of the Raft log, plus SQLite's writes between two checkpoints of a quiet node.
 pub const MIN_FREE_BYTES: u64 = 8 * 1024 * 1024;
 /// Size of the test write in bytes.
 const TEST_WRITE_BYTES: usize = 4_096;
@@ -103,6 +103,29 @@ pub fn replace_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let file = options.open(&draft_path)?;
 
     write_and_rename(path, &draft_path, file, bytes)
+}
+
+/// Opens a regular file for reading, in a folder that another user may control.
+///
+/// # Errors
+///
+/// Those of the operating system, or the file is of another kind. Merely opening a named pipe would
+/// block, and a link could lead to a device that reacts to being opened, such as a watchdog.
+pub fn open_regular(path: &Path) -> io::Result<fs::File> {
+    #[cfg(unix)]
+    let file = {
+        use rustix::fs::{Mode, OFlags, open};
+
+        let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
+        fs::File::from(open(path, OFlags::RDONLY | flags, Mode::empty())?)
+    };
+    #[cfg(not(unix))]
+    let file = fs::File::open(path)?;
+
+    if !file.metadata()?.is_file() {
+        return Err(io::Error::other("it is not a regular file"));
+    }
+    Ok(file)
 }
 
 /// Writes `bytes` to `file`, which is open at `draft_path`, and renames that draft to `path`.
@@ -195,5 +218,19 @@ mod tests {
         let (free, total) = usable_room(Path::new(".")).unwrap();
 
         assert!(free <= total && total > 0);
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn pipes_and_links_are_not_opened() {
+        use rustix::fs::{CWD, Mode, mkfifoat};
+
+        let folder = tempfile::tempdir().unwrap();
+        let [file, pipe, link] = ["file", "pipe", "link"].map(|name| folder.path().join(name));
+        fs::write(&file, "").unwrap();
+        mkfifoat(CWD, &pipe, Mode::RWXU).unwrap();
+        std::os::unix::fs::symlink(&file, &link).unwrap();
+
+        assert_eq!([file, pipe, link].map(|it| open_regular(&it).is_ok()), [true, false, false]);
     }
 }

@@ -13,6 +13,8 @@ use std::{
     time::Duration,
 };
 
+use covey_os::volume;
+
 /// Name of the lock file in the data folder.
 const FILE: &str = "lock";
 /// Number of attempts to take a lock that is held. One attempt is not enough, because
@@ -89,7 +91,7 @@ impl Holder {
     /// Returns the process that holds the lock of the folder `data`; `None` if unlocked.
     #[must_use]
     pub fn find(data: &Path) -> Option<Self> {
-        let file = match File::open(data.join(FILE)) {
+        let file = match volume::open_regular(&data.join(FILE)) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return None,
             // A lock that cannot be checked counts as held by an unknown process.
