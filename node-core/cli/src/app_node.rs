@@ -82,7 +82,7 @@ fn failure_kind(error: &StartError) -> FailureKind {
 }
 
 /// Waits for SIGHUP, which a desktop sends at logout.
-async fn hangup() {
+pub(crate) async fn hangup() {
     #[cfg(unix)]
     if let Ok(mut signal) = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup()) {
         signal.recv().await;

@@ -27,7 +27,11 @@ use covey_node::control::to_json;
 use covey_types::{Name, secret::SecretName};
 use serde_json::json;
 
-pub(super) use self::{adopt::adopt, release::run as release, text::access_text};
+pub(super) use self::{
+    adopt::adopt,
+    release::{Owner, run as release},
+    text::access_text,
+};
 use super::{
     CliError, CliResult,
     args::{ImportArgs, NodeSelector},

@@ -17,7 +17,7 @@ mod service;
 mod undo;
 mod upgrade;
 
-use std::path::Path;
+use std::{io, path::Path};
 
 use covey_node::{
     base::invite::InviteLink,
@@ -39,7 +39,7 @@ use crate::{
 /// Group whose members may use the system's Docker.
 const DOCKER_GROUP: &str = "docker";
 
-pub(super) async fn run(selector: &NodeSelector, out: &Out, args: SetupArgs) -> CliResult<()> {
+pub(super) async fn run(selector: &NodeSelector, out: &Out, mut args: SetupArgs) -> CliResult<()> {
     check_system()?;
     let profile = selector.profile_name().ok_or_else(|| {
         let text = "setup doesn't work with --data or COVEY_HOME; leave them out, or use --profile";
@@ -50,7 +50,10 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: SetupArgs) -> 
         return undo::run(&service, out, &args).await;
     }
 
-    if let Some(link) = &args.pairing.join {
+    if let Some(link) = &mut args.pairing.join {
+        if link.is_empty() {
+            *link = read_link(out)?;
+        }
         link.parse::<InviteLink>()
             .map_err(|error| CliError::Usage(error.to_string()))?;
     }
@@ -94,6 +97,20 @@ fn check_system() -> CliResult<()> {
     Ok(())
 }
 
+/// Reads an invite from standard input. As an argument, every user of this computer could read it,
+/// and use it first while the questions wait for their answers.
+fn read_link(out: &Out) -> CliResult<String> {
+    if out.can_ask() {
+        out.note("Paste the link that `sudo covey setup --invite` has printed, and press Enter:");
+    }
+
+    let mut line = String::new();
+    io::stdin()
+        .read_line(&mut line)
+        .map_err(|source| CliError::Io { what: "read the link", source })?;
+    Ok(line.trim().to_owned())
+}
+
 /// Shows each of `texts`, and returns for each whether the user has agreed.
 fn ask(out: &Out, yes: bool, texts: &[String]) -> CliResult<Vec<bool>> {
     let can_ask = !yes && out.can_ask();
@@ -118,7 +135,9 @@ async fn apply(
     steps: &[Step],
 ) -> CliResult<Vec<SetupPart>> {
     let service = installation.service;
-    let installs_service = steps.iter().any(|step| matches!(step, Step::Service));
+    // The package's service is only started, which leaves a running node as it is.
+    let restarts_later =
+        !service.is_of_package() && steps.iter().any(|step| matches!(step, Step::Service));
 
     let mut done = Vec::new();
     for step in steps {
@@ -126,7 +145,7 @@ async fn apply(
             Step::Docker => {
                 grant_docker(&service.account)?;
                 // A process gets its groups when it starts.
-                if !installs_service && service.state()?.is_wanted() {
+                if !restarts_later && service.state()?.is_wanted() {
                     upgrade::restart(service).await?;
                 }
                 "Covey may use Docker"
@@ -184,7 +203,9 @@ async fn finish(
 ) -> CliResult<()> {
     if wanted.invite {
         pairing::invite(&service.client()?, out, Some(Role::Admin), None, false).await?;
-        out.note("if Covey isn't set up there yet, run: sudo covey setup --join LINK");
+        out.note(
+            "if Covey isn't set up there yet, run `sudo covey setup --join`, and paste the link",
+        );
         return Ok(());
     }
     if let Some(link) = wanted.join {
@@ -202,8 +223,8 @@ async fn finish(
         }
         Some(_) => format!(
             "To pair another computer, run `sudo covey setup --invite` here, and then\n\
-             `sudo covey setup --join LINK` there. In Covey's window on another computer,\n\
-             you can also paste that link under Computers.\n\
+             `sudo covey setup --join` there. In Covey's window on another computer,\n\
+             you can also paste the link under Computers.\n\
              To see your compose stacks, run `{covey} adopt`."
         ),
         None if done.contains(&SetupPart::Docker) => {

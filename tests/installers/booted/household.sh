@@ -32,7 +32,7 @@ install_and_pair() {
   exits 1 as_root 1 sh -c 'id covey | grep docker'
 
   link=$(invite 1)
-  quietly as_ann 2 "sudo covey setup --yes --join '$link'"
+  quietly as_ann 2 "echo '$link' | sudo covey setup --yes --join"
   eventually is_online 1 2
   prints "nothing to do" as_ann 1 "sudo covey setup"
   prints "admins can manage" covey 2 node manage

@@ -11,7 +11,7 @@ new version of the archive.
 Examples:
   sudo covey setup
   sudo covey setup --invite                  on your first computer
-  sudo covey setup --join 'covey://…'        on the next one
+  sudo covey setup --join                    on the next one, which asks for the link
   sudo covey setup --yes --without management
   sudo covey setup --undo";
 
@@ -45,8 +45,10 @@ pub(crate) struct SetupPairing {
     /// Afterwards, print a link with which one more computer can join as an admin
     #[arg(long)]
     pub(crate) invite: bool,
-    /// Afterwards, join the computer that printed this link
-    #[arg(long, value_name = "LINK", conflicts_with = "invite")]
+    /// Afterwards, join the computer that printed a link. Covey asks for the link, because other
+    /// users of this computer can read it if you give it here
+    #[arg(long, value_name = "LINK", num_args = 0..=1, default_missing_value = "")]
+    #[arg(conflicts_with = "invite")]
     pub(crate) join: Option<String>,
 }
 

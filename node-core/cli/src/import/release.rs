@@ -19,7 +19,8 @@ use std::path;
 use covey_node::driver::Holder;
 use covey_os::profile::IDENTITY;
 
-use self::{owner::Owner, temporary_node::TemporaryNode};
+pub(crate) use self::owner::Owner;
+use self::temporary_node::TemporaryNode;
 use super::batch;
 use crate::{
     CliError, CliResult,

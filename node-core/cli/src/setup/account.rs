@@ -1,14 +1,24 @@
 //! Users of this computer, and programs that root runs in their name.
 
 use std::{
+    io::{self, Read as _},
     path::{Path, PathBuf},
     process::{Command, Stdio},
+    sync::mpsc,
+    thread,
+    time::{Duration, Instant},
 };
 
 use crate::{CliError, CliResult, tool::run_tool};
 
 /// Search path of a command that runs as a user; systemd gives its services the same.
 const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// Time for a program that handles a data folder or its stacks. Its user can freeze it.
+pub(super) const TIME_LIMIT: Duration = Duration::from_mins(45);
+/// Limit of the output that is kept, in bytes.
+const MAX_OUTPUT_LEN: u64 = 256 << 10;
+/// Time for the rest of the output of a program that has ended. Its user can keep the pipe open.
+const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// User other than root.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,7 +32,7 @@ pub(super) struct Account {
 #[derive(Debug)]
 pub(super) struct Report {
     pub(super) has_succeeded: bool,
-    /// Standard output, followed by standard error.
+    /// Standard output and standard error.
     pub(super) text: String,
 }
 
@@ -72,27 +82,57 @@ impl Account {
     }
 
     /// Runs `words` as this user, with nothing of root's environment but `variables`.
-    ///
-    /// The program gets a session of its own and only pipes, because a process with root's terminal
-    /// can type into root's shell (`TIOCSTI` in `ioctl_tty(2)`).
     pub(super) fn run(&self, variables: &[String], words: &[&str]) -> CliResult<Report> {
-        let output = Command::new("setsid")
-            .args(["--wait", "runuser", "--user", &self.name, "--", "env", "--"])
+        let mut command = detached(TIME_LIMIT);
+        command
+            .args(["runuser", "--user", &self.name, "--", "env", "--"])
             .arg(format!("XDG_RUNTIME_DIR={}", self.runtime_folder()))
             .args(variables)
             .args(words)
             .env_clear()
             .env("PATH", SEARCH_PATH)
-            .current_dir("/")
-            .stdin(Stdio::null())
-            .output()
-            .map_err(|source| CliError::Io { what: "run a program as Covey's user", source })?;
+            .current_dir("/");
 
-        let text = [output.stdout, output.stderr].concat();
-        Ok(Report {
-            has_succeeded: output.status.success(),
-            text: String::from_utf8_lossy(&text).trim().to_owned(),
-        })
+        Report::of(command, TIME_LIMIT)
+            .map_err(|source| CliError::Io { what: "run a program as Covey's user", source })
+    }
+}
+
+/// Returns a command that runs its arguments, and kills them after `limit`.
+///
+/// They get a session of their own, because every process that shares root's terminal can read from
+/// it, and can type into root's shell (`TIOCSTI` in `ioctl_tty(2)`).
+pub(super) fn detached(limit: Duration) -> Command {
+    let mut command = Command::new("setsid");
+    command
+        .args(["--wait", "timeout", "--signal=KILL", &limit.as_secs_f64().to_string()])
+        .stdin(Stdio::null());
+    command
+}
+
+impl Report {
+    /// Runs a command from [`detached`].
+    fn of(mut command: Command, limit: Duration) -> io::Result<Self> {
+        let (reader, writer) = io::pipe()?;
+        let start = Instant::now();
+        let mut process = command.stdout(writer.try_clone()?).stderr(writer).spawn()?;
+        // The command has this process's copies of the pipe.
+        drop(command);
+
+        let (sender, receiver) = mpsc::sync_channel(1);
+        thread::Builder::new().spawn(move || {
+            let mut bytes = Vec::new();
+            let _partly_read = reader.take(MAX_OUTPUT_LEN).read_to_end(&mut bytes);
+            sender.send(bytes)
+        })?;
+
+        let has_succeeded = process.wait()?.success();
+        let bytes = receiver.recv_timeout(OUTPUT_TIMEOUT).unwrap_or_default();
+        let mut text = String::from_utf8_lossy(&bytes).into_owned();
+        if !has_succeeded && start.elapsed() >= limit {
+            text.push_str("\nCovey took too long, and was stopped");
+        }
+        Ok(Self { has_succeeded, text: text.trim().to_owned() })
     }
 }
 
@@ -105,5 +145,21 @@ mod tests {
         for user in ["root", "0", "no such user", "--service=files", ""] {
             assert!(Account::find(user).is_err(), "{user}");
         }
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn program_can_neither_stall_nor_flood_its_caller() {
+        let run = |limit, script| {
+            let mut command = detached(limit);
+            command.args(["sh", "-c", script]);
+            Report::of(command, limit).unwrap()
+        };
+
+        let frozen = run(Duration::from_millis(100), "kill -STOP $$");
+        let flood = run(TIME_LIMIT, "yes");
+
+        assert!(!frozen.has_succeeded && frozen.text.contains("too long"), "{frozen:?}");
+        assert!(flood.text.len() as u64 <= MAX_OUTPUT_LEN);
     }
 }

@@ -124,7 +124,9 @@ async fn service_rules(client: &Client) -> CliResult<Option<Vec<String>>> {
 
     // Covey opens these only at the floating IP, where visitors from the internet arrive too.
     let cluster_address = status.addresses.iter().find(|address| address.stack.is_none());
-    if let (Some(address), Some(_)) = (cluster_address, &status.domain) {
+    if let (Some(address), Some(_)) = (cluster_address, &status.domain)
+        && address.ip.is_private()
+    {
         rules.push(format!("to {} port 80,443 proto tcp", address.ip));
     }
     Ok(Some(rules))

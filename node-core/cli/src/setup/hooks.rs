@@ -2,15 +2,14 @@
 
 use std::{
     fs,
-    path::Path,
-    process::{Command, Stdio},
+    path::{Path, PathBuf},
 };
 
 use covey_node::driver::Holder;
 use covey_os::profile::{self, DEFAULT_PROFILE};
 
 use super::{
-    account::Account,
+    account::{Account, TIME_LIMIT, detached},
     install::{kept_variables, read_user_unit, this_program},
     service::{Service, is_profile_name},
     undo, upgrade,
@@ -37,9 +36,18 @@ pub(crate) async fn run(out: &Out, verb: PackageVerb) -> CliResult<()> {
             Ok(())
         }
         PackageVerb::Remove => {
-            // One failure must not keep the other stacks from their way out.
-            for service in services.into_iter().chain(nodes_without_service(&program)) {
-                report(out, remove(&service, out).await);
+            let installed: Vec<_> = Service::all().iter().map(Service::data_folder).collect();
+
+            // One failure must not keep the other stacks from their way out. The package's own
+            // unit comes last: it stays installed, so the others would leave the firewall to it.
+            for service in services.iter().rev() {
+                report(out, remove(service, out).await);
+            }
+            // Any user can make up such nodes and stall them, so they must not delay the services.
+            for account in Account::all() {
+                for node in nodes_without_service(&account, &installed, &program) {
+                    report(out, remove(&node, out).await);
+                }
             }
             Ok(())
         }
@@ -60,8 +68,19 @@ async fn switch(services: &[Service], out: &Out) -> CliResult<()> {
 
     run_tool("systemctl", &["daemon-reload"])?;
     for service in services {
+        // A data folder must not be able to block every later version.
+        if !service.is_enabled() && !service.state()?.is_wanted() {
+            continue;
+        }
+
         let program = service.program().map_or_else(this_program, Ok)?;
-        upgrade::check(service, &program, &service.variables())?;
+        upgrade::check(service, &program, &service.variables()).map_err(|error| {
+            CliError::Failed(format!(
+                "{error}\nNothing was changed. To install this version anyway, first switch Covey \
+                 off: sudo systemctl disable --now '{}'",
+                service.unit
+            ))
+        })?;
     }
 
     for service in services {
@@ -75,6 +94,11 @@ async fn switch(services: &[Service], out: &Out) -> CliResult<()> {
 }
 
 async fn remove(service: &Service, out: &Out) -> CliResult<()> {
+    if !service.is_of_package() {
+        // What follows is in that user's hands.
+        let Service { account, profile, .. } = service;
+        out.note(&format!("Covey of the user {}, profile {profile}:", account.name));
+    }
     report(out, give_back(service, out).map(drop));
     if !Path::new(SYSTEMD).is_dir() {
         return Ok(());
@@ -82,7 +106,7 @@ async fn remove(service: &Service, out: &Out) -> CliResult<()> {
 
     // A plain stop hands the stacks of other computers over.
     if !service.state()?.has_ended() {
-        service.systemctl(&["stop"])?;
+        service.stop()?;
     }
     for part in undo::parts_in_place(service).await {
         report(out, undo::take_back(service, part));
@@ -96,7 +120,7 @@ pub(super) fn give_back(service: &Service, out: &Out) -> CliResult<bool> {
     // A service in its restart loop would compete for the lock of the data folder.
     let state = service.state().unwrap_or_default();
     if state.is_wanted() && !state.is_ready() {
-        service.systemctl(&["stop"])?;
+        service.stop()?;
     }
 
     let is_done = release(service, out)?;
@@ -105,8 +129,8 @@ pub(super) fn give_back(service: &Service, out: &Out) -> CliResult<bool> {
     }
 
     // The node holds its data folder, but hangs.
-    service.systemctl(&["kill", "--kill-who=main", "--signal=KILL"])?;
-    service.systemctl(&["stop"])?;
+    service.kill();
+    service.stop()?;
     release(service, out)
 }
 
@@ -122,40 +146,37 @@ fn release(service: &Service, out: &Out) -> CliResult<bool> {
 
     if !service.is_of_package() {
         let report = service.run(&program, &variables, &arguments)?;
-        out.note(&report.text);
+        out.note(&format!("  {}", report.text.replace('\n', "\n  ")));
         return Ok(report.has_succeeded);
     }
 
     // The user covey cannot read the compose files in a private home folder, but root can.
-    let status = Command::new(program)
+    let status = detached(TIME_LIMIT)
+        .arg(program)
         .args(arguments)
         .arg("--data")
         .arg(service.data_folder_with(&variables))
-        .stdin(Stdio::null())
         .status()
         .map_err(|source| CliError::Io { what: "release the stacks", source })?;
     Ok(status.success())
 }
 
-/// Lists the profiles that their users run with `program`: in the app, by `covey autostart`, or by
+/// Lists the profiles that `account` runs with `program`: in the app, by `covey autostart`, or by
 /// hand. Those that use another installation of Covey are none of the package's business.
-fn nodes_without_service(program: &Path) -> Vec<Service> {
-    let installed: Vec<_> = Service::all().iter().map(Service::data_folder).collect();
+fn nodes_without_service(account: &Account, installed: &[PathBuf], program: &Path) -> Vec<Service> {
+    let default_folder = Service::of(account.clone(), DEFAULT_PROFILE).data_folder_with(&[]);
+    let entries = default_folder.parent().and_then(|folder| fs::read_dir(folder).ok());
 
     let mut nodes = Vec::new();
-    for account in Account::all() {
-        let default_folder = Service::of(account.clone(), DEFAULT_PROFILE).data_folder_with(&[]);
-        let entries = default_folder.parent().and_then(|folder| fs::read_dir(folder).ok());
-        for entry in entries.into_iter().flatten().flatten() {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            let service = Service::of(account.clone(), &name);
-            if is_profile_name(&name)
-                && entry.path().join(profile::IDENTITY).is_file()
-                && !installed.contains(&entry.path())
-                && uses(&service, &entry.path(), program)
-            {
-                nodes.push(service);
-            }
+    for entry in entries.into_iter().flatten().flatten() {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let service = Service::of(account.clone(), &name);
+        if is_profile_name(&name)
+            && entry.path().join(profile::IDENTITY).is_file()
+            && !installed.contains(&entry.path())
+            && uses(&service, &entry.path(), program)
+        {
+            nodes.push(service);
         }
     }
     nodes

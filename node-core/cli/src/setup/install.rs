@@ -12,7 +12,7 @@ use std::{
 };
 
 use covey_node::driver::Holder;
-use tokio::time::sleep;
+use tokio::{task::yield_now, time::sleep};
 
 use super::{
     record::Record,
@@ -21,7 +21,9 @@ use super::{
 };
 use crate::{
     CliError, CliResult,
+    app_node::hangup,
     autostart::{KEPT_VARIABLES, SUPERVISION, quote},
+    node::termination_signal,
     out::Out,
     tool::run_tool,
 };
@@ -62,15 +64,10 @@ impl<'a> Installation<'a> {
             Path::new(COPY_FOLDER).join("covey")
         };
 
-        let mut variables = match variables {
+        let variables = match variables {
             [] => kept_variables(service)?,
-            given => given.to_vec(),
+            given => given.iter().filter(|variable| is_kept(variable)).cloned().collect(),
         };
-        variables.retain(|variable| {
-            variable
-                .split_once('=')
-                .is_some_and(|(name, _)| KEPT_VARIABLES.contains(&name))
-        });
 
         Ok(Self { service, source, program, variables })
     }
@@ -101,7 +98,16 @@ impl<'a> Installation<'a> {
         let service = self.service;
         let has_unit = service.is_of_package()
             || fs::read_to_string(service.unit_file()).is_ok_and(|text| text == self.unit_text());
-        Ok(has_unit && !self.is_update() && service.is_enabled() && service.state()?.is_ready())
+        // An update that was killed has replaced the copy, but has not tried it.
+        let state = service.state()?;
+        let is_running = if self.program.starts_with(COPY_FOLDER) {
+            service
+                .program()
+                .is_some_and(|program| upgrade::runs(&state, &program))
+        } else {
+            state.is_ready()
+        };
+        Ok(has_unit && !self.is_update() && service.is_enabled() && is_running)
     }
 
     /// Returns the process that uses the data folder without being this service.
@@ -126,12 +132,23 @@ impl<'a> Installation<'a> {
         });
 
         let mut backups = Vec::new();
-        let outcome = match self.write_files(&mut backups) {
-            Ok(()) => self.switch(&others).await,
-            Err(source) => Err(CliError::Io { what: "install the service", source }),
+        let work = async {
+            self.write_files(&mut backups)
+                .map_err(|source| CliError::Io { what: "install the service", source })?;
+            self.switch(&others).await
         };
+        let outcome = tokio::select! {
+            // The signal handlers are in place before the first file is replaced.
+            biased;
+            _ = termination_signal() => Err(interruption()),
+            () = hangup() => Err(interruption()),
+            outcome = work => outcome,
+        };
+
         if outcome.is_err() {
-            self.take_back(backups, &others, out)?;
+            if let Err(error) = self.take_back(backups, &others, out) {
+                out.error(&error);
+            }
             return outcome;
         }
 
@@ -170,6 +187,9 @@ impl<'a> Installation<'a> {
             upgrade::check(service, &self.program, &service.variables())?;
         }
 
+        // An interruption during the checks takes effect here, before anything is stopped.
+        yield_now().await;
+
         // The user's own systemd has the sockets of rootless engines, and applies CPU limits.
         let account = &service.account;
         if !account.lingers() && run_tool("loginctl", &["enable-linger", &account.name]).is_ok() {
@@ -195,7 +215,7 @@ impl<'a> Installation<'a> {
             .iter()
             .any(|(path, previous, _)| *path == service.unit_file() && previous.is_none());
         if is_new_unit {
-            service.systemctl(&["stop"])?;
+            service.stop()?;
         }
 
         for (path, previous, mode) in backups {
@@ -274,6 +294,10 @@ impl<'a> Installation<'a> {
     }
 }
 
+fn interruption() -> CliError {
+    CliError::Failed("the setup was interrupted; run it again to finish it".to_owned())
+}
+
 pub(super) fn this_program() -> CliResult<PathBuf> {
     env::current_exe().map_err(|source| CliError::Io { what: "find this program", source })
 }
@@ -301,7 +325,14 @@ pub(super) fn read_user_unit(service: &Service) -> CliResult<String> {
 
 fn variables_in(unit: &str) -> Vec<String> {
     let line = unit.lines().find_map(|line| line.strip_prefix("Environment="));
-    shlex::split(&line.unwrap_or_default().replace("%%", "%")).unwrap_or_default()
+    let words = shlex::split(&line.unwrap_or_default().replace("%%", "%"));
+    words.into_iter().flatten().filter(|word| is_kept(word)).collect()
+}
+
+/// Returns `true` if `variable` may pass from a user into a unit of root.
+fn is_kept(variable: &str) -> bool {
+    let name = variable.split_once('=').unwrap_or_default().0;
+    KEPT_VARIABLES.contains(&name) && !variable.contains(char::is_control)
 }
 
 /// Stops the node that uses `folder`, and leaves its stacks running where the node supports that.
@@ -358,10 +389,12 @@ mod tests {
             Installation { service: &service, source, program, variables }.unit_text()
         };
 
-        let hostile = unit(vec!["PATH=\nUser=0".to_owned()]);
+        let hostile = unit(vec!["PATH=\nUser=0\rUser=0\0User=0".to_owned()]);
 
-        assert_eq!(variables_in(&unit(variables.clone())).first(), variables.first());
-        assert_eq!(hostile.lines().filter(|line| line.starts_with("User=")).count(), 1);
+        assert_eq!(variables_in(&unit(variables.clone())), variables);
+        assert!(variables_in("Environment=\"PATH=\rUser=0\" LD_PRELOAD=/a sh").is_empty());
+        let lines = hostile.split(['\n', '\r', '\0']);
+        assert_eq!(lines.filter(|line| line.starts_with("User=")).count(), 1);
         assert!(hostile.contains("docker.service user@1000.service"), "{hostile}");
     }
 }

@@ -10,7 +10,7 @@ use super::{
     install::{COPY_FOLDER, HELPER, Installation},
     service::Service,
 };
-use crate::{CliResult, args::SetupPart, client::Client, management, tool::run_tool};
+use crate::{CliResult, args::SetupPart, management, tool::run_tool};
 
 /// Change that the user can agree to.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(super) struct Plan {
 
 pub(super) async fn of(installation: &Installation<'_>) -> CliResult<Plan> {
     let service = installation.service;
-    let client = Client::find(&installation.data_folder()).ok();
+    let client = service.client_in(&installation.data_folder()).ok();
     let mut plan = Plan::default();
 
     match docker_group() {

@@ -16,12 +16,15 @@ use crate::{
     CliError, CliResult,
     autostart::{UNIT_FOLDER, service_name, unit_name},
     client::Client,
+    import::Owner,
     package,
     tool::run_tool,
 };
 
 const PACKAGE_UNIT: &str = "covey.service";
 const PACKAGE_USER: &str = "covey";
+/// Time for a node to move its stacks away, as an argument of `timeout(1)`.
+const STOP_TIMEOUT: &str = "30m";
 
 /// Unit of one node, which need not be installed yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -154,6 +157,21 @@ impl Service {
         run_tool("systemctl", &[arguments, &["--", &self.unit]].concat()).map(drop)
     }
 
+    /// Stops the node, which hands its agents over. The unit would wait forever for one that hangs.
+    pub(super) fn stop(&self) -> CliResult<()> {
+        if run_tool("timeout", &[STOP_TIMEOUT, "systemctl", "stop", "--", &self.unit]).is_ok() {
+            return Ok(());
+        }
+        self.kill();
+        self.systemctl(&["stop"])
+    }
+
+    /// Ends the node at once, and leaves its stacks running.
+    pub(super) fn kill(&self) {
+        // This fails if the process has ended already.
+        let _ = self.systemctl(&["kill", "--kill-who=main", "--signal=KILL"]);
+    }
+
     pub(super) fn is_enabled(&self) -> bool {
         self.systemctl(&["is-enabled"]).is_ok()
     }
@@ -196,7 +214,15 @@ impl Service {
 
     /// Returns a client of the node that runs on this service's data folder, whoever started it.
     pub(super) fn client(&self) -> CliResult<Client> {
-        Client::find(&self.data_folder())
+        self.client_in(&self.data_folder())
+    }
+
+    /// Reads the token with the user's rights, because `folder` may be a link to that of another
+    /// user, whose node root would then pair or open to management.
+    pub(super) fn client_in(&self, folder: &Path) -> CliResult<Client> {
+        Owner::named(self.account.uid, folder)
+            .and_then(|owner| owner.act(|| Ok(Client::find(folder))))
+            .map_err(|source| CliError::Io { what: "act as Covey's user", source })?
     }
 
     /// Runs a command of `program` for this node, as its user and with `variables`.

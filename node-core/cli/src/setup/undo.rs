@@ -22,6 +22,19 @@ use crate::{
 
 /// Implements `covey setup --undo`.
 pub(super) async fn run(service: &Service, out: &Out, args: &SetupArgs) -> CliResult<()> {
+    // The variables that locate the folder go with the unit.
+    let folder = service.data_folder();
+    if service.client().is_err()
+        && folder.exists()
+        && !args.without.contains(&SetupPart::Management)
+    {
+        out.note(&format!(
+            "Covey isn't running. If admins may manage this computer, that stays so until you start \
+             it and run `{} node manage off`",
+            service.command_prefix()
+        ));
+    }
+
     let mut parts = parts_in_place(service).await;
     parts.retain(|part| !args.without.contains(part));
     if parts.is_empty() {
@@ -44,6 +57,10 @@ pub(super) async fn run(service: &Service, out: &Out, args: &SetupArgs) -> CliRe
         .collect();
     let mut answers = ask(out, args.yes, &texts)?.into_iter();
     parts.retain(|_| answers.next() == Some(true));
+    if parts.is_empty() {
+        out.done("nothing was changed");
+        return Ok(());
+    }
 
     if parts.contains(&SetupPart::Management) {
         service.client()?.request(&AllowManagement { on: false }).await?;
@@ -59,7 +76,6 @@ pub(super) async fn run(service: &Service, out: &Out, args: &SetupArgs) -> CliRe
         take_back(service, *part)?;
     }
 
-    let folder = service.data_folder();
     out.done(&format!("undone; Covey's data stays in {}", folder.display()));
     Ok(())
 }
@@ -136,7 +152,8 @@ pub(super) fn take_back(service: &Service, part: SetupPart) -> CliResult<()> {
 
 fn remove_service(service: &Service) -> CliResult<()> {
     let removal = |source| CliError::Io { what: "remove the service", source };
-    service.systemctl(&["disable", "--now"])?;
+    service.stop()?;
+    service.systemctl(&["disable"])?;
     fs::remove_file(service.unit_file()).map_err(removal)?;
     run_tool("systemctl", &["daemon-reload"])?;
 

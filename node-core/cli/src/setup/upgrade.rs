@@ -39,7 +39,7 @@ pub(super) fn check(service: &Service, program: &Path, variables: &[String]) -> 
     }
 
     Err(CliError::Failed(format!(
-        "this version can't start with the data folder {}, so nothing was changed:\n{}",
+        "this version can't start with the data folder {}:\n{}",
         service.data_folder_with(variables).display(),
         report.text
     )))
@@ -59,7 +59,8 @@ pub(super) async fn restart(service: &Service) -> CliResult<()> {
             Progress::Stopping => deadline = Instant::now() + READY_TIMEOUT,
             Progress::Starting if Instant::now() < deadline => {}
             Progress::Starting => {
-                kill(service);
+                // SIGTERM could make it hand the stacks over.
+                service.kill();
                 return Err(too_slow(service, &state));
             }
             Progress::Ready => break state,
@@ -96,26 +97,39 @@ pub(super) fn resume(service: &Service, program: &Path, out: &Out) -> CliResult<
         return Ok(());
     }
 
-    if state.is_ready() {
-        if has_same_content(Path::new(&format!("/proc/{}/exe", state.pid)), program) {
-            out.note("the previous version of Covey keeps running");
-            return Ok(());
-        }
-        // The new program has passed its trial here, and may have migrated the folder for good.
-        check(service, program, &service.variables())?;
-    } else {
-        kill(service);
+    if runs(&state, program) {
+        out.note("the previous version of Covey keeps running");
+        return Ok(());
     }
 
-    service.systemctl(&["restart"])?;
+    // A new program that got ready may have migrated the folder for good.
+    let check =
+        || check(service, program, &service.variables()).map_err(|error| no_way_back(&error));
+    if state.is_ready() {
+        check()?;
+    } else {
+        service.kill();
+    }
+
+    if let Err(error) = service.systemctl(&["restart"]) {
+        check()?;
+        return Err(error);
+    }
     out.note("the previous version of Covey runs again");
     Ok(())
 }
 
-/// Ends a process that hangs in its start. SIGTERM could make it hand the stacks over.
-fn kill(service: &Service) {
-    // This fails if the process has ended already.
-    let _ = service.systemctl(&["kill", "--kill-who=main", "--signal=KILL"]);
+fn no_way_back(cause: &CliError) -> CliError {
+    CliError::Failed(format!(
+        "the previous version is installed again, but {cause}\n\
+         Your stacks will NOT start on this computer after a reboot. If the new version has changed \
+         the data folder, install it again, or a later one"
+    ))
+}
+
+/// Returns `true` if the node is ready, and has started from a file like `program`.
+pub(super) fn runs(state: &State, program: &Path) -> bool {
+    state.is_ready() && has_same_content(Path::new(&format!("/proc/{}/exe", state.pid)), program)
 }
 
 /// Returns `true` if both files are readable, and equal.

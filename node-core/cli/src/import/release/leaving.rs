@@ -170,8 +170,8 @@ fn report_on_own(preview: &ReleasePreview, reason: Option<&String>) -> StackRepo
     let location = location.as_ref().map(|text| format!("{text} ")).unwrap_or_default();
     let text = format!(
         "is NOT back with Compose, and won't start on this computer without Covey: {reason}\n\
-         {location}Keep Covey's data folder. To get the stack back, install Covey again, and run \
-         `covey release {name}`."
+         {location}Keep Covey's data folder. To get the stack back, install Covey again, run \
+         `sudo covey setup`, and then `covey release {name}`."
     );
     StackReport { text, needs_attention: true }
 }

@@ -20,7 +20,7 @@ const KEPT_VARIABLES: [&str; 5] =
 
 /// Owner of a data folder.
 #[derive(Debug)]
-pub(super) struct Owner {
+pub(crate) struct Owner {
     /// Absolute path of the data folder.
     pub(super) folder: PathBuf,
     /// `None` unless this process is root, and the owner is not.
@@ -44,13 +44,18 @@ impl Owner {
         Ok(Self { folder: folder.to_owned(), account })
     }
 
+    /// Returns the user with the id `user` as the owner of `folder`. This process must be root.
+    pub(crate) fn named(user: u32, folder: &Path) -> io::Result<Self> {
+        Ok(Self { folder: folder.to_owned(), account: Some(Account::look_up(user)?) })
+    }
+
     /// Returns `true` if this process is root, and the owner is not.
     pub(super) fn is_other_user(&self) -> bool {
         self.account.is_some()
     }
 
     /// Calls `work` with the rights of the owner. Blocks.
-    pub(super) fn act<T: Send>(
+    pub(crate) fn act<T: Send>(
         &self,
         work: impl FnOnce() -> io::Result<T> + Send,
     ) -> io::Result<T> {
