@@ -495,7 +495,7 @@ pub(super) enum Verb {
     },
     /// Run Covey without a window, or add and remove computers
     Node(Box<NodeArgs>),
-    /// Prepare this Linux computer: Docker, start at boot, firewall and floating IP
+    /// Prepare this Linux computer: Docker, start at boot, firewall
     #[command(after_help = setup::SETUP_HELP)]
     Setup(SetupArgs),
     /// Serve the scripts of a Linux package

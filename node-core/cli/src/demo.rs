@@ -14,7 +14,7 @@ mod guestbook;
 mod http;
 mod lifetime;
 mod primes;
-pub(crate) mod process;
+mod process;
 mod proxy;
 mod terminal;
 mod tour;

@@ -43,6 +43,7 @@ mod node;
 mod out;
 mod package;
 mod pairing;
+mod parent;
 mod problem;
 mod question;
 mod registry;

@@ -183,7 +183,7 @@ pub(super) async fn run_node(demo_folder: &Path, name: String) -> CliResult<()> 
 
     tokio::select! {
         result = Box::pin(serve) => result,
-        () = process::parent_ended() => cut_power(),
+        () = crate::parent::ended() => cut_power(),
     }
 }
 

@@ -121,7 +121,7 @@ pub(super) fn port_in(folder: &Path) -> Option<u16> {
 ///
 /// This is the whole job of the `cleanup` child process.
 pub(super) async fn clean_up_after_parent() -> CliResult<()> {
-    process::parent_ended().await;
+    crate::parent::ended().await;
 
     // A lock that stays held belongs to a new demo. This process then exits with success.
     let demo_folder =

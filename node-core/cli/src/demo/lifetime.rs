@@ -68,7 +68,7 @@ pub(super) async fn run(out: &Out, is_attached: bool) -> CliResult<()> {
         result = Box::pin(run_tour(out, &proxy, &endpoint)) => result,
         _ = termination_signal() => Ok(()),
         () = proxy.reached(Phase::Ending) => Ok(()),
-        () = process::parent_ended(), if is_attached => Ok(()),
+        () = crate::parent::ended(), if is_attached => Ok(()),
         () = wait_until_idle(&proxy), if is_attached => Ok(()),
     };
 

@@ -3,11 +3,10 @@
 //! Each child has a pipe from the demo as its standard input, and ends when that pipe closes. No
 //! child therefore outlives the demo, even if the demo is killed.
 
-use std::{env, io, path::Path, process::Stdio, thread, time::Duration};
+use std::{env, path::Path, process::Stdio, time::Duration};
 
 use tokio::{
     process::Command,
-    sync::oneshot,
     time::{Instant, sleep},
 };
 
@@ -42,17 +41,6 @@ pub(super) fn command(program: &Path, role: &str) -> Command {
     command.creation_flags(covey_os::desktop::CREATE_NO_WINDOW);
 
     command
-}
-
-/// Waits until standard input closes, which means that the parent process has ended.
-pub(crate) async fn parent_ended() {
-    let (sender, receiver) = oneshot::channel();
-
-    // This is a plain thread, because a blocking task would keep the runtime from shutting down.
-    thread::spawn(move || sender.send(io::copy(&mut io::stdin(), &mut io::sink())));
-
-    // A read error counts as the end of the input.
-    let _ = receiver.await;
 }
 
 /// Repeats `attempt` until it succeeds; returns its last error after `limit`.

@@ -58,7 +58,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
         // The signal handlers are in place before systemd learns that it may send a signal.
         biased;
         signal = termination_signal() => Ok(signal),
-        () = crate::demo::process::parent_ended(), if is_temporary => Ok("end of covey release"),
+        () = crate::parent::ended(), if is_temporary => Ok("end of covey release"),
         never = report_readiness() => match never {},
         () = control.stop_requested() => Ok("user"),
         cause = handle.stopped() => {
