@@ -37,13 +37,13 @@ use covey_node::{
     control::{Extension, ExtensionState},
 };
 
-pub use self::{commands::*, manifest::FORMAT};
 use self::{
     access::{open_own, own_access, own_storage},
     error::BackupError,
     own_backup::blocking,
     setup::resume,
 };
+pub use self::{commands::*, manifest::FORMAT};
 
 /// The backup, as an extension of the node.
 pub const EXTENSION: Extension = Extension { commands: COMMANDS, start, routes: None };

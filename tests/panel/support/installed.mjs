@@ -52,6 +52,11 @@ try {
     await shows(`${stack} is adopted`);
     await press("dialog", "Done");
   }
+  await until(
+    "no stack is left to adopt",
+    async () => !(await app.text()).includes("Stacks in Docker Compose"),
+    TIMEOUT_MS,
+  );
 } finally {
   writeFileSync("window.png", await app.screenshot(), "base64");
 }

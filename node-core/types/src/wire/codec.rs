@@ -4,8 +4,8 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use super::{extend, format::INITIAL_CAPACITY, take};
 
-/// Version of the wire format; increased by a change that the rules of `wire/format.rs` do not
-/// allow.
+/// Version of the wire format; it never changes, because the ids of snapshots and signatures
+/// contain it. Every change must follow the rules of `wire/format.rs`.
 pub const VERSION: u8 = 2;
 
 /// Error of decoding.
