@@ -6,7 +6,8 @@
 pub(crate) mod dependencies;
 pub(crate) mod key;
 pub(crate) mod repository;
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests;
 
 use std::{
@@ -235,7 +236,7 @@ fn print_summary(result: &Path, commit: &str, key: &Key, options: &Options) {
     match &options.url {
         Some(url) => print_line(&format!("  apt: serve this folder at {url}")),
         None => {
-            print_line("  apt: the repository; without --url, the packages get no updates from it")
+            print_line("  apt: the repository; without --url, the packages get no updates from it");
         }
     }
     if options.previous.is_none() {

@@ -108,7 +108,7 @@ fn usable_fingerprint(listing: &str) -> Result<String, &'static str> {
     for line in listing.lines() {
         match line.split(':').collect::<Vec<_>>().as_slice() {
             ["fpr", _, _, _, _, _, _, _, _, value, ..] => {
-                fingerprint = fingerprint.or(Some(*value))
+                fingerprint = fingerprint.or(Some(*value));
             }
             [kind @ ("sec" | "ssb"), validity, bits, algorithm, _, _, _, _, _, _, _, uses, ..] => {
                 primary_keys += usize::from(*kind == "sec");
@@ -181,7 +181,8 @@ impl Drop for Keyring {
     }
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests {
     use super::*;
     use crate::places;

@@ -17,7 +17,7 @@ use covey_os::folder;
 
 use super::{
     cannot,
-    process::{self, SETUP_TIMEOUT, retry},
+    process::{SETUP_TIMEOUT, retry},
 };
 use crate::{CliError, CliResult, client::Client};
 
