@@ -184,6 +184,18 @@ fn stack_that_kept_running_has_its_data_here_without_the_standby() {
     assert_eq!(location(&world), Some(DataLocation::Here));
 }
 
+#[test]
+fn node_that_is_cut_off_does_not_vouch_for_its_folders() {
+    let mut world = cluster(0);
+    adopt(&mut world);
+    world.run_for(SOON);
+
+    world.unplug(0);
+    world.run_for(LATER);
+
+    assert_eq!(location(&world), Some(DataLocation::Unconfirmed { standby: world.id(1) }));
+}
+
 fn boot_temporary_node(world: &mut World) {
     world.disk_mut(0).boots_temporary_node = true;
     world.boot(0);

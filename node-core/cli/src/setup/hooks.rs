@@ -150,8 +150,12 @@ fn release(service: &Service, out: &Out) -> CliResult<bool> {
         return Ok(report.has_succeeded);
     }
 
+    // A temporary node has to find the engine in which the service has run the stacks.
+    let engine = variables.iter().filter_map(|it| it.strip_prefix("DOCKER_HOST="));
+
     // The user covey cannot read the compose files in a private home folder, but root can.
     let status = detached(TIME_LIMIT)
+        .envs(engine.map(|host| ("DOCKER_HOST", host)))
         .arg(program)
         .args(arguments)
         .arg("--data")

@@ -16,8 +16,8 @@ use crate::supervision::{DataGate, Lineage};
 pub enum DataLocation {
     /// This node has used the data last.
     Here,
-    /// This node knows of no later use. But it has restarted since, and the absent `standby` may
-    /// have taken over meanwhile.
+    /// This node knows of no later use. But it has restarted, slept or lost its network since, and
+    /// the absent `standby` may have taken over meanwhile.
     Unconfirmed { standby: NodeId },
     /// This member has used the data last, and a present member has its result.
     Reachable(NodeId),
@@ -40,15 +40,24 @@ impl Node {
             });
         }
 
+        let is_absent =
+            |node: &NodeId| self.roster.role(*node).is_some() && !self.membership.is_present(*node);
+
+        // That member may have acknowledged writes, which no release may leave behind.
+        let awaited = lineage.awaited_member().filter(|_| lineage.is_synchronous());
+        if let Some(standby) = awaited.filter(is_absent) {
+            return Some(DataLocation::Unconfirmed { standby });
+        }
+
         // Containers that still run have outlived every lease, or people use their data by now.
+        // Neither holds while this node is cut off: people then reach only the standby.
         let folder = lineage.record(self.me).and_then(|record| record.folder.as_ref());
         let is_confirmed = folder.is_none_or(|it| it.confirmation == Confirmation::Confirmed);
-        if is_confirmed || self.runs_here(name) {
+        let is_cut_off = self.local_view().cut_off_from(self.me).is_some();
+        if !is_cut_off && (is_confirmed || self.runs_here(name)) {
             return Some(DataLocation::Here);
         }
 
-        let is_absent =
-            |node: &NodeId| self.roster.role(*node).is_some() && !self.membership.is_present(*node);
         Some(match self.data.standby(name).filter(is_absent) {
             Some(standby) => DataLocation::Unconfirmed { standby },
             None => DataLocation::Here,

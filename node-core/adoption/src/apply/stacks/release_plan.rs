@@ -176,8 +176,8 @@ impl ReleasePlan {
             Some(DataLocation::Unconfirmed { standby }) => {
                 let standby = name_of(standby);
                 self.caveat(&format!(
-                    "{standby} is offline, and may have taken the stack over while Covey wasn't \
-                     running here. If it has, the data here is out of date: switch it on first."
+                    "{standby} is offline, and may have taken the stack over unnoticed. If it has, \
+                     the data here is out of date: switch it on and connect both computers first."
                 ));
                 Some(format!("Its newest data is on this computer or on {standby}."))
             }

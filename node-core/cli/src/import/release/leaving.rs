@@ -109,7 +109,8 @@ pub(super) async fn warn_of_absent_members(client: &Client, out: &Out) {
     for node in nodes.iter().filter(|node| !is_online(node)) {
         out.note(&clean(&format!(
             "{} is offline, so it doesn't know which stacks were released. If Covey runs there, it \
-             may start a second copy with separate data: run `covey rm STACK` there for each of them",
+             may run a second copy with separate data, which may be newer: check `covey data ls \
+             STACK` there for each of them, and then run `covey rm STACK`",
             node.name
         )));
     }
@@ -200,7 +201,7 @@ fn report_on_foreign(agent: &AgentView, nodes: &[NodeView]) -> Option<StackRepor
             let text = "It runs here, and moves when Covey stops if another computer can take it. \
                         Until it runs there, its newest data is in Covey's data folder here: keep \
                         that folder.";
-            (text.to_owned(), is_alone)
+            (text.to_owned(), is_alone || agent.takeover.is_none())
         }
         None if is_only_here => {
             let text = "It isn't running, and its newest data may be only in Covey's data folder \

@@ -19,7 +19,7 @@ impl LocalView<'_> {
     /// Returns a lost member that may be about to take the agents of this node over, if this node
     /// reaches neither its router nor a standby. A laptop may be cut off together with this node, so
     /// reaching one proves nothing.
-    pub(in crate::supervision) fn cut_off_from(self, me: NodeId) -> Option<NodeId> {
+    pub(crate) fn cut_off_from(self, me: NodeId) -> Option<NodeId> {
         let membership = self.membership;
         if !membership.has_lost_witness(self.now) {
             return None;
