@@ -147,8 +147,12 @@ async fn apply(
                 // A process gets its groups when it starts.
                 if !restarts_later && service.state()?.is_wanted() {
                     upgrade::restart(service).await?;
+                    "Covey may use Docker"
+                } else if restarts_later || service.is_of_package() {
+                    "Covey may use Docker"
+                } else {
+                    "Covey may use Docker once you have logged out and in, and started it again"
                 }
-                "Covey may use Docker"
             }
             Step::Service => {
                 installation.apply(out).await?;
@@ -227,11 +231,6 @@ async fn finish(
              you can also paste the link under Computers.\n\
              To see your compose stacks, run `{covey} adopt`."
         ),
-        None if done.contains(&SetupPart::Docker) => {
-            "Log out and in, so that you get access to Docker. Then open Covey, and pair your\n\
-             computers under Computers."
-                .to_owned()
-        }
         None => "Open Covey, and pair your computers under Computers.".to_owned(),
     };
 

@@ -269,7 +269,7 @@ pub(super) fn removal(view: &AddressView, domain: Option<&DomainView>) -> String
     }
 
     lines.push(format!(
-        "To take back Covey's permission too, run this on each computer that has it:\n  \
+        "If you allowed this address by hand, take that back on each computer:\n  \
          sudo covey-address-helper deny {ip}"
     ));
     lines.join("\n")

@@ -16,6 +16,9 @@ use crate::{CliError, CliResult, out::Out, tool::run_tool};
 
 /// Time from the end of the old process until the new one must be ready.
 const READY_TIMEOUT: Duration = Duration::from_secs(25);
+/// The same time for a service that was off, and so has no leases to keep. The unit's own limit is
+/// shorter.
+const COLD_START_TIMEOUT: Duration = Duration::from_mins(20);
 /// Time for which the new process must stay up. It attaches to its stacks in these seconds.
 const TRIAL: Duration = Duration::from_secs(5);
 /// Each poll starts a `systemctl`.
@@ -50,18 +53,23 @@ pub(super) async fn restart(service: &Service) -> CliResult<()> {
     let before = service.state()?;
     service.systemctl(&["restart", "--no-block"])?;
 
-    let mut deadline = Instant::now() + READY_TIMEOUT;
+    let limit = if before.is_wanted() {
+        READY_TIMEOUT
+    } else {
+        COLD_START_TIMEOUT
+    };
+    let mut deadline = Instant::now() + limit;
     let ready = loop {
         sleep(POLL_INTERVAL).await;
         let state = service.state()?;
         match progress(&before, &state) {
             // The old node limits this time itself, and renews the leases until it exits.
-            Progress::Stopping => deadline = Instant::now() + READY_TIMEOUT,
+            Progress::Stopping => deadline = Instant::now() + limit,
             Progress::Starting if Instant::now() < deadline => {}
             Progress::Starting => {
                 // SIGTERM could make it hand the stacks over.
                 service.kill();
-                return Err(too_slow(service, &state));
+                return Err(too_slow(service, &state, limit));
             }
             Progress::Ready => break state,
             Progress::Failed => return Err(failure("didn't start", &state)),
@@ -137,11 +145,11 @@ pub(super) fn has_same_content(one: &Path, other: &Path) -> bool {
     matches!((fs::read(one), fs::read(other)), (Ok(one), Ok(other)) if one == other)
 }
 
-fn too_slow(service: &Service, state: &State) -> CliError {
+fn too_slow(service: &Service, state: &State, limit: Duration) -> CliError {
     let what = format!(
         "wasn't ready after {} seconds. If this computer is just slow, run `sudo systemctl stop \
          {}`, which moves your stacks away where it can, and then try again",
-        READY_TIMEOUT.as_secs(),
+        limit.as_secs(),
         service.unit.trim_end_matches(".service")
     );
     failure(&what, state)
