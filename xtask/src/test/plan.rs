@@ -261,7 +261,7 @@ pub(super) const NODE: Plan = Plan {
         "::log_of_large_entries_is_purged",
     ],
     repeated: &["covey_raft::tests::"],
-    variants: &["::flipped_bit_in_any_other_file", "at_any_step_of_a_return_or_restore"],
+    variants: &["at_any_step_of_a_return_or_restore"],
     needs: &[],
     loads: &[
         ("covey_raft::tests::linearizability::", Load::Background),
