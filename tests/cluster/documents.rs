@@ -29,6 +29,7 @@ const EXCLUDED_PAGES: &[(&str, &str)] = &[
     ("how-to/add-computer.md", "both computers are in the cluster already"),
     ("how-to/install.md", REASON_INSTALLS),
     ("how-to/raspberry-pi.md", REASON_INSTALLS),
+    ("how-to/set-up-computer.md", REASON_INSTALLS),
     ("how-to/back-up-covey.md", REASON_STOPPED),
     ("how-to/adopt-stack.md", REASON_STACK),
     ("how-to/release-stack.md", REASON_STACK),

@@ -72,5 +72,5 @@ pub(crate) enum PackageVerb {
     /// Bring the services back with this program, after a failed upgrade
     Resume,
     /// Give the stacks back, and undo the setup, before this program is removed
-    Remove,
+    Uninstall,
 }

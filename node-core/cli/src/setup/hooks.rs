@@ -35,7 +35,7 @@ pub(crate) async fn run(out: &Out, verb: PackageVerb) -> CliResult<()> {
             }
             Ok(())
         }
-        PackageVerb::Remove => {
+        PackageVerb::Uninstall => {
             let installed: Vec<_> = Service::all().iter().map(Service::data_folder).collect();
 
             // One failure must not keep the other stacks from their way out. The package's own

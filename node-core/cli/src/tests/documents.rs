@@ -106,6 +106,11 @@ fn commands(line: &str) -> Vec<Vec<String>> {
             (None, c) => word.get_or_insert_default().push(c),
         }
     }
+    for command in &mut commands {
+        if command.first().is_some_and(|first| first == "sudo") {
+            command.remove(0);
+        }
+    }
     let is_covey = |command: &Vec<String>| command.first().is_some_and(|first| first == "covey");
     commands.into_iter().filter(is_covey).collect()
 }
