@@ -47,7 +47,8 @@ node "$(dirname "$0")/../../panel/support/installed.mjs" http://192.168.77.3:444
   /usr/local/bin/open-menu-entry "$(covey 1 node invite --role admin 2>/dev/null)" wiki photos
 for host in 1 2; do
   eventually prints years visit $host "" $((8079 + host))
-  exits 1 grep unless-stopped <(restart_policies $host)
+  # Compose's container had a restart policy, and Covey's have none.
+  [ "$(restart_policies $host | sort -u)" = no ]
 done
 
 step "the desktop's own Covey becomes a service, and stays in the cluster"
