@@ -56,8 +56,8 @@ pub enum FirstPassOutcome {
     Instant(StoredFolder),
     /// All files are stored, but perhaps as they were at different times.
     Stored(StoredFolder),
-    /// All files are stored, except for large busy ones.
-    Deferred,
+    /// All files are stored, except for large busy ones, which have this size in bytes together.
+    Deferred(u64),
     /// Nothing was read, because a short pause can copy all changes.
     Skipped,
     /// The pass was given up, because a large file is busy.
@@ -102,10 +102,14 @@ impl ContentStore {
         }
 
         let has_large_change = scan.changed_entries().any(is_large);
-        let has_deferred = has_large_change && scan.defer_busy_files(pass.quiet_since)?;
+        let deferred_bytes = if has_large_change {
+            scan.defer_busy_files(pass.quiet_since)?
+        } else {
+            0
+        };
         let folder = scan.finish()?;
-        if has_deferred {
-            return Ok(FirstPassOutcome::Deferred);
+        if deferred_bytes > 0 {
+            return Ok(FirstPassOutcome::Deferred(deferred_bytes));
         }
         if source.watch.is_some_and(FolderWatch::is_instant) {
             return Ok(FirstPassOutcome::Instant(folder));
@@ -193,8 +197,9 @@ impl Scan {
         files.len() < MIN_QUIET_FILES && total_size(&files) < MIN_QUIET_BYTES
     }
 
-    /// Lets large busy files keep their previous entries. Returns `true` if there are any.
-    fn defer_busy_files(&mut self, quiet_since: Wall) -> Result<bool, ContentError> {
+    /// Lets large busy files keep their previous entries. Returns their size in bytes.
+    fn defer_busy_files(&mut self, quiet_since: Wall) -> Result<u64, ContentError> {
+        let mut deferred_bytes = 0;
         let mut reader = RecordReader::new(&self.store, &self.previous_record);
         for file in &mut self.disk_entries {
             // Storing new bytes is much slower than comparing known ones, so a file that is new or
@@ -208,10 +213,11 @@ impl Scan {
                 // Without a fingerprint, the outdated entry counts as changed in the next scan.
                 file.fingerprint = None;
                 self.deferred_files.push(file.path.clone());
+                deferred_bytes += file.stat.size;
             }
         }
 
-        Ok(!self.deferred_files.is_empty())
+        Ok(deferred_bytes)
     }
 
     /// Returns the changed entries; `None` if they are too many to capture.

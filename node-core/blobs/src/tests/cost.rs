@@ -38,7 +38,7 @@ fn busy_large_file_is_read_once_even_if_it_has_changed_all_over() {
     let (stored, read_bytes, _) = measure_io(|| {
         let postponable = FirstPass { may_postpone: true, ..BUSY };
         assert_eq!(database.prescan(postponable), FirstPassOutcome::Postponed);
-        assert_eq!(database.prescan(BUSY), FirstPassOutcome::Deferred);
+        assert_eq!(database.prescan(BUSY), FirstPassOutcome::Deferred(SIZE));
         database.freeze().store().unwrap()
     });
 

@@ -166,7 +166,7 @@ impl InstanceFolder {
                 (Some(files_of(folder)), false)
             }
             FirstPassOutcome::Stored(_)
-            | FirstPassOutcome::Deferred
+            | FirstPassOutcome::Deferred(_)
             | FirstPassOutcome::Skipped => (None, false),
         };
 
@@ -247,8 +247,7 @@ impl InstanceFolder {
             outcome = run(pass).await?;
         }
 
-        self.pace.lock().was_busy =
-            matches!(outcome, FirstPassOutcome::Postponed | FirstPassOutcome::Deferred);
+        self.pace.lock().record_first_pass(outcome);
         Ok(outcome)
     }
 
