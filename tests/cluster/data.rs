@@ -218,7 +218,9 @@ fn kill_host_node(cluster: &mut Cluster, journal: &Journal, instance: &Report) -
         panic!("{event:?}")
     };
     assert_eq!(*node, victim.id());
-    check_loss(*current_at, *loss, &first_report, &earlier_reports);
+    // Entries that an earlier round has lost can have higher numbers than this copy too.
+    let round_start = earlier_reports.partition_point(|report| report.ms < instance.ms);
+    check_loss(*current_at, *loss, &first_report, &earlier_reports[round_start..]);
     observer.await_event("the lost node gives its verdict", |event| {
         matches!(event, EventKind::DataCompared { .. })
     });
