@@ -187,7 +187,6 @@ pub(crate) const INSTALLERS: &[Need] = &[
 /// Servers in `docs/how-to/run-servers.md`, and programs of the long tests.
 pub(crate) const SERVERS: &[Need] = &[
     program("caddy", "caddy"),
-    program("convert", "imagemagick"),
     program("mosquitto", "mosquitto"),
     program("mosquitto_pub", "mosquitto-clients"),
     program("nginx", "nginx"),
@@ -199,6 +198,7 @@ pub(crate) const SERVERS: &[Need] = &[
     program("wg", "wireguard-tools"),
     program("wirefilter", "vde-wirefilter"),
     script("wireguard-go", "wireguard-go", "command -v wireguard-go || command -v wireguard"),
+    script("ImageMagick", "imagemagick", "test -x /usr/bin/convert"),
     script("Jetty 9", "jetty9", "test -e /usr/share/jetty9/start.jar"),
     python_module("aiosmtpd", "python3-aiosmtpd"),
     POSTGRES,
