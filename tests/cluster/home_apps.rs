@@ -51,8 +51,12 @@ fn apps_are_used_at_each_address_before_and_after_a_failover() {
     await_apps(&attic.node, "runs on attic", |app| app.runs_on(&attic.node));
     run_clients(&device, "use", &[&attic]);
 
-    // The apps return, and the floating IP stays, so the domain now leads through both computers.
+    // The user moves the apps back; by themselves, they would return only at night.
     desk.power_on();
+    await_apps(&attic.node, "has a copy on desk", |app| {
+        app.takeover.as_ref().is_some_and(|takeover| takeover.has_copy)
+    });
+    attic.node.await_cli(&["move", APPS[0], desk.node.name(), "--group"]);
     await_apps(&attic.node, "is back on desk", |app| app.runs_on(&desk.node));
     run_clients(&device, "use", &[&desk, &attic]);
 }
