@@ -89,8 +89,11 @@ impl Pace {
         let size_interval = Duration::from_secs(excess_mib / MIB_PER_SECOND).min(MAX_SIZE_INTERVAL);
         let interval = read_time.saturating_mul(factor).max(size_interval);
 
-        // Files that look quiet between two writes would escape the interval.
-        self.read_time = size_interval.is_zero().then_some(read_time);
+        // Files that look quiet between two writes escape the interval, so only those that are known
+        // to be small may. The pause for a new or growing file does not tell.
+        if self.deferred_bytes > 0 {
+            self.read_time = size_interval.is_zero().then_some(read_time);
+        }
         self.next_long_pause = now.checked_add(interval);
         interval
     }
@@ -125,6 +128,15 @@ mod tests {
 
         assert_eq!(interval, Duration::from_secs(5));
         assert_eq!(pace.quiet_time(), Duration::from_millis(500));
+    }
+
+    #[test]
+    fn pause_for_a_new_file_does_not_let_it_look_quiet() {
+        let mut pace = Pace::default();
+
+        pace.record_long_pause(Instant::now(), Duration::from_millis(250));
+
+        assert_eq!(pace.quiet_time(), MAX_QUIET_TIME);
     }
 
     #[test]
