@@ -9,14 +9,19 @@ use std::{
 
 use covey_types::agent::probe::{ProbeAnswer, TIMEOUT, USER_AGENT};
 use tokio::{
-    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
+    io::{
+        AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _,
+        BufReader,
+    },
     time::timeout,
 };
 
 /// Maximum length of a response that is read, in bytes. A start page may be an endless stream.
 const MAX_RESPONSE_LEN: u64 = 1 << 20;
 /// Maximum length of the status line that is read, in bytes.
-const MAX_STATUS_LINE_LEN: usize = 64;
+const MAX_STATUS_LINE_LEN: u64 = 64;
+/// Maximum length of all interim responses together, in bytes. Early hints are a few links.
+const MAX_INTERIM_LEN: u64 = 64 << 10;
 /// Time for the rest of a response. Servers log an error if their client leaves before the end.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -93,7 +98,7 @@ pub(crate) async fn await_close<S: AsyncRead + AsyncWrite + Unpin>(
     timeout(limit, exchange).await.unwrap_or(ProbeAnswer::Silence)
 }
 
-/// Sends the request. Returns the status (RFC 9112, section 4), and the bytes read so far.
+/// Sends the request. Returns the status of the final response, and its bytes read so far.
 pub(crate) async fn request<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     host: &str,
@@ -106,20 +111,39 @@ pub(crate) async fn request<S: AsyncRead + AsyncWrite + Unpin>(
     stream.write_all(request.as_bytes()).await?;
     stream.flush().await?;
 
-    let mut line = Vec::with_capacity(MAX_STATUS_LINE_LEN);
-    while line.len() < MAX_STATUS_LINE_LEN && !line.contains(&b'\n') {
-        if stream.read_buf(&mut line).await? == 0 {
-            break;
+    let mut reader = BufReader::new(stream.take(MAX_INTERIM_LEN));
+    loop {
+        let mut head = Vec::new();
+        (&mut reader)
+            .take(MAX_STATUS_LINE_LEN)
+            .read_until(b'\n', &mut head)
+            .await?;
+        let status = parse_status(&head)?;
+        if status >= 200 {
+            head.extend_from_slice(reader.buffer());
+            return Ok((status, head));
+        }
+
+        // An interim response, such as 103 Early Hints, comes before the app has done its work, and
+        // ends with its first empty line (RFC 9110, section 15.2).
+        while !head.ends_with(b"\n\r\n") && !head.ends_with(b"\n\n") {
+            if reader.read_until(b'\n', &mut head).await? == 0 {
+                break;
+            }
         }
     }
+}
+
+/// Returns the status in the start of a status line (RFC 9112, section 4).
+fn parse_status(line: &[u8]) -> io::Result<u16> {
     if line.is_empty() {
         return Err(io::Error::other("the connection ended without an answer"));
     }
 
     // Some servers omit the space and the text after the status.
-    let text = String::from_utf8_lossy(&line).into_owned();
+    let text = String::from_utf8_lossy(line);
     match text.split_ascii_whitespace().nth(1).map(str::parse::<u16>) {
-        Some(Ok(status)) if text.starts_with("HTTP/") => Ok((status, line)),
+        Some(Ok(status @ 100..)) if text.starts_with("HTTP/") => Ok(status),
         _ => Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is not HTTP")),
     }
 }
@@ -129,7 +153,7 @@ mod tests {
     use super::*;
 
     async fn answer_to(path: &str, response: &str) -> ProbeAnswer {
-        let (client, mut server) = tokio::io::duplex(1 << 10);
+        let (client, mut server) = tokio::io::duplex(1 << 20);
         server.write_all(response.as_bytes()).await.unwrap();
         get(async { Ok(client) }, "localhost", path).await
     }
@@ -144,5 +168,19 @@ mod tests {
         assert_eq!(answer_to("/", &transmission).await, ProbeAnswer::CountedLogin);
         assert_eq!(answer_to("/", "SSH-2.0-OpenSSH\r\n").await, ProbeAnswer::NotHttp);
         assert_eq!(answer_to("/", "").await, ProbeAnswer::Silence);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_final_response_counts() {
+        let hints = "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n";
+        let error = format!("{hints}HTTP/1.1 100\n\nHTTP/1.1 500 Oops\r\n\r\n");
+        let login = format!("{hints}HTTP/1.1 401 Unauthorized\r\n\r\n");
+        let flood = hints.repeat(10_000) + "HTTP/1.1 200 OK\r\n\r\n";
+
+        assert_eq!(answer_to("/", &error).await, ProbeAnswer::Status(500));
+        assert_eq!(answer_to("/api/", &login).await, ProbeAnswer::CountedLogin);
+        assert_eq!(answer_to("/", hints).await, ProbeAnswer::Silence);
+        assert_eq!(answer_to("/", &flood).await.kind(), None);
+        assert_eq!(answer_to("/", "HTTP/1.1 0 Zero\r\n\r\n").await, ProbeAnswer::NotHttp);
     }
 }

@@ -148,7 +148,7 @@ impl LocalPort {
 
         match timeout(limit, self.probe()).await {
             // The connection succeeded, and the HTTP status is good if the check asks for one.
-            Ok(Ok(None | Some(100..=399))) => Ok(()),
+            Ok(Ok(None | Some(200..=399))) => Ok(()),
             Ok(Ok(Some(status))) => Err(format!("status {status}")),
             Ok(Err(error)) => Err(error.to_string()),
             // A check that only connects passes even on a timeout. If no server were listening,
