@@ -11,7 +11,7 @@ use http_body_util::{BodyExt as _, Empty};
 use hyper::{Request, Response, StatusCode, body::Incoming, client::conn::http1, header};
 use hyper_util::rt::TokioIo;
 use reqwest::Url;
-use tokio::net::TcpStream;
+use tokio::{io::AsyncReadExt as _, net::TcpStream};
 
 use super::{Icon, page::icon_links};
 
@@ -22,6 +22,9 @@ const MAX_REQUESTS: u32 = 10;
 const MAX_REDIRECTS: u32 = 3;
 /// Length at which a response is cut off. The links of a page are in its head.
 const MAX_BODY_LEN: usize = 256 << 10;
+/// Number of bytes that are read from one connection. Without this limit, endless interim responses
+/// would keep a core busy until the timeout.
+const MAX_RESPONSE_LEN: u64 = 1 << 20;
 
 /// Web server of an app.
 struct Server<'a> {
@@ -93,7 +96,8 @@ impl Server<'_> {
             .body(Empty::<Bytes>::new())
             .ok()?;
 
-        let stream = TcpStream::connect(self.addresses).await.ok()?;
+        let (reader, writer) = TcpStream::connect(self.addresses).await.ok()?.into_split();
+        let stream = tokio::io::join(reader.take(MAX_RESPONSE_LEN), writer);
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
         let mut exchange = pin!(async {
             let (head, body) = sender.send_request(request).await.ok()?.into_parts();

@@ -1,7 +1,8 @@
 //! Checks of an icon file, by its bytes alone. No pixel is decoded here.
 //!
 //! The file is rebuilt from the parts that a still image needs. A browser therefore never sees
-//! animations, compressed metadata, further images, or anything that was appended.
+//! animations, compressed metadata, further images, or anything after those parts. The parts
+//! themselves can still hold any bytes, so an icon may only be shown as an image.
 
 use std::{ops::RangeInclusive, time::Duration};
 

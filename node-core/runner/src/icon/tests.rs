@@ -129,6 +129,13 @@ async fn long_page_is_cut_off_and_the_favicon_serves() {
 }
 
 #[tokio::test]
+async fn flood_of_interim_responses_is_cut_off() {
+    let app = App::start(|_| [status(100).repeat(100_000), ok(&png(32))].concat()).await;
+
+    assert_eq!(fetch(&[app.address]).await, None);
+}
+
+#[tokio::test]
 async fn app_that_wants_a_login_gets_one_request() {
     let app = App::start(|_| status(401)).await;
     let (cache, servers) = (IconCache::default(), [vec![app.address]]);
