@@ -136,7 +136,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
                 }
                 None => format!("The connection to computer {} was lost.", node.short()),
             },
-            next: "Check what the agent did before you try again.",
+            next: "Check whether the call took effect before you try again.",
         },
         ErrorCode::MessageTooLarge => Sentences {
             what: "The message was not delivered.",
