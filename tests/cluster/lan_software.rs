@@ -168,8 +168,9 @@ impl Visit<'_> {
         let computer = self.entrance.host();
         let _daemons = [(computer, &home), (PHONE, &away)].map(|(host, interface)| {
             let daemon = self.spawn(host, &format!("wireguard-go -f {interface}"));
-            let show = format!("wg show {interface}");
-            eventually(&show, TIMEOUT, || self.run_on(host, &show).map(drop));
+            // `wg` deletes a socket that does not listen yet, and the daemon then exits.
+            let listens = format!("ss --unix state listening | grep -F /{interface}.sock");
+            eventually(&listens, TIMEOUT, || self.run_on(host, &listens).map(drop));
             daemon
         });
         self.run(block("bash", "wg genkey")).unwrap();
