@@ -153,8 +153,9 @@ impl Node {
         cc.args(["-shared", "-fPIC", source, "-o"]).arg(&library);
         assert!(cc.status().is_ok_and(|status| status.success()), "{cc:?} has failed");
 
+        // The program `faketime` fails if a killed process has left a semaphore for its process id.
         format!(
-            "LD_PRELOAD=\"{} $(faketime -m -f +0 printenv LD_PRELOAD)\" NO_FAKE_STAT=1 \
+            "LD_PRELOAD='{} /usr/$LIB/faketime/libfaketimeMT.so.1' NO_FAKE_STAT=1 \
              FAKETIME_DONT_FAKE_MONOTONIC=1",
             library.display()
         )
