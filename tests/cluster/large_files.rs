@@ -25,6 +25,12 @@ const LARGE_FILE_BYTES: usize = 256 << 20;
 const SMALL_FILE_BYTES: usize = 32 << 20;
 /// Quota in MiB: less than the two files.
 const QUOTA_MIB: u64 = 48;
+/// Size of a version of an agent's file. A journal takes at most 8 MiB at once, so the chunks of
+/// such a version get their files as soon as it is kept.
+const VERSION_BYTES: u64 = 10 << 20;
+/// Rates in Mbit/s of a link that carries few parts, and of one that holds nothing up.
+const SLOW_LINK_MBIT: u32 = 16;
+const FAST_LINK_MBIT: u32 = 10_000;
 
 #[test]
 fn gigabyte_reaches_four_nodes_although_its_publisher_leaves_half_way() {
@@ -34,6 +40,15 @@ fn gigabyte_reaches_four_nodes_although_its_publisher_leaves_half_way() {
     let parts = object_files(publisher);
     let callers: Vec<Caller> = receivers.iter().map(|node| node.caller().unwrap()).collect();
     let has_part = |node: &Node, part: &PathBuf| node.data().join(part).exists();
+
+    // The last 32 MiB that a node has received stay in its memory, unseen by this test. Receivers
+    // that share all parts at once would all get the same ones last.
+    let limit_receivers = |rate| {
+        for node in &*receivers {
+            node.lan().limit(node.host(), rate);
+        }
+    };
+    limit_receivers(SLOW_LINK_MBIT);
 
     let mut archives: Vec<_> = thread::scope(|scope| {
         let fetch_threads: Vec<_> = callers
@@ -56,7 +71,10 @@ fn gigabyte_reaches_four_nodes_although_its_publisher_leaves_half_way() {
             .map(|node| parts.iter().filter(|part| has_part(node, part)).count())
             .collect();
         println!("of {} parts, the receivers had {counts:?}", parts.len());
-        assert!(counts.iter().any(|count| *count < parts.len()), "the publisher left too late");
+        let is_under_way = fetch_threads.iter().any(|fetch_thread| !fetch_thread.is_finished());
+        assert!(is_under_way, "the publisher left too late");
+
+        limit_receivers(FAST_LINK_MBIT);
         fetch_threads
             .into_iter()
             .map(|fetch_thread| fetch_thread.join().unwrap())
@@ -133,7 +151,7 @@ fn chunks_of_old_snapshots_leave_room_for_a_film() {
     let folder = start_with_data(&cluster.nodes[0]);
 
     for version in 0..14 {
-        write_version(&folder, version, 10 << 20, &cluster.nodes[1]);
+        write_version(&folder, version, &cluster.nodes[1]);
     }
 
     for node in &cluster.nodes {
@@ -154,7 +172,7 @@ fn snapshot_of_a_stopped_agent_is_repaired_after_a_start() {
         panic!("two nodes")
     };
     let folder = start_with_data(host_node);
-    let chunks = write_version(&folder, 1, 1 << 20, standby);
+    let chunks = write_version(&folder, 1, standby);
     host_node.cli_ok(&["stop", "db", "--wait", "0s"]);
     standby.kill();
     let chunks: Vec<PathBuf> = chunks.iter().map(|chunk| standby.data().join(chunk)).collect();
@@ -197,10 +215,10 @@ fn start_with_data(node: &Node) -> PathBuf {
 
 /// Replaces the file in a data folder with random bytes, and waits until `standby` retains a
 /// snapshot with them. Returns the chunks that are new on the standby.
-fn write_version(folder: &Path, version: u32, size: u64, standby: &Node) -> Vec<PathBuf> {
+fn write_version(folder: &Path, version: u32, standby: &Node) -> Vec<PathBuf> {
     let old_objects = object_files(standby);
     let next_file = folder.with_file_name(format!("next-{version}"));
-    let mut random = File::open("/dev/urandom").unwrap().take(size);
+    let mut random = File::open("/dev/urandom").unwrap().take(VERSION_BYTES);
     io::copy(&mut random, &mut File::create(&next_file).unwrap()).unwrap();
     let written_at = fs::metadata(&next_file).unwrap().modified().unwrap();
     fs::rename(next_file, folder.join("db")).unwrap();
@@ -228,7 +246,7 @@ fn write_version(folder: &Path, version: u32, size: u64, standby: &Node) -> Vec<
         });
         // Pages are smaller, and may belong to a snapshot that is not kept.
         new_objects.retain(|file| stat(file).is_some_and(|stat| stat.len() >= 16 << 10));
-        if arrived_bytes > size && is_retained {
+        if arrived_bytes > VERSION_BYTES && is_retained {
             Ok(new_objects)
         } else {
             Err(format!("{arrived_bytes} bytes"))
