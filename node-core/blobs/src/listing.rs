@@ -1,7 +1,7 @@
 //! Lists the files of a tree, and the differences between two trees.
 //!
 //! A tree is a stored folder. Its file list is split into pages called *leaves*, and nothing here
-//! needs the chunks with the files' contents. A leaf that two trees share has the same id in both,
+//! needs the chunks with the files' contents. A page that two trees share has the same id in both,
 //! so a comparison skips it without reading it.
 
 use std::{
@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_types::{ContentId, Wall, content::ObjectId};
+use covey_types::{ContentId, Wall};
 
 use crate::{
     ContentError, ContentStore,
@@ -246,27 +246,24 @@ impl ContentStore {
         after: ContentId,
         describe: fn(&Entry) -> T,
     ) -> Result<UnsharedFiles<T>, ContentError> {
-        let old_leaves = self.leaves(&self.root(before)?)?;
-        let new_leaves = self.leaves(&self.root(after)?)?;
+        let (old_leaves, new_leaves) =
+            self.unshared_leaves(&self.root(before)?, &self.root(after)?)?;
 
         Ok(UnsharedFiles {
-            old: self.unshared_files(before, &old_leaves, &new_leaves, describe)?,
-            new: self.unshared_files(after, &new_leaves, &old_leaves, describe)?,
+            old: self.describe_files(before, &old_leaves, describe)?,
+            new: self.describe_files(after, &new_leaves, describe)?,
         })
     }
 
-    /// Describes the files in those `leaves` of a tree that are not among `other_leaves`.
-    fn unshared_files<T>(
+    /// Describes the files in some `leaves` of a tree.
+    fn describe_files<T>(
         &self,
         id: ContentId,
         leaves: &[Child],
-        other_leaves: &[Child],
         describe: impl Fn(&Entry) -> T,
     ) -> Result<BTreeMap<TreePath, T>, ContentError> {
-        let shared_ids: BTreeSet<ObjectId> = other_leaves.iter().map(|leaf| leaf.id).collect();
-
         let mut files = BTreeMap::new();
-        for leaf in leaves.iter().filter(|leaf| !shared_ids.contains(&leaf.id)) {
+        for leaf in leaves {
             for entry in self.entries(leaf)?.ok_or(ContentError::Missing(id))? {
                 let file = describe(&entry);
                 files.insert(entry.path, file);

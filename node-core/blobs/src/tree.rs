@@ -219,29 +219,79 @@ impl ContentStore {
     /// Returns the leaves of a tree in order. A missing branch is returned instead of its leaves,
     /// so that callers treat it like one missing leaf.
     pub(crate) fn leaves(&self, root: &Root) -> Result<Vec<Child>, ContentError> {
+        self.leaves_at(root, &TreePath::default())
+    }
+
+    /// Like [`leaves`](Self::leaves), but also leaves the branches outside `scope` unread.
+    fn leaves_at(&self, root: &Root, scope: &TreePath) -> Result<Vec<Child>, ContentError> {
         let mut level = root.children.clone();
         let mut branches = BTreeSet::new();
 
         for _ in 0..root.depth {
-            let mut next_level = Vec::new();
-            for child in level {
-                let Some(Page::Branch(children)) = self.page(&child.id)? else {
-                    next_level.push(child);
-                    continue;
-                };
-
-                // A valid tree never has the same branch twice, because paths are unique. A crafted
-                // one could repeat branches on every level, like a zip bomb, and fill the memory.
-                if !branches.insert(child.id) {
-                    return Err(ContentError::Corrupt(child.id));
-                }
-                next_level.extend(children);
-            }
-
-            level = next_level;
+            level = self.next_level(level, scope, &mut branches)?;
         }
 
         Ok(level)
+    }
+
+    /// Returns the [`leaves`](Self::leaves) that only `old` has, and those that only `new` has.
+    ///
+    /// A branch that both trees have is not read, so the cost follows the size of the change
+    /// rather than that of the trees. Each commit of synchronous replication pays it.
+    pub(crate) fn unshared_leaves(
+        &self,
+        old: &Root,
+        new: &Root,
+    ) -> Result<(Vec<Child>, Vec<Child>), ContentError> {
+        let (mut old_level, mut new_level) = (old.children.clone(), new.children.clone());
+        let (mut old_branches, mut new_branches) = (BTreeSet::new(), BTreeSet::new());
+        let everything = TreePath::default();
+        remove_shared(&mut old_level, &mut new_level);
+
+        // Only pages of the same height can be equal, so the deeper tree descends alone at first.
+        for height in (1..=old.depth.max(new.depth)).rev() {
+            if height <= old.depth {
+                old_level = self.next_level(old_level, &everything, &mut old_branches)?;
+            }
+            if height <= new.depth {
+                new_level = self.next_level(new_level, &everything, &mut new_branches)?;
+            }
+            remove_shared(&mut old_level, &mut new_level);
+        }
+
+        Ok((old_level, new_level))
+    }
+
+    /// Replaces each branch of `level` with its children, unless it is missing or outside `scope`.
+    /// Adds the replaced ones to `branches`.
+    fn next_level(
+        &self,
+        level: Vec<Child>,
+        scope: &TreePath,
+        branches: &mut BTreeSet<ObjectId>,
+    ) -> Result<Vec<Child>, ContentError> {
+        let mut next_level = Vec::new();
+        let mut level = level.into_iter().peekable();
+        while let Some(child) = level.next() {
+            if is_outside(&child, level.peek(), scope) {
+                next_level.push(child);
+                continue;
+            }
+
+            let Some(Page::Branch(children)) = self.page(&child.id)? else {
+                next_level.push(child);
+                continue;
+            };
+
+            // A valid tree never has the same branch twice, because paths are unique. A crafted
+            // one could repeat branches on every level, like a zip bomb, and fill the memory.
+            if !branches.insert(child.id) {
+                return Err(ContentError::Corrupt(child.id));
+            }
+            next_level.extend(children);
+        }
+
+        Ok(next_level)
     }
 
     /// Returns the entries of a leaf; `None` if it is missing here.
@@ -264,7 +314,7 @@ impl ContentStore {
         on_damage: OnDamage,
         mut visitor: impl FnMut(Entry) -> Result<(), ContentError>,
     ) -> Result<Vec<LeftOut>, ContentError> {
-        let leaves = self.leaves(&self.root(id)?)?;
+        let leaves = self.leaves_at(&self.root(id)?, scope)?;
         let mut check = PathCheck::default();
         let mut left_out = Vec::new();
         // Whether entries were skipped, because they are outside the scope or in a lost leaf.
@@ -272,11 +322,8 @@ impl ContentStore {
         let mut is_found = scope.is_root();
 
         for (index, leaf) in leaves.iter().enumerate() {
-            // A leaf covers the paths from its own first path up to that of the next leaf.
-            let next = leaves.get(index + 1).map(|next| &next.first);
-            let is_before_scope = next.is_some_and(|next| next <= scope);
-            let is_after_scope = leaf.first > *scope && !scope.contains(&leaf.first);
-            if is_before_scope || is_after_scope {
+            let next = leaves.get(index + 1);
+            if is_outside(leaf, next, scope) {
                 continue;
             }
 
@@ -287,7 +334,7 @@ impl ContentStore {
 
                 left_out.push(LeftOut::Range {
                     first: leaf.first.to_path(),
-                    next: next.map(TreePath::to_path),
+                    next: next.map(|next| next.first.to_path()),
                 });
                 has_gaps = true;
                 // The lost leaf may have contained `scope`.
@@ -328,4 +375,21 @@ impl ContentStore {
         }
         Ok(left_out)
     }
+}
+
+/// Returns `true` if a page has no entry at or below `scope`. A page covers the paths from its own
+/// first path up to that of the `next` page.
+fn is_outside(page: &Child, next: Option<&Child>, scope: &TreePath) -> bool {
+    let is_before = next.is_some_and(|next| next.first <= *scope);
+    let is_after = page.first > *scope && !scope.contains(&page.first);
+    !scope.is_root() && (is_before || is_after)
+}
+
+/// Removes the pages that are in both lists.
+fn remove_shared(old: &mut Vec<Child>, new: &mut Vec<Child>) {
+    let old_ids: BTreeSet<ObjectId> = old.iter().map(|page| page.id).collect();
+    let new_ids: BTreeSet<ObjectId> = new.iter().map(|page| page.id).collect();
+
+    old.retain(|page| !new_ids.contains(&page.id));
+    new.retain(|page| !old_ids.contains(&page.id));
 }

@@ -41,6 +41,71 @@ fn changed_line_among_50_000_files_sends_less_than_100_kb() {
     assert!(count <= 6 && size <= 100_000, "{count} objects, {size} bytes");
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn search_for_losses_among_50_000_files_reads_less_than_1_mb() {
+    let (_folder, store) = store(AMPLE_QUOTA);
+    let content = |number| bytes(number, 2_000);
+    let first = many_files(&store, 50_000, |number| Some(content(number)));
+    let second = many_files(&store, 50_000, |number| (number != 25_000).then(|| content(number)));
+
+    let (lost, read_bytes, _) = measure_io(|| store.lost_files(first, second, None).unwrap());
+
+    println!("{read_bytes} bytes");
+    assert_eq!(lost.count, 1);
+    assert!(read_bytes < 1_000_000, "{read_bytes}");
+}
+
+#[test]
+fn unshared_leaves_are_found_between_trees_of_any_depths() {
+    let (_folder, store) = store(AMPLE_QUOTA);
+    let root = |count, gap| {
+        let id = many_files(&store, count, |number| (number != gap).then(|| bytes(number, 2_000)));
+        store.root(id).unwrap()
+    };
+    let roots = [root(50, 20), root(2_000, 20), root(2_000, 1_000), root(15_000, 20)];
+    assert_eq!(roots.each_ref().map(|root| root.depth), [0, 1, 1, 2]);
+    let only_in = |root, other| {
+        let ids: BTreeSet<_> = store.leaves(other).unwrap().iter().map(|leaf| leaf.id).collect();
+        let mut leaves = store.leaves(root).unwrap();
+        leaves.retain(|leaf| !ids.contains(&leaf.id));
+        leaves
+    };
+
+    for old in &roots {
+        for new in &roots {
+            let expected = (only_in(old, new), only_in(new, old));
+            assert_eq!(store.unshared_leaves(old, new).unwrap(), expected);
+        }
+    }
+}
+
+#[test]
+fn each_path_of_a_deep_tree_is_listed() {
+    let (_folder, store) = store(AMPLE_QUOTA);
+    let id = many_files(&store, 15_000, |number| Some(bytes(number, 2_000)));
+    let root = store.root(id).unwrap();
+    assert_eq!(root.depth, 2);
+
+    assert_eq!(store.list(id, Path::new("mail")).unwrap().len(), 15_001);
+    // The files on both sides of the boundary between two leaves, which may be one between branches.
+    for leaf in &store.leaves(&root).unwrap()[1..] {
+        let first: u32 = leaf
+            .first
+            .to_path()
+            .file_name()
+            .unwrap()
+            .to_str()
+            .unwrap()
+            .parse()
+            .unwrap();
+        for number in [first - 1, first] {
+            let path = Path::new("mail").join(format!("{number:05}"));
+            assert_eq!(store.list(id, &path).unwrap()[0].path, path);
+        }
+    }
+}
+
 #[test]
 fn tree_that_repeats_a_branch_is_refused() {
     let (_folder, store) = store(AMPLE_QUOTA);
