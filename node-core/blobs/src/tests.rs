@@ -107,8 +107,20 @@ fn write(folder: &TempDir, name: &str, content: impl AsRef<[u8]>) {
     fs::write(path, content).unwrap();
 }
 
+/// Sets the time at which a file or folder was modified, in seconds since 1970.
 fn set_modified(path: &Path, seconds: u64) {
-    File::open(path)
+    let mut options = File::options();
+    options.read(true);
+
+    // Windows needs `FILE_WRITE_ATTRIBUTES`, and `FILE_FLAG_BACKUP_SEMANTICS` to open a folder.
+    #[cfg(windows)]
+    {
+        use std::os::windows::fs::OpenOptionsExt as _;
+        options.access_mode(0x100).custom_flags(0x0200_0000);
+    }
+
+    options
+        .open(path)
         .unwrap()
         .set_modified(UNIX_EPOCH + Duration::from_secs(seconds))
         .unwrap();

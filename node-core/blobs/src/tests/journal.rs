@@ -116,7 +116,6 @@ fn delta_completes_a_tree_with_little_more_than_the_change() {
     assert!(delta.size() < 2 * FILE_SIZE, "{}", delta.size());
 }
 
-/// Size of the file that each change adds, in bytes.
 #[test]
 fn growing_file_costs_its_new_bytes_and_no_object_file() {
     let mut disk = Disk::new();
@@ -129,9 +128,8 @@ fn growing_file_costs_its_new_bytes_and_no_object_file() {
         write(&disk.files, "log", &log[..200_000 + usize::from(revision) * 500]);
 
         // Times are part of a record. With some, the compressor misses one of the repetitions.
-        let time = UNIX_EPOCH + Duration::from_secs(revision.into());
         for path in [disk.files.path().join("log"), disk.files.path().to_owned()] {
-            File::open(path).unwrap().set_modified(time).unwrap();
+            set_modified(&path, revision.into());
         }
 
         let content = snapshot(&disk.store, disk.files.path()).content;
