@@ -36,6 +36,7 @@ const QEMU_EXCEPTIONS: &[(&str, &str)] = &[
     ("replaced_disk_needs_a_grant", "a user namespace cannot mount ext4"),
     ("missing_or_different_disk_is_no_empty", "a user namespace cannot mount ext4"),
     ("power_cut_at_any_step_of_a_return", "a user namespace cannot mount ext4"),
+    ("power_cut_at_any_step_of_a_change_of_disk", "a user namespace cannot mount ext4"),
 ];
 
 /// Emulators, and the programs for them.
