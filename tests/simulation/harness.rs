@@ -144,10 +144,8 @@ pub(crate) fn settle_to(
     }
     world.run_for(Duration::from_secs(3));
     // Repeated events are aggregated and written seconds later, so one may still be pending.
-    property(world).or_else(|violation| {
-        // If its publication is lost, the event arrives only with the next rounds of repair.
-        let is_under_way = violation.invariant == "converged";
-        world.run_for(Duration::from_millis(if is_under_way { 3_000 } else { 500 }));
+    property(world).or_else(|_| {
+        world.run_for(Duration::from_millis(500));
         property(world)
     })
 }
