@@ -21,6 +21,9 @@ use covey_types::{Name, agent::AgentSpec};
 /// Number of threads: the cores of the smallest supported test machine.
 const THREADS: usize = 2;
 
+/// Time after which a property that has been reached is checked again.
+const STABLE_SPAN: Duration = Duration::from_secs(3);
+
 /// Runs `test` for each seed, or for those in `COVEY_SEED`; panics with the lowest failing seed.
 pub(crate) fn each_seed(
     topic: &str,
@@ -137,12 +140,14 @@ pub(crate) fn settle_to(
     loop {
         world.run_for(Duration::from_millis(500));
         match property(world) {
+            // A deferred event is a change yet to come, on which the nodes must agree too.
+            Ok(()) if world.now() < end && world.has_deferred_event_within(STABLE_SPAN) => {}
             Ok(()) => break,
             Err(violation) if world.now() >= end => return Err(violation),
             Err(_) => {}
         }
     }
-    world.run_for(Duration::from_secs(3));
+    world.run_for(STABLE_SPAN);
     // Repeated events are aggregated and written seconds later, so one may still be pending.
     property(world).or_else(|_| {
         world.run_for(Duration::from_millis(500));

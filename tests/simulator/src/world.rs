@@ -367,6 +367,15 @@ impl World {
         self.workload = None;
     }
 
+    /// Returns `true` if a live node records an event within `span` that it has deferred.
+    #[must_use]
+    pub fn has_deferred_event_within(&self, span: Duration) -> bool {
+        self.live().any(|(index, process)| {
+            let end = self.local_time(index).at + span;
+            process.node.events_deferred_until().is_some_and(|due| due <= end)
+        })
+    }
+
     /// Plants a bug from now on.
     pub fn plant(&mut self, planted: Planted) {
         self.setup.planted = Some(planted);

@@ -128,6 +128,12 @@ impl EventStore {
         self.recent.iter()
     }
 
+    /// Returns the time at which the deferred repetitions are recorded; `None` if there are none.
+    #[must_use]
+    pub fn deferred_until(&self) -> Option<Instant> {
+        self.aggregator.due()
+    }
+
     /// Returns the replication lag of these members.
     #[must_use]
     pub fn lags(&self, members: impl Iterator<Item = NodeId>) -> Vec<EventLag> {

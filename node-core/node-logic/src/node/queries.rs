@@ -20,6 +20,7 @@ use covey_types::{
     event::EventRecord,
     ids::{Epoch, Name, NodeId},
     node_summary::NodeSummary,
+    time::Instant,
 };
 
 use crate::{
@@ -138,6 +139,12 @@ impl Node {
     /// Returns the latest events of all nodes, oldest first.
     pub fn recent_events(&self) -> impl DoubleEndedIterator<Item = &Arc<EventRecord>> {
         self.events.recent()
+    }
+
+    /// Returns the time at which this node records the repeated events that it has deferred.
+    #[must_use]
+    pub fn events_deferred_until(&self) -> Option<Instant> {
+        self.events.deferred_until()
     }
 
     /// Returns the node whose user started an agent; `None` if no such agent exists.
