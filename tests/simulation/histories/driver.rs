@@ -109,6 +109,22 @@ impl SimulatedHome {
         id.is_some()
     }
 
+    /// Replaces the files of the instance on `computer`; returns `false` if it cannot write. A node
+    /// cannot tell that from a person's work, so the model must know it as a write too.
+    fn rewrite_files(&mut self, computer: Computer) -> bool {
+        let id = self.world.writes().len() as u64;
+        if !self.world.rewrite_files(computer, &name(Agent::Notes.name())) {
+            return false;
+        }
+
+        let instance = self.running(Agent::Notes).find(|(host, ..)| *host == computer);
+        let version = instance.map(|(_, spec, _)| version_of(spec));
+        let at = self.world.now();
+        self.writes
+            .extend(version.map(|version| Write { id, computer, version, at }));
+        true
+    }
+
     fn boot(&mut self, computer: Computer) {
         self.world.boot(computer);
         let network = NetworkId::new([192, 168, 1, 0].into(), 24, Some([1; 6]));
@@ -284,9 +300,7 @@ impl Driver for SimulatedHome {
             Event::FailDisk => world.fail_disk(computer, DiskFailure::Errors),
             Event::ProtectDisk => world.fail_disk(computer, DiskFailure::ReadOnlyData),
             Event::RepairDisk => world.repair_disk(computer),
-            Event::RewriteFiles => {
-                return world.rewrite_files(computer, &name(Agent::Notes.name()));
-            }
+            Event::RewriteFiles => return self.rewrite_files(computer),
             Event::SlowLink => drop(world.slow_links.insert(computer, SLOW_COPY)),
             Event::FastLink => drop(world.slow_links.remove(&computer)),
             Event::EditOriginal => return self.edit_original(),
