@@ -23,7 +23,7 @@ use covey_types::{
     event::EventKind,
 };
 
-use crate::harness::{each_seed, name, runs_everywhere, settle, setup};
+use crate::harness::{each_seed, name, runs_everywhere, settle, setup, waiting_reasons};
 
 #[test]
 fn moved_agent_keeps_its_count_and_pauses_only_briefly() {
@@ -176,6 +176,51 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
         }
         Ok(())
     });
+}
+
+/// An instance that gets no call exports no state, so its node must back up the restored one.
+#[test]
+fn idle_agent_survives_the_loss_of_one_host_after_another() {
+    each_seed("migration::idle_agent_survives", 0..200, |seed| {
+        let (mut world, agent) = cluster_with_counter(seed, 7);
+
+        for _ in 0..3 {
+            world.run_for(Duration::from_secs(3));
+            world.kill(host_of(&world, &agent));
+            await_restart(&mut world, &agent)?;
+        }
+        check_count_at_least(&world, &agent, 100)
+    });
+}
+
+#[test]
+fn idle_agent_gets_another_backup_node_after_a_restart() {
+    each_seed("migration::idle_agent_gets", 0..200, |seed| {
+        let (mut world, agent) = cluster_with_counter(seed, 5);
+        let restart = Command::RestartAgent { name: agent.clone() };
+        assert_eq!(world.ask(0, restart), Some(Ok(CommandOutcome::Done)));
+        world.run_for(Duration::from_secs(3));
+        let host = host_of(&world, &agent);
+
+        for index in (0..5).filter(|index| *index != host) {
+            if world.machine(index).disk.snapshots.contains_key(&agent) {
+                world.kill(index);
+            }
+        }
+        world.run_for(Duration::from_secs(3));
+        world.kill(host);
+
+        await_restart(&mut world, &agent)?;
+        check_count_at_least(&world, &agent, 100)
+    });
+}
+
+/// Waits until an agent runs again after the end of its node.
+fn await_restart(world: &mut World, agent: &Name) -> Result<(), Violation> {
+    if world.run_until(Duration::from_secs(3), |world| runs_everywhere(world, agent)) {
+        return Ok(());
+    }
+    Err(Violation::new("restarted", format!("{:?}", waiting_reasons(world, agent))))
 }
 
 #[test]

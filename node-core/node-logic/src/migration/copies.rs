@@ -101,6 +101,8 @@ struct SnapshotFetch {
     epoch: Epoch,
     /// Node that is being asked for the snapshot.
     from: NodeId,
+    /// Version that `from` had published at the request. It sends this one, or a later one.
+    version: SnapshotVersion,
     id: TransferId,
     state: IncomingTransfer,
     /// Time of the request, or of the latest chunk.
@@ -453,8 +455,12 @@ impl SnapshotCopies {
             }
             ChunkResult::Whole(state) => {
                 let name = name.clone();
-                let epoch = fetching.epoch;
+                let SnapshotFetch { epoch, version, .. } = *fetching;
                 self.fetching.remove(&name);
+
+                // An idle instance exports nothing, so this is the snapshot to back up. It keeps
+                // its version: a new one would hide the later snapshots of an offline node.
+                self.store(&name, Snapshot { version, state: state.clone() }, out);
                 fetch::restore(&name, epoch, from, state, out);
             }
         }
