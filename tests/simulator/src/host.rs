@@ -35,8 +35,8 @@ struct Agent {
     pending_state: Option<Option<AgentState>>,
     /// Handled messages, including those of earlier instances in the restored state.
     count: u64,
-    /// Count at the last snapshot.
-    snapshot_count: u64,
+    /// Count at the last snapshot; `None` if a snapshot is due although the count is unchanged.
+    snapshot_count: Option<u64>,
     /// Number of suspensions.
     suspensions: u64,
 }
@@ -84,7 +84,7 @@ impl Host {
             may_overlap: spec.may_overlap(),
             pending_state: None,
             count: 0,
-            snapshot_count: 0,
+            snapshot_count: Some(0),
             suspensions: 0,
         };
         self.instances.insert((name.clone(), epoch), agent);
@@ -103,12 +103,10 @@ impl Host {
             return StartOutcome::Warm;
         }
         agent.state = InstanceState::Running;
-        let count = agent
-            .pending_state
-            .take()
-            .flatten()
-            .map_or(0, |state| count_of(&state));
-        (agent.count, agent.snapshot_count) = (count, count);
+        // A real host exports a restored state too, because a failover has left only one copy.
+        if let Some(state) = agent.pending_state.take().flatten() {
+            (agent.count, agent.snapshot_count) = (count_of(&state), None);
+        }
         StartOutcome::Running
     }
 
@@ -164,12 +162,14 @@ impl Host {
         }
     }
 
-    /// State of a running instance if its count has changed since the last snapshot.
+    /// State of a running instance if it was restored or has changed since the last snapshot.
     pub(crate) fn snapshot(&mut self, name: &Name, epoch: Epoch) -> Option<AgentState> {
         let agent = self.agent(name, epoch).filter(|agent| agent.needs_state)?;
-        let changed = agent.state == InstanceState::Running && agent.count != agent.snapshot_count;
-        agent.snapshot_count = agent.count;
-        changed.then(|| state_of(agent.count))
+        if agent.state != InstanceState::Running || agent.snapshot_count == Some(agent.count) {
+            return None;
+        }
+        agent.snapshot_count = Some(agent.count);
+        Some(state_of(agent.count))
     }
 
     /// Delivers a message to an instance and returns its count; `None` if the instance handles no

@@ -101,8 +101,6 @@ struct SnapshotFetch {
     epoch: Epoch,
     /// Node that is being asked for the snapshot.
     from: NodeId,
-    /// Version that `from` had published at the request. It sends this one, or a later one.
-    version: SnapshotVersion,
     id: TransferId,
     state: IncomingTransfer,
     /// Time of the request, or of the latest chunk.
@@ -455,12 +453,8 @@ impl SnapshotCopies {
             }
             ChunkResult::Whole(state) => {
                 let name = name.clone();
-                let SnapshotFetch { epoch, version, .. } = *fetching;
+                let epoch = fetching.epoch;
                 self.fetching.remove(&name);
-
-                // An idle instance exports nothing, so this is the snapshot to back up. It keeps
-                // its version: a new one would hide the later snapshots of an offline node.
-                self.store(&name, Snapshot { version, state: state.clone() }, out);
                 fetch::restore(&name, epoch, from, state, out);
             }
         }

@@ -87,7 +87,6 @@ impl SnapshotCopies {
         let fetching = SnapshotFetch {
             epoch,
             from: source.node,
-            version: source.version,
             id,
             state: IncomingTransfer::default(),
             last_message: view.now.at,

@@ -4,7 +4,7 @@
 //! *sweep* once a second mends all of these, so that each snapshot ends up on the node that runs
 //! the agent and on its backup node.
 
-use covey_types::ids::{Name, NodeId};
+use covey_types::ids::Name;
 
 use super::{SnapshotCopies, data_set_of, published_copies};
 use crate::{
@@ -31,7 +31,8 @@ impl SnapshotCopies {
         for (name, version) in versions {
             // Only a removal ends a state. An update that keeps none may yet be rolled back.
             let is_current = data_set_of(&name, view) == Some(version.data_set);
-            let runs_here = is_in_use_on(self.me, &name, version, view);
+            let runs_here = status_of(view.gossip, self.me, &name)
+                .is_some_and(|status| status.epoch == version.epoch);
 
             if !is_current || (!runs_here && self.is_evictable(&name, version, view)) {
                 self.drop_copy(&name, out);
@@ -60,12 +61,15 @@ impl SnapshotCopies {
     /// Returns `true` if two other live nodes store a snapshot as new as this one, and this node is
     /// not the backup node.
     fn is_evictable(&self, name: &Name, version: SnapshotVersion, view: LocalView<'_>) -> bool {
-        let is_backup_node = view.roster.iter().any(|(host, _)| {
-            view.membership.is_present(host)
-                && is_in_use_on(host, name, version, view)
-                && backup_node(name, host, view) == Some(self.me)
+        let running_on = view.roster.iter().map(|(node, _)| node).find(|&node| {
+            let status = status_of(view.gossip, node, name);
+            view.membership.is_present(node)
+                && status.is_some_and(|status| status.epoch == version.epoch)
         });
-        if is_backup_node && !self.backup_nodes.has_refused(name, self.me) {
+        if let Some(node) = running_on
+            && backup_node(name, node, view) == Some(self.me)
+            && !self.backup_nodes.has_refused(name, self.me)
+        {
             return false;
         }
 
@@ -74,10 +78,4 @@ impl SnapshotCopies {
         });
         other_copies.count() >= 2
     }
-}
-
-/// Returns `true` if `node` has the instance that exported a snapshot, or a later instance. That
-/// one depends on the snapshot until its own state changes, which an idle agent's never does.
-fn is_in_use_on(node: NodeId, name: &Name, version: SnapshotVersion, view: LocalView<'_>) -> bool {
-    status_of(view.gossip, node, name).is_some_and(|status| status.epoch >= version.epoch)
 }
