@@ -178,7 +178,7 @@ fn crashed_agent_resumes_from_the_newest_snapshot_for_every_seed() {
     });
 }
 
-/// An instance that gets no call exports no state, so its node must back up the restored one.
+/// Each loss takes a copy of the state, which must be replaced although no call changes it.
 #[test]
 fn idle_agent_survives_the_loss_of_one_host_after_another() {
     each_seed("migration::idle_agent_survives", 0..200, |seed| {
@@ -212,6 +212,30 @@ fn idle_agent_gets_another_backup_node_after_a_restart() {
 
         await_restart(&mut world, &agent)?;
         check_count_at_least(&world, &agent, 100)
+    });
+}
+
+/// The observer misses that the restarted host reports its snapshot and then deletes it.
+#[test]
+fn new_agent_does_not_wait_for_the_deleted_state_of_its_namesake() {
+    each_seed("migration::new_agent_does_not_wait", 0..200, |seed| {
+        let (mut world, agent) = cluster_with_counter(seed, 3);
+        world.run_for(Duration::from_secs(2));
+        let host = host_of(&world, &agent);
+        let observer = (host + 1) % 3;
+        world.kill(host);
+        let removal = Command::RemoveAgent { name: agent.clone() };
+        assert_eq!(world.ask(observer, removal), Some(Ok(CommandOutcome::Done)));
+        world.run_for(Duration::from_secs(2));
+
+        let cut = world.isolate(&[observer]);
+        world.boot(host);
+        world.run_for(Duration::from_secs(5));
+        world.restore_link(cut);
+        settle(&mut world, Duration::from_secs(20))?;
+
+        start_on(&mut world, stateful(&agent), observer);
+        Ok(())
     });
 }
 

@@ -82,13 +82,18 @@ impl ReportingNodes {
         }
     }
 
-    /// Removes the moves whose agents are known to have arrived, or should have by now.
+    /// Removes the moves and returns whose records have arrived, or should have by now.
     pub fn sweep(&mut self, view: LocalView<'_>) {
         self.moved.retain(|_, forwarding| forwarding.is_under_way(view));
         for hosts in [&mut self.returning, &mut self.returning_states] {
             hosts
                 .retain(|_, host| view.now.at.since(host.returned_at) < ForwardingRecord::LIFETIME);
         }
+
+        // A node that has deleted a state since its restart never reports that state again.
+        self.returning_states.retain(|_, host| {
+            has_no_records_yet(host.node, view) || !view.gossip.is_equal(host.node)
+        });
     }
 
     /// Handles the disappearance of an agent from the records of `node`.
