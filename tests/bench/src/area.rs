@@ -151,6 +151,8 @@ impl Area {
     pub(crate) fn timeout(self) -> Duration {
         match self {
             Self::Household => Duration::from_hours(1),
+            // A busy gibibyte in one file gets a snapshot every 90 s, and the area waits for six.
+            Self::Data => Duration::from_mins(25),
             _ => Duration::from_mins(10),
         }
     }
