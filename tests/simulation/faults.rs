@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, CommandOutcome};
 use covey_simulator::{
     World,
     fault::{Fault, Faults},
@@ -11,7 +10,7 @@ use covey_simulator::{
     workload::Workload,
 };
 
-use crate::harness::{each_seed, run_while, settle, settle_to, setup, waiting_reasons};
+use crate::harness::{each_seed, run_while, settle, settle_to, setup};
 
 /// Duration of the faults.
 const FAULT_DURATION: Duration = Duration::from_secs(30);
@@ -49,36 +48,12 @@ fn cluster_settles_without_a_member_that_never_comes_back() {
         world.run_for(Duration::from_secs(10));
 
         // A node that was cut off at that moment gives the member a minute to return.
-        let result = settle_to(&mut world, SETTLE_TIMEOUT + Duration::from_mins(1), is_settled);
-        if result.is_ok() || !waits_for_only_copy(&world, 4) {
-            return result;
-        }
-
-        // An empty start would replace that state, so it takes a person who removes the member.
-        invariant::converged::check(&world)?;
-        invariant::one_winner::check(&world)?;
-        let removal = Command::Revoke { node: world.id(4) };
-        assert_eq!(world.ask(0, removal), Some(Ok(CommandOutcome::Done)));
-        settle_to(&mut world, SETTLE_TIMEOUT, is_settled)
+        settle_to(&mut world, SETTLE_TIMEOUT + Duration::from_mins(1), |world| {
+            invariant::converged::check(world)?;
+            invariant::one_winner::check(world)?;
+            invariant::one_instance::check(world)
+        })
     });
-}
-
-/// Checks the invariants that need no disk of an absent member.
-fn is_settled(world: &World) -> Result<(), Violation> {
-    invariant::converged::check(world)?;
-    invariant::one_winner::check(world)?;
-    invariant::one_instance::check(world)
-}
-
-/// Returns `true` if an agent's state is only on the disk of `lost`, and all nodes say that the
-/// agent waits for that machine.
-fn waits_for_only_copy(world: &World, lost: usize) -> bool {
-    let reason = format!("waits for machine {lost}, which may have its newest data");
-
-    world.machine(lost).disk.snapshots.keys().any(|name| {
-        let has_copy = |(index, _)| world.machine(index).disk.snapshots.contains_key(name);
-        !world.live().any(has_copy) && waiting_reasons(world, name) == Some(vec![reason.clone()])
-    })
 }
 
 #[test]

@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, time::Duration};
 use covey_node_logic::{Command, CommandError, CommandOutcome};
 use covey_simulator::{
     World,
-    disk::Disk,
     invariant::{self, Violation},
     rng::SimRng,
     workload,
@@ -140,9 +139,6 @@ pub(crate) fn start_amid_disagreement(seed: u64) -> Result<(), Violation> {
         |agent: &Name| world.command(rng.index(5), workload::start(agent.clone(), false));
     let tickets: Vec<_> = agents.iter().map(&mut start).collect();
     let duplicate_start = start(&agents[0]);
-    // A request takes a disk write to reach the others. The starts that answer it are no moves,
-    // also if the cuts end meanwhile.
-    let answered_at = world.now() + Duration::from_micros(2 * Disk::CALM_SYNC_MICROS);
     world.run_for(Duration::from_micros(rng.micros(1_000, 6_000_000)));
     let starts_before_heal = world.starts.len();
     world.restore_link(cut);
@@ -156,11 +152,10 @@ pub(crate) fn start_amid_disagreement(seed: u64) -> Result<(), Violation> {
     if !are_accepted || !(is_refused || duplicate_start == Some(Ok(CommandOutcome::Done))) {
         return Err(Violation::new("run or refused", format!("{duplicate_start:?}")));
     }
-    let first_starts = world.starts.partition_point(|start| start.at <= answered_at);
     for agent in &agents {
         let instances =
             |starts: &[Start]| starts.iter().filter(|record| record.name == *agent).count();
-        let (before, after) = world.starts.split_at(starts_before_heal.max(first_starts));
+        let (before, after) = world.starts.split_at(starts_before_heal);
         if instances(before) > 5 || instances(after) > 3 {
             return Err(Violation::new("three moves", format!("{agent}: {:?}", world.starts)));
         }
