@@ -82,7 +82,7 @@ impl ReportingNodes {
         }
     }
 
-    /// Removes the moves and returns whose records have arrived, or should have by now.
+    /// Stops waiting for moved agents and restarted nodes that have reported, or should have.
     pub fn sweep(&mut self, view: LocalView<'_>) {
         self.moved.retain(|_, forwarding| forwarding.is_under_way(view));
         for hosts in [&mut self.returning, &mut self.returning_states] {
