@@ -76,6 +76,13 @@ fn agent_does_not_bounce_while_a_partition_heals() {
     crate::placement::start_amid_disagreement(741).unwrap();
 }
 
+/// All members were back, but the reports of one were not. A node then started agents that ran on
+/// that member, one of them just after it had stopped its own instance as the duplicate.
+#[test]
+fn agent_does_not_start_before_the_reports_of_a_returned_member() {
+    crate::placement::start_amid_disagreement(812).unwrap();
+}
+
 /// The acknowledgement of a snapshot was lost. The receiver rejected each repetition because it had
 /// the snapshot already, and the sender answered each rejection by sending the snapshot again.
 #[test]

@@ -39,8 +39,8 @@
 //!   members are reachable, and only after the other partitions had time to notice and stop their
 //!   instances.
 //! - **S7 Healed first.** While silent members return one by one, nothing is placed until all are
-//!   back or had time to return, because an agent that runs on none of the returned members may run
-//!   on a member that is still silent.
+//!   back with their records or had time to return, because an agent that runs on none of the
+//!   returned members may run on a member that is still silent.
 //! - **S8 One holder.** An agent of class `exclusive` runs only while its node holds a lease
 //!   granted by the Raft group, and ends before the lease expires.
 //! - **S9 Frozen.** While placement is frozen, a running agent stays on its node, and starts on no

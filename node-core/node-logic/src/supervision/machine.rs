@@ -398,7 +398,9 @@ impl Supervision {
 
     /// Handles the end of a synchronization, after which we have all records of `node`.
     fn on_synced(&mut self, node: NodeId, view: LocalView<'_>) {
-        self.partition.record_sync(node);
+        if self.partition.record_sync(node) {
+            self.dirty.append(&mut self.waiting);
+        }
         if view.membership.is_present(node) {
             self.reporters.forget_returning_stacks(node);
         }

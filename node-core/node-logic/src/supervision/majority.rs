@@ -108,12 +108,16 @@ impl PartitionTracker {
     /// Returns `true` while a partition heals.
     ///
     /// Members reconnect one by one. An agent that seems to run nowhere may well be running on a
-    /// member that is about to reconnect, so no agents are started during this time.
+    /// member that is about to reconnect, or whose records are still on their way, so no agents are
+    /// started during this time.
     #[must_use]
     pub fn is_healing(&self, view: LocalView<'_>) -> bool {
         let now = view.now.at;
         let has_recent_return =
             self.last_return.is_some_and(|at| now.since(at) < Self::MAX_HEAL_TIME);
+        if has_recent_return && self.lacks_records(view) {
+            return true;
+        }
 
         for (node, loss) in &self.losses {
             if !loss.silent {
@@ -131,9 +135,9 @@ impl PartitionTracker {
         false
     }
 
-    /// Records that this node has all records of a member.
-    pub(super) fn record_sync(&mut self, node: NodeId) {
-        self.unsynced.remove(&node);
+    /// Records that this node has all records of a member; returns `true` if it lacked some.
+    pub(super) fn record_sync(&mut self, node: NodeId) -> bool {
+        self.unsynced.remove(&node)
     }
 
     /// Returns `true` if a member is back, but its records from the time of its absence are not.
