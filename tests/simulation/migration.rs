@@ -215,6 +215,78 @@ fn idle_agent_gets_another_backup_node_after_a_restart() {
     });
 }
 
+#[test]
+fn stopped_agent_survives_the_loss_of_one_holder_after_another() {
+    each_seed("migration::stopped_agent_survives", 0..200, |seed| {
+        let (mut world, agent) = stopped_counter(seed, 7);
+
+        for _ in 0..3 {
+            world.kill(holders(&world, &agent)[0]);
+            world.run_for(Duration::from_secs(3));
+            let remaining = holders(&world, &agent);
+            if remaining.len() != 2 {
+                return Err(Violation::new("two copies", format!("{remaining:?}")));
+            }
+        }
+
+        let survivor = holders(&world, &agent)[0];
+        let resume = Command::ResumeAgent { name: agent.clone() };
+        assert_eq!(world.ask(survivor, resume), Some(Ok(CommandOutcome::Done)));
+        await_restart(&mut world, &agent)?;
+        check_count_at_least(&world, &agent, 100)
+    });
+}
+
+/// Each of three holders sees two other copies, and does not hear that they are being dropped.
+#[test]
+fn holders_that_lose_each_other_keep_two_copies() {
+    each_seed("migration::holders_that_lose", 0..200, |seed| {
+        let (mut world, agent) = stopped_counter(seed, 3);
+        let first = holders(&world, &agent)[0];
+        let third = (0..3).find(|index| !holders(&world, &agent).contains(index)).unwrap();
+        let snapshot = world.machine(first).disk.snapshots[&agent].clone();
+        world.kill(third);
+        world.disk_mut(third).snapshots.insert(agent.clone(), snapshot);
+        world.boot(third);
+        world.run_for(Duration::from_millis(100 + 5 * seed));
+
+        for index in 0..3 {
+            world.isolate(&[index]);
+        }
+        world.run_for(Duration::from_secs(5));
+
+        match holders(&world, &agent) {
+            remaining if remaining.len() >= 2 => Ok(()),
+            remaining => Err(Violation::new("two copies", format!("{remaining:?}"))),
+        }
+    });
+}
+
+/// The other nodes still hear the backup node, so it never counts as offline.
+#[test]
+fn state_goes_to_another_node_while_the_backup_node_is_out_of_reach() {
+    each_seed("migration::state_goes_to_another", 0..200, |seed| {
+        let (mut world, agent) = cluster_with_counter(seed, 4);
+        world.run_for(Duration::from_secs(3));
+        let host = host_of(&world, &agent);
+        let backup_node = holders(&world, &agent)
+            .into_iter()
+            .find(|&index| index != host)
+            .unwrap();
+
+        world.cut(vec![(host, backup_node), (backup_node, host)]);
+        for _ in 0..50 {
+            assert!(world.call(host, &agent).is_some());
+        }
+        world.run_for(Duration::from_secs(5));
+        world.kill(host);
+        world.run_for(Duration::from_secs(10));
+
+        await_restart(&mut world, &agent)?;
+        check_count_at_least(&world, &agent, 150)
+    });
+}
+
 /// The observer misses that the restarted host reports its snapshot and then deletes it.
 #[test]
 fn new_agent_does_not_wait_for_the_deleted_state_of_its_namesake() {
@@ -765,6 +837,23 @@ fn cluster_with_counter(seed: u64, machines: usize) -> (World, Name) {
         assert!(world.call(0, &agent).is_some());
     }
     (world, agent)
+}
+
+/// Like `cluster_with_counter`, with an agent that has been stopped.
+fn stopped_counter(seed: u64, machines: usize) -> (World, Name) {
+    let (mut world, agent) = cluster_with_counter(seed, machines);
+    let stop = Command::StopAgent { name: agent.clone() };
+    assert_eq!(world.ask(0, stop), Some(Ok(CommandOutcome::Done)));
+    world.run_for(Duration::from_secs(3));
+    (world, agent)
+}
+
+/// Returns the running machines that have a snapshot of `agent` on their disks.
+fn holders(world: &World, agent: &Name) -> Vec<usize> {
+    let running = world.live().map(|(index, _)| index);
+    running
+        .filter(|&index| world.machine(index).disk.snapshots.contains_key(agent))
+        .collect()
 }
 
 fn start(world: &mut World, spec: AgentSpec) {

@@ -2,7 +2,8 @@
 //!
 //! The *host*, the node that runs an agent, sends each snapshot of the agent's state to one other
 //! node. Rendezvous hashing lets all members make the same choice without asking each other. A node
-//! without room refuses the snapshots, and is then passed over for a while.
+//! without room refuses the snapshots, and is then passed over for a while. So is a node that the
+//! host does not hear: it may count as online for as long as other members hear it.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -31,9 +32,17 @@ impl BackupNodes {
     const REFUSAL_TTL: Duration = Duration::from_mins(10);
 
     /// Returns the backup node for an agent on `host` among the nodes that have not refused the
-    /// agent's snapshots.
-    pub(super) fn choose(&self, name: &Name, host: NodeId, view: LocalView<'_>) -> Option<NodeId> {
-        choose(name, host, view, |node| !self.has_refused(name, node))
+    /// agent's snapshots. A node that `is_out_of_reach` is chosen only if there is no other.
+    pub(super) fn choose(
+        &self,
+        name: &Name,
+        host: NodeId,
+        view: LocalView<'_>,
+        is_out_of_reach: impl Fn(NodeId) -> bool,
+    ) -> Option<NodeId> {
+        let has_room = |node| !self.has_refused(name, node);
+        choose(name, host, view, |node| has_room(node) && !is_out_of_reach(node))
+            .or_else(|| choose(name, host, view, has_room))
     }
 
     /// Records that `node` cannot store the snapshots of an agent.
@@ -52,7 +61,7 @@ impl BackupNodes {
     }
 }
 
-/// Returns the backup node for an agent on `host` if every node has room.
+/// Returns the backup node for an agent on `host` if every node has room and is within reach.
 pub(super) fn backup_node(name: &Name, host: NodeId, view: LocalView<'_>) -> Option<NodeId> {
     choose(name, host, view, |_| true)
 }
@@ -84,7 +93,7 @@ fn choose(
     name: &Name,
     host: NodeId,
     view: LocalView<'_>,
-    has_room: impl Fn(NodeId) -> bool,
+    is_available: impl Fn(NodeId) -> bool,
 ) -> Option<NodeId> {
     let desired = desired_state(view.gossip, name)?;
     let eligible_nodes = view
@@ -92,7 +101,7 @@ fn choose(
         .iter()
         .map(|(node, _)| node)
         .filter(|&node| node != host && view.membership.is_present(node))
-        .filter(|&node| has_room(node) && may_have_state(&desired, node, view));
+        .filter(|&node| is_available(node) && may_have_state(&desired, node, view));
 
     eligible_nodes.max_by_key(|&node| {
         let summary = summary_of(view.gossip, node);

@@ -309,19 +309,32 @@ impl SnapshotCopies {
         let Some(snapshot) = self.snapshots.get(name) else {
             return;
         };
-        let Some(backup_node) = self.backup_nodes.choose(name, self.me, view) else {
+        let version = snapshot.version;
+        let has_version = |node| published_snapshot(view.gossip, node, name) >= Some(version);
+
+        // A large upload may itself delay the heartbeats, so it goes on until it stalls.
+        let receiver = self
+            .uploads
+            .get(name)
+            .filter(|upload| !upload.sending.may_be_complete())
+            .map(|upload| upload.sending.to);
+        let is_out_of_reach = |node| {
+            view.membership.overdue(view.now).any(|overdue| overdue == node)
+                && !has_version(node)
+                && receiver != Some(node)
+        };
+        let Some(backup_node) = self.backup_nodes.choose(name, self.me, view, is_out_of_reach)
+        else {
             return;
         };
 
-        let version = snapshot.version;
-        let is_backed_up = published_snapshot(view.gossip, backup_node, name) >= Some(version);
         // An older upload finishes first. Otherwise a large state that changes all the time would
         // never arrive.
         let is_under_way = self.uploads.get(name).is_some_and(|upload| {
             upload.sending.to == backup_node
                 && (upload.version == version || !upload.sending.may_be_complete())
         });
-        if is_backed_up || is_under_way {
+        if has_version(backup_node) || is_under_way {
             return;
         }
 

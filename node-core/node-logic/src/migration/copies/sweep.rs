@@ -2,11 +2,11 @@
 //!
 //! Transfers get lost, agents move, and the choice of the backup node changes with the members. A
 //! *sweep* once a second mends all of these, so that each snapshot ends up on the node that runs
-//! the agent and on its backup node.
+//! the agent and on its backup node. The snapshot of an agent that runs nowhere stays on two nodes.
 
 use covey_types::ids::Name;
 
-use super::{SnapshotCopies, data_set_of, published_copies};
+use super::{PublishedCopy, SnapshotCopies, data_set_of, published_copies};
 use crate::{
     migration::backup_nodes::backup_node,
     outbox::Outbox,
@@ -16,7 +16,7 @@ use crate::{
 
 impl SnapshotCopies {
     /// Drops the snapshots that are obsolete or stored elsewhere, and sends missing backups of the
-    /// agents that run here.
+    /// agents that run here or nowhere.
     pub(super) fn sweep(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         self.backup_nodes.expire(view.now.at);
         self.instances
@@ -36,11 +36,26 @@ impl SnapshotCopies {
 
             if !is_current || (!runs_here && self.is_evictable(&name, version, view)) {
                 self.drop_copy(&name, out);
-            } else if runs_here {
+            } else if runs_here || self.has_last_copy(&name, version, view) {
                 self.drop_stalled_upload(&name);
                 self.send_copy(&name, view, out);
             }
         }
+    }
+
+    /// Returns `true` if an agent runs nowhere, and no other live node stores its newest snapshot.
+    fn has_last_copy(&self, name: &Name, version: SnapshotVersion, view: LocalView<'_>) -> bool {
+        let has_instance =
+            |node| view.membership.is_present(node) && status_of(view.gossip, node, name).is_some();
+        if view.roster.iter().any(|(node, _)| has_instance(node)) {
+            return false;
+        }
+
+        // We do not spread a state that an offline node is known to have replaced.
+        published_copies(name, view).iter().all(|copy| {
+            let is_other_holder = copy.node != self.me && view.membership.is_present(copy.node);
+            copy.version < version || (copy.version == version && !is_other_holder)
+        })
     }
 
     /// Forgets an upload without progress since the last sweep, so that it starts again. Such a
@@ -73,9 +88,13 @@ impl SnapshotCopies {
             return false;
         }
 
-        let other_copies = published_copies(name, view).into_iter().filter(|copy| {
-            copy.version >= version && copy.node != self.me && view.membership.is_present(copy.node)
-        });
+        // Without a host, three holders could all drop the snapshot at once, each relying on the
+        // other two. So only the copies that rank above our own count then.
+        let own_copy = PublishedCopy { version, node: self.me };
+        let other_copies = published_copies(name, view)
+            .into_iter()
+            .filter(|copy| copy.node != self.me && view.membership.is_present(copy.node))
+            .filter(|copy| copy.version >= version && (running_on.is_some() || *copy > own_copy));
         other_copies.count() >= 2
     }
 }
