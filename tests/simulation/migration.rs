@@ -262,6 +262,29 @@ fn holders_that_lose_each_other_keep_two_copies() {
     });
 }
 
+/// A holder that cannot reach the other one makes a third copy. If that copy were dropped as
+/// needless, it would be sent again and again.
+#[test]
+fn third_copy_of_a_stopped_agent_stays() {
+    each_seed("migration::third_copy", 0..200, |seed| {
+        let (mut world, agent) = stopped_counter(seed, 3);
+        let [first, second] = holders(&world, &agent)[..] else {
+            panic!("two holders")
+        };
+
+        world.cut(vec![(first, second), (second, first)]);
+        world.kill(first);
+        world.boot(first);
+        let has_three = |world: &World| holders(world, &agent).len() == 3;
+        assert!(world.run_until(Duration::from_secs(20), has_three));
+
+        if world.run_until(Duration::from_secs(10), |world| !has_three(world)) {
+            return Err(Violation::new("copy stays", format!("{:?}", holders(&world, &agent))));
+        }
+        Ok(())
+    });
+}
+
 /// The other nodes still hear the backup node, so it never counts as offline.
 #[test]
 fn state_goes_to_another_node_while_the_backup_node_is_out_of_reach() {

@@ -318,11 +318,9 @@ impl SnapshotCopies {
             .get(name)
             .filter(|upload| !upload.sending.may_be_complete())
             .map(|upload| upload.sending.to);
-        let is_out_of_reach = |node| {
-            view.membership.overdue(view.now).any(|overdue| overdue == node)
-                && !has_version(node)
-                && receiver != Some(node)
-        };
+        let overdue: Vec<NodeId> = view.membership.overdue(view.now).collect();
+        let is_out_of_reach =
+            |node| overdue.contains(&node) && !has_version(node) && receiver != Some(node);
         let Some(backup_node) = self.backup_nodes.choose(name, self.me, view, is_out_of_reach)
         else {
             return;

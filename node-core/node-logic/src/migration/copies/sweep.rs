@@ -2,11 +2,12 @@
 //!
 //! Transfers get lost, agents move, and the choice of the backup node changes with the members. A
 //! *sweep* once a second mends all of these, so that each snapshot ends up on the node that runs
-//! the agent and on its backup node. The snapshot of an agent that runs nowhere stays on two nodes.
+//! the agent and on its backup node. The snapshot of an agent that runs nowhere stays on at least
+//! two nodes.
 
 use covey_types::ids::Name;
 
-use super::{PublishedCopy, SnapshotCopies, data_set_of, published_copies};
+use super::{SnapshotCopies, data_set_of, published_copies};
 use crate::{
     migration::backup_nodes::backup_node,
     outbox::Outbox,
@@ -34,20 +35,29 @@ impl SnapshotCopies {
             let runs_here = status_of(view.gossip, self.me, &name)
                 .is_some_and(|status| status.epoch == version.epoch);
 
+            self.drop_stalled_upload(&name);
             if !is_current || (!runs_here && self.is_evictable(&name, version, view)) {
                 self.drop_copy(&name, out);
             } else if runs_here || self.has_last_copy(&name, version, view) {
-                self.drop_stalled_upload(&name);
                 self.send_copy(&name, view, out);
             }
         }
     }
 
-    /// Returns `true` if an agent runs nowhere, and no other live node stores its newest snapshot.
+    /// Returns `true` if no other live node runs an agent or stores its newest snapshot.
     fn has_last_copy(&self, name: &Name, version: SnapshotVersion, view: LocalView<'_>) -> bool {
-        let has_instance =
-            |node| view.membership.is_present(node) && status_of(view.gossip, node, name).is_some();
-        if view.roster.iter().any(|(node, _)| has_instance(node)) {
+        let runs_agent = |node| {
+            view.membership.is_present(node)
+                && status_of(view.gossip, node, name).is_some_and(|status| status.phase.is_active())
+        };
+
+        // Just after our own start, the other holder may not have had time to connect.
+        let mut peers = view
+            .roster
+            .iter()
+            .map(|(node, _)| node)
+            .filter(|&node| node != self.me);
+        if peers.any(|node| runs_agent(node) || view.membership.is_awaited(view.now, node)) {
             return false;
         }
 
@@ -88,13 +98,14 @@ impl SnapshotCopies {
             return false;
         }
 
-        // Without a host, three holders could all drop the snapshot at once, each relying on the
-        // other two. So only the copies that rank above our own count then.
-        let own_copy = PublishedCopy { version, node: self.me };
+        // A host always keeps its copy. Without one, holders of the same version could all drop
+        // theirs at once, each relying on the others, so only newer copies count then.
         let other_copies = published_copies(name, view)
             .into_iter()
             .filter(|copy| copy.node != self.me && view.membership.is_present(copy.node))
-            .filter(|copy| copy.version >= version && (running_on.is_some() || *copy > own_copy));
+            .filter(|copy| {
+                copy.version > version || (copy.version == version && running_on.is_some())
+            });
         other_copies.count() >= 2
     }
 }
