@@ -105,10 +105,13 @@ export class App {
     return value;
   }
 
-  /** Waits for the element `tag` whose text or title is `text`, and clicks it. */
+  /**
+   * Waits for the element `tag` whose text or title is `text`, and clicks it once it is enabled.
+   * The driver would also click a disabled button, which has no effect.
+   */
   async clickButton(text, tag = "button") {
-    const path = `//${tag}[normalize-space()="${text}" or @title="${text}"]`;
-    const element = await until(`a ${tag} with the text ${text}`, () =>
+    const path = `//${tag}[normalize-space()="${text}" or @title="${text}"][not(@aria-disabled="true")]`;
+    const element = await until(`an enabled ${tag} with the text ${text}`, () =>
       this.#requestInSession("POST", "/element", {
         using: "xpath",
         value: path,

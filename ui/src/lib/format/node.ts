@@ -226,7 +226,6 @@ export function osLabel(os: string): string {
 }
 
 /** Returns `true` if `role` has at least the rights of `requiredRole`. */
-export function hasRole(role: Role | undefined, requiredRole: Role): boolean {
-  if (role === undefined) return false;
+export function hasRole(role: Role, requiredRole: Role): boolean {
   return ROLE_ORDER.indexOf(role) <= ROLE_ORDER.indexOf(requiredRole);
 }

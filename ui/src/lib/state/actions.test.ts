@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import { COMMANDS } from "$lib/ipc/bindings";
 
-import { ACTIONS, keyedActions } from "./actions";
+import { ACTIONS, keyedActions, operatorReason } from "./actions";
 import { OFFERS, STEPS, WITHOUT_SCREEN } from "./offers";
 import { paletteEntries } from "./palette";
 
@@ -18,6 +18,10 @@ test("no shortcut hides another", () => {
 test("every action has a unique id and a unique title", () => {
   expect(new Set(ACTIONS.map((action) => action.id)).size).toBe(ACTIONS.length);
   expect(new Set(ACTIONS.map((action) => action.title)).size).toBe(ACTIONS.length);
+});
+
+test("before the node has answered, a disabled action does not blame the role", () => {
+  expect(operatorReason()).toBe("Still connecting to Covey.");
 });
 
 /** Modules that send commands. */

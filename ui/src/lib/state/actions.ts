@@ -40,7 +40,8 @@ const goTo = (page: Page, title: string, keys: string, keywords = ""): Action =>
 /** Returns the reason why this node lacks the role `requiredRole`, or null. */
 function roleReason(requiredRole: Role): string | null {
   if (appearance().observing && requiredRole !== "observer") return "This panel only observes.";
-  if (hasRole(cluster.status?.role, requiredRole)) return null;
+  if (cluster.status === undefined) return "Still connecting to Covey.";
+  if (hasRole(cluster.status.role, requiredRole)) return null;
   return `Requires the role ${ROLES[requiredRole].label}.`;
 }
 
