@@ -1,8 +1,10 @@
-//! Links `static_resolver.c` into a `covey` with a static glibc, and packs its relocations.
+//! Links what a `covey` with a static glibc would otherwise lack, and packs its relocations.
 
 use std::{env, io, path, process::Command};
 
 const RESOLVER: &str = "static_resolver.c";
+/// Function of glibc with which `posix_spawn(3)` starts a program in another working folder.
+const SPAWN_IN_FOLDER: &str = "posix_spawn_file_actions_addchdir_np";
 
 /// Passes the arguments for a static program to the linker.
 pub(crate) fn configure() -> io::Result<()> {
@@ -11,6 +13,10 @@ pub(crate) fn configure() -> io::Result<()> {
     if contains("TARGET", "-linux-gnu") && contains("CARGO_CFG_TARGET_FEATURE", "crt-static") {
         // Rust links through the C compiler, which also accepts source files.
         println!("cargo::rustc-link-arg-bins={}", path::absolute(RESOLVER)?.display());
+
+        // Rust refers to this function weakly, which does not pull it out of a static library.
+        // Without it, each start of a program or a job would `fork(2)` the whole node.
+        println!("cargo::rustc-link-arg-bins=-Wl,--undefined={SPAWN_IN_FOLDER}");
 
         // Saves 2.6 MB. The program for ARM64 has a fixed address, and thus nothing to pack.
         if contains("TARGET", "x86_64") && glibc_reads_packed_relocations() {
